@@ -12,7 +12,7 @@ suites=$(sed -n 's/::.*//p' <<<"$tests" | sort -u)
 [ -n "$suites" ] || exec "$program" "$@"
 
 # These suites may use the machine's Docker engine or fixed addresses. Only the first lane runs them.
-exclusive='bench|collectors|demo|deploy|docker_engine|swarm'
+exclusive='attribution|bench|collectors|demo|deploy|docker_engine|swarm'
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 # Otherwise each peer of each test would compile the same contracts (docs/decisions/0004-compiled-code-in-memory.md).

@@ -5,8 +5,9 @@ use crate::enrolment::{enrol_if_needed, keep_renewed, read_token};
 use crate::error::CollectorError;
 use crate::followers::{follow_configuration, follow_seals, rotate};
 use crate::gap;
-use crate::heartbeat::Heartbeat;
+use crate::heartbeat::Heartbeats;
 use crate::inventory::Inventories;
+use crate::labels::{LabelFilter, want};
 use crate::metrics::Watched;
 use crate::options::CollectorOptions;
 use crate::pipeline::{Clocks, Drained, Pace, Pipeline, PipelineOptions, Signing, Standstill, Throttling};
@@ -14,7 +15,6 @@ use crate::quota_watch::QuotaWatch;
 use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name, executable_digest};
 use crate::renewal::{Reason, Renewal};
 use crate::saved_changes::SavedChanges;
-use crate::shortening::keep_first;
 use crate::source::{
     Alive, ContainerdSource, DockerSource, EngineOptions, Given, ReplaySource, Resume, Source, SourceError,
     SourceSpec, SyntheticSource,
@@ -63,6 +63,7 @@ pub struct Collector {
     settled: Option<u64>,
     source: Box<dyn Source>,
     stats: SharedStats,
+    labels: LabelFilter,
     recorder: Recorder,
     code_follower: CodeFollower,
     code: Arc<CurrentCode>,
@@ -81,6 +82,9 @@ impl Collector {
         // A collector that has never worked ends at a missing engine. One that has worked waits for it, and reports that on the ledger.
         let stats = SharedStats::default();
         let source = make_source(&options, &stats);
+        if options.containers.is_limited() && source.waits() {
+            return Err(CollectorError::SelectorWithoutEngine);
+        }
         let is_new = !Spool::exists(&options.spool_dir);
         if is_new {
             source.probe().await?;
@@ -97,7 +101,6 @@ impl Collector {
         let network = genesis.genesis.digest();
         let anchor = Arc::new(Anchor::checked(&genesis.genesis));
         let config = genesis.genesis.config;
-        keep_first(&config.labels);
         let member = identity.member().clone();
         if member.role != Role::Collector {
             return Err(CollectorError::NotACollector {
@@ -182,6 +185,9 @@ impl Collector {
             }
         };
         let (code, place) = tokio::join!(code_follower.first(resumed), place);
+        let mut labels = LabelFilter::default();
+        labels.follow(&anchor);
+        want(options.containers.label_keys());
         let mut recorder = Recorder::new(code);
         let component = recorder.component();
         spool.set_executable(executable);
@@ -201,7 +207,11 @@ impl Collector {
             if spool.compare(&head, spool.epoch(), true) == Verdict::Diverges {
                 let most = BatchLimits::new(&anchor.newest().limits, options.batch.max_events).event_bytes;
                 let reason = Reason::of(&spool, &head, None, started_nano);
-                Renewal::after(head.clone(), reason).renew(&mut spool, (&mut recorder, most), &stats)?;
+                Renewal::after(head.clone(), reason).renew(
+                    &mut spool,
+                    (&mut recorder, &labels, most),
+                    &stats,
+                )?;
             }
             settled = Some(spool.reached_by(&head));
         }
@@ -223,6 +233,7 @@ impl Collector {
             settled,
             source,
             stats,
+            labels,
             recorder,
             code_follower,
             code: Arc::new(CurrentCode::new(component, executable)),
@@ -268,6 +279,7 @@ impl Collector {
             self.client.clone(),
             self.anchor.clone(),
             self.saved_changes,
+            progress_sender.downgrade(),
         ));
         followers.spawn(follow_seals(
             self.client.clone(),
@@ -317,7 +329,8 @@ impl Collector {
             throttling,
             anchor: self.anchor,
             inventories: watches_engine.then(|| Inventories::new(self.options.inventory_every())),
-            heartbeat: watches_engine.then(|| Heartbeat::new(self.options.heartbeat_every(), &name, started)),
+            heartbeat: watches_engine
+                .then(|| Heartbeats::new(self.options.heartbeat_every(), &name, started)),
             options: PipelineOptions {
                 limits,
                 max_events: self.options.batch.max_events,
@@ -327,6 +340,7 @@ impl Collector {
                 is_read_apart: self.source.is_read_apart(),
                 max_bytes: self.options.spool_max_bytes,
                 source: name,
+                selector: self.options.containers.clone(),
             },
             spool: self.spool,
             identity: self.identity,
@@ -347,6 +361,8 @@ impl Collector {
             clocks: Clocks::default(),
             unsettled: 0,
             reported_unconfirmed: 0,
+            labels: self.labels,
+            inspect_again: None,
             recorder: self.recorder,
             new_code,
             code: self.code,
@@ -512,6 +528,7 @@ pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Bo
         memory_max_bytes: options.memory_max_bytes,
         tasks: options.tasks(),
         gather: options.batch.gather_read(),
+        record_probes: options.record_probes,
         ..EngineOptions::default()
     };
     match &options.source {

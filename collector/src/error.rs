@@ -14,6 +14,11 @@ pub enum CollectorError {
     /// Its directory is not writable.
     #[error(transparent)]
     Unwritable(#[from] e2l_client::Unwritable),
+    /// Only a collector that reads a container engine states its selector on the ledger.
+    #[error(
+        "`containers` needs a container engine as the `source`: remove the setting, and filter the recording instead"
+    )]
+    SelectorWithoutEngine,
     /// The identity does not fit.
     #[error("{origin} gives the certificate of {member}: use a collector's")]
     NotACollector {

@@ -21,8 +21,13 @@ const SEARCH_PAUSE: Duration = Duration::from_secs(30);
 /// Between two questions for a seal. One seal covers all earlier batches, and they are kept for days anyway.
 const SEAL_EVERY: Duration = Duration::from_secs(600);
 
-/// Learns the changes of the configuration, verifies each, and saves them for the next start. It never returns.
-pub async fn follow_configuration(client: LedgerClient, anchor: Arc<Anchor>, mut saved: SavedChanges) {
+/// Learns the changes of the configuration, verifies each, and saves them for the next start. `progress` is told of each. It never returns.
+pub async fn follow_configuration(
+    client: LedgerClient,
+    anchor: Arc<Anchor>,
+    mut saved: SavedChanges,
+    progress: mpsc::WeakUnboundedSender<Progress>,
+) {
     let unanswered = Notify::new();
     let save = async {
         loop {
@@ -40,9 +45,14 @@ pub async fn follow_configuration(client: LedgerClient, anchor: Arc<Anchor>, mut
     };
     let ask = async {
         for (actor, peer) in each_in_turn(&client) {
+            let known = anchor.newest_from();
             if let Err(error) = learn_changes(&peer, &anchor).await {
                 tracing::debug!(peer = %actor, %error, "it does not say how the configuration has changed");
                 unanswered.notify_one();
+            }
+            if let Some(progress) = progress.upgrade().filter(|_| anchor.newest_from() != known) {
+                // This fails only when the collector stops.
+                let _ = progress.send(Progress::Configured);
             }
             sleep(ASK_EVERY).await;
         }

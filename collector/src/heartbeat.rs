@@ -2,14 +2,11 @@
 //! from one that nobody watches any more.
 
 use crate::backoff::Backoff;
-use crate::statement::statement;
 use crate::stats::Stats;
-use e2l_ledger::event::Event;
+use e2l_ledger::event::report::Heartbeat;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-/// Action of these events.
-const ACTION: &str = "heartbeat";
 /// A trouble is said on the ledger once it has lasted for so long: an engine that is started again is none.
 const LASTING: Duration = Duration::from_secs(10);
 /// Least and longest time between two heartbeats that only say that a trouble has come or gone: it may do so again and again.
@@ -17,14 +14,14 @@ const APART: (Duration, Duration) = (Duration::from_secs(10), Duration::from_sec
 
 /// When the next one is due, and what does not change.
 #[derive(Debug)]
-pub struct Heartbeat {
+pub struct Heartbeats {
     every: Option<Duration>,
     next: Option<Instant>,
-    constant: Vec<(&'static str, String)>,
+    constant: Heartbeat,
     troubles: Troubles,
 }
 
-impl Heartbeat {
+impl Heartbeats {
     /// The first one at the start, then after each `every`; with `None` only the first, which says that no other is promised.
     /// `source` is where events come from, `started` when the collector was started: by the steady clock, and in nanoseconds
     /// since the Unix epoch.
@@ -32,12 +29,13 @@ impl Heartbeat {
         Self {
             every,
             next: Some(started.0),
-            constant: vec![
-                ("every_s", every.unwrap_or_default().as_secs().to_string()),
-                ("source", source.to_owned()),
-                ("started_nano", started.1.to_string()),
-                ("version", env!("CARGO_PKG_VERSION").to_owned()),
-            ],
+            constant: Heartbeat {
+                every_s: Some(every.unwrap_or_default().as_secs()),
+                source: Some(source.to_owned()),
+                started_nano: Some(started.1),
+                version: Some(env!("CARGO_PKG_VERSION").to_owned()),
+                ..Heartbeat::default()
+            },
             troubles: Troubles::new(started.0),
         }
     }
@@ -55,27 +53,26 @@ impl Heartbeat {
     }
 
     /// The one that is due. None is made up for those that a busy or sleeping host has missed.
-    pub fn beat(&mut self, collector: &str, stats: &Stats, (now, now_nano): (Instant, i64)) -> Event {
+    pub fn beat(&mut self, stats: &Stats, (now, now_nano): (Instant, i64)) -> Heartbeat {
         let is_regular = self.next.is_some_and(|next| next <= now);
         if is_regular {
             self.next = self.every.and_then(|every| now.checked_add(every));
         }
-        let counts = [
-            ("component", stats.component.clone()),
-            ("executable", stats.executable.clone()),
-            ("engine_ahead_ms", stats.engine_ahead_ms.to_string()),
-            ("gaps", stats.gaps.to_string()),
-            ("inferred", stats.inferred.to_string()),
-            ("lag_ms", (stats.lag_nano(now_nano) / 1_000_000).to_string()),
-            ("peers_ahead_ms", stats.peers_ahead_ms.to_string()),
-            ("spooled", stats.spooled.to_string()),
-            ("troubles", self.troubles.say(now, is_regular)),
-        ];
         // Said only when it is to be replaced: nobody needs it before.
         let due = stats.certificate_due > 0 && stats.certificate_due <= now_nano / 1_000_000_000;
-        let expires = due.then(|| ("certificate_expires", stats.certificate_expires.to_string()));
-        let attributes = self.constant.iter().cloned().chain(counts).chain(expires);
-        statement(collector, ACTION, attributes, now_nano)
+        Heartbeat {
+            component: Some(stats.component.clone()),
+            executable: Some(stats.executable.clone()),
+            engine_ahead_ms: Some(stats.engine_ahead_ms),
+            gaps: Some(stats.gaps),
+            inferred: Some(stats.inferred),
+            lag_ms: Some(stats.lag_nano(now_nano) / 1_000_000),
+            peers_ahead_ms: Some(stats.peers_ahead_ms),
+            spooled: Some(stats.spooled),
+            troubles: Some(self.troubles.say(now, is_regular)),
+            certificate_expires: due.then_some(stats.certificate_expires),
+            ..self.constant.clone()
+        }
     }
 }
 
@@ -151,37 +148,35 @@ mod tests {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
         let every = Some(Duration::from_secs(600));
-        let mut heartbeat = Heartbeat::new(every, "docker at unix:///x", (start, 5));
+        let mut heartbeat = Heartbeats::new(every, "docker at unix:///x", (start, 5));
         let stats = stats(&[]);
         assert_eq!(heartbeat.left(&stats, after(1)), Some(Duration::ZERO), "at once");
-        let event = heartbeat.beat("provider/collector/c1", &stats, (after(1900), 42));
+        let said = heartbeat.beat(&stats, (after(1900), 42));
         let left = heartbeat.left(&stats, after(2000)).unwrap();
         assert_eq!(left, Duration::from_secs(500), "missed ones are not made up for");
-        assert_eq!((event.action.as_str(), event.time_nano), ("heartbeat", 42));
-        let attribute = |name: &str| event.attributes[name].as_str();
-        assert_eq!((attribute("every_s"), attribute("started_nano")), ("600", "5"));
-        assert_eq!((attribute("spooled"), attribute("engine_ahead_ms")), ("7", "-3"));
-        assert_eq!((attribute("component"), attribute("lag_ms")), ("built in", "3"));
-        assert_eq!(attribute("troubles"), "");
+        assert_eq!((said.every_s, said.started_nano), (Some(600), Some(5)));
+        assert_eq!(
+            (said.spooled, said.engine_ahead_ms, said.lag_ms),
+            (Some(7), Some(-3), Some(3))
+        );
+        assert_eq!(said.component.as_deref(), Some("built in"));
+        assert_eq!((said.troubles, said.certificate_expires), (None, None));
 
-        assert!(!event.attributes.contains_key("certificate_expires"));
         let stats = Stats {
             certificate_expires: 1000,
             certificate_due: 500,
             ..stats
         };
-        let beat = |heartbeat: &mut Heartbeat, second: i64| {
-            let event = heartbeat.beat("a/collector/c", &stats, (start, second * 1_000_000_000));
-            event.attributes.get("certificate_expires").cloned()
+        let beat = |heartbeat: &mut Heartbeats, second: i64| {
+            heartbeat
+                .beat(&stats, (start, second * 1_000_000_000))
+                .certificate_expires
         };
         assert_eq!(beat(&mut heartbeat, 499), None, "it is not to be replaced yet");
-        assert_eq!(beat(&mut heartbeat, 500), Some("1000".to_owned()));
+        assert_eq!(beat(&mut heartbeat, 500), Some(1000));
 
-        let mut last = Heartbeat::new(None, "docker", (start, 5));
-        assert_eq!(
-            last.beat("a/collector/c", &stats, (start, 42)).attributes["every_s"],
-            "0"
-        );
+        let mut last = Heartbeats::new(None, "docker", (start, 5));
+        assert_eq!(last.beat(&stats, (start, 42)).every_s, Some(0));
         assert_eq!(last.left(&stats, after(2000)), None);
     }
 
@@ -190,10 +185,10 @@ mod tests {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
         let left = |seconds| Some(Duration::from_secs(seconds));
-        let mut heartbeat = Heartbeat::new(left(600), "docker", (start, 5));
+        let mut heartbeat = Heartbeats::new(left(600), "docker", (start, 5));
         let (well, ill) = (stats(&[]), stats(&["the engine hangs", "the disk is full"]));
-        let said = |heartbeat: &mut Heartbeat, stats: &Stats, at: Instant| {
-            heartbeat.beat("a/collector/c", stats, (at, 42)).attributes["troubles"].clone()
+        let said = |heartbeat: &mut Heartbeats, stats: &Stats, at: Instant| {
+            heartbeat.beat(stats, (at, 42)).troubles.unwrap_or_default()
         };
         heartbeat.left(&ill, start);
         assert_eq!(said(&mut heartbeat, &ill, start), "", "a start is no trouble");

@@ -1,12 +1,9 @@
 //! What ran at a moment, signed: so that it can be shown later without trust in anybody's arithmetic over events.
 
 use crate::reconcile::{Container, Phase};
-use crate::statement::statement;
-use e2l_ledger::event::Event;
+use e2l_ledger::event::report::{Inventory, RunningContainer};
 use std::time::{Duration, Instant};
 
-/// Action of these events.
-const ACTION: &str = "inventory";
 /// Containers in one event, some 90 bytes each.
 const PART: usize = 128;
 
@@ -48,41 +45,38 @@ impl Inventories {
         self.own.unwrap_or(self.agreed).min(self.agreed)
     }
 
-    /// The containers that have a process, as recorded and just compared with the engine, in parts. `unsettled` of them, or
-    /// of others, changed meanwhile and are compared again.
-    pub fn state(
-        &self,
-        collector: &str,
-        alive: &[(&String, &Container)],
-        unsettled: usize,
-        now_nano: i64,
-    ) -> Vec<Event> {
-        let named = |(id, container): &(&String, &Container)| match container.started {
-            Some(started) => format!("{id}@{}", started.nano),
-            None => (*id).clone(),
+    /// The containers that have a process, as recorded and just compared with the engine, in parts. `unsettled` containers have
+    /// changed meanwhile, and are compared again.
+    pub fn state(&self, alive: &[(&String, &Container)], unsettled: usize) -> Vec<Inventory> {
+        let running = |(id, container): &(&String, &Container)| RunningContainer {
+            id: (*id).clone(),
+            started_nano: container.started.map(|started| started.nano),
         };
-        // Readers cannot skip an inventory with `paused`. Each pause has its own event, so only the first inventory needs to repeat it.
-        let paused_name = if self.is_first { "paused" } else { "still_paused" };
         // An empty inventory says that nothing ran.
         let parts = alive.len().div_ceil(PART).max(1);
         let part = |number: usize| {
-            let from = (number * PART).min(alive.len());
-            let part = &alive[from..(from + PART).min(alive.len())];
-            let containers: Vec<String> = part.iter().map(named).collect();
+            let part = alive.chunks(PART).nth(number).unwrap_or_default();
             let paused = part
                 .iter()
                 .filter(|(_, container)| container.phase == Phase::Paused);
-            let paused: Vec<&str> = paused.map(|(id, _)| id.as_str()).collect();
-            let attributes = [
-                ("alive", alive.len().to_string()),
-                ("containers", containers.join(" ")),
-                ("every_s", self.every().as_secs().to_string()),
-                ("part", (number + 1).to_string()),
-                ("parts", parts.to_string()),
-                (paused_name, paused.join(" ")),
-                ("unsettled", unsettled.to_string()),
-            ];
-            statement(collector, ACTION, attributes, now_nano)
+            let paused = Vec::from_iter(paused.map(|(id, _)| (*id).clone()));
+            // Readers cannot skip an inventory with `paused`. Each pause has its own event, so only the first inventory needs to repeat it.
+            let (paused, still_paused) = if self.is_first {
+                (paused, Vec::new())
+            } else {
+                (Vec::new(), paused)
+            };
+            Inventory {
+                containers: part.iter().map(running).collect(),
+                paused,
+                still_paused,
+                part: Some(number as u64 + 1),
+                parts: Some(parts as u64),
+                alive: Some(alive.len() as u64),
+                unsettled: Some(unsettled as u64),
+                every_s: Some(self.every().as_secs()),
+                unconfirmed: Vec::new(),
+            }
         };
         (0..parts).map(part).collect()
     }
@@ -92,7 +86,8 @@ impl Inventories {
 mod tests {
     use super::*;
     use crate::reconcile::Known;
-    use e2l_ledger::event::{EventKind, Facts, Observation};
+    use crate::statement::statement;
+    use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 
     fn started(id: &str, nano: i64) -> Event {
         Event {
@@ -102,7 +97,7 @@ mod tests {
                 ..Facts::default()
             }),
             observation: Observation::Observed,
-            ..statement(id, "start", [], nano + 5)
+            ..statement(id, "start", crate::labels::Labels::new(), nano + 5)
         }
     }
 
@@ -137,15 +132,8 @@ mod tests {
         assert!(inventories.is_due(Duration::from_secs(3600), now + Duration::from_secs(60)));
 
         let mut known = Known::default();
-        let nothing = inventories.state("a/collector/c", &Vec::from_iter(known.running()), 0, 9);
-        assert_eq!(nothing.len(), 1);
-        assert_eq!(
-            (
-                nothing[0].attributes["alive"].as_str(),
-                nothing[0].attributes["containers"].as_str()
-            ),
-            ("0", "")
-        );
+        let nothing = inventories.state(&Vec::from_iter(known.running()), 0);
+        assert!(matches!(&nothing[..], [only] if only.alive == Some(0) && only.containers.is_empty()));
 
         let count = 2 * PART + 1;
         (0..count).for_each(|number| known.note(&started(&format!("c{number:04}"), 1000 + number as i64)));
@@ -155,11 +143,11 @@ mod tests {
                 ..started(id, 1000)
             });
         }
-        let parts = inventories.state("a/collector/c", &Vec::from_iter(known.running()), 3, 9);
+        let parts = inventories.state(&Vec::from_iter(known.running()), 3);
         let of = |name: &str| {
             parts
                 .iter()
-                .map(|part| part.attributes[name].clone())
+                .map(|part| part.attributes()[name].clone())
                 .collect::<Vec<_>>()
         };
         assert_eq!(of("part"), ["1", "2"]);

@@ -31,7 +31,7 @@ mod tests {
     #[test]
     fn a_container_that_ended_by_itself_was_not_killed() {
         let judged = |exit_code, oom_killed| {
-            let mut event = statement("c1", "die", [], 7);
+            let mut event = statement("c1", "die", crate::labels::Labels::new(), 7);
             event.facts = Some(Facts {
                 exit_code,
                 oom_killed,

@@ -37,6 +37,7 @@ fn text(stats: &Stats) -> Result<String, String> {
         ("inferred_events_total", "Events inferred from the container engine's state", stats.inferred),
         ("witnessed_events_total", "Events of services that another manager reported first", stats.witnessed),
         ("skipped_events_total", "Events of throttled containers that were only counted", stats.skipped),
+        ("health_probes_total", "Health probes that were only counted", stats.probes),
         ("left_out_events_total", "Events that the collector contract does not record", stats.left_out),
         ("component_failures_total", "Events on which the collector contract failed", stats.component_failures),
         ("recorded_anew_events_total", "Events resent because peers refused their batch", stats.recorded_anew),

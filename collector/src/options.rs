@@ -1,5 +1,6 @@
 //! A collector's settings: `collector.toml`, and the variables `E2L_COLLECTOR_*`.
 
+use crate::selector::Selector;
 use crate::source::{ContainerdOptions, ReplayPace, SourceSpec, SyntheticOptions, TaskOptions};
 use e2l_client::{MetricsOptions, SettingsError, load_settings};
 use e2l_identity::{IdentityOrigin, WorkloadOptions};
@@ -46,6 +47,10 @@ pub struct CollectorOptions {
     /// Where events come from: `docker`, `podman` or `containerd`, each also with `:PATH` of a socket, `replay:FILE` or
     /// `synthetic`.
     pub source: SourceSpec,
+    /// The containers that are recorded, such as `project=shop`; all if it is empty.
+    pub containers: Selector,
+    /// Whether each health probe is recorded. Otherwise probes are counted, and only changes of health are recorded.
+    pub record_probes: bool,
     /// How fast a recording is replayed.
     pub replay_pace: ReplayPace,
     /// Actors whose peers are asked first, in this order; its own if none is named. The others follow.
@@ -87,6 +92,8 @@ impl Default for CollectorOptions {
             inventory_every_s: 0,
             tasks_every_s: 10,
             source: SourceSpec::default(),
+            containers: Selector::default(),
+            record_probes: false,
             replay_pace: ReplayPace::default(),
             peers: Vec::new(),
             contacts: Vec::new(),
@@ -209,7 +216,7 @@ impl CollectorOptions {
 
     /// How a Swarm's manager is asked for its tasks; `None`: it is not.
     pub fn tasks(&self) -> Option<TaskOptions> {
-        (self.tasks_every_s > 0).then(|| TaskOptions {
+        (self.tasks_every_s > 0 && !self.containers.is_limited()).then(|| TaskOptions {
             every: Duration::from_secs(self.tasks_every_s),
             restate_every: self.inventory_every().unwrap_or(RESTATE_TASKS),
         })

@@ -3,7 +3,7 @@
 //! Events and the batches cut from them are made durable together, with one write and one sync: when a batch is cut,
 //! or when an event has waited as long as it may for its batch. Nothing is handed on before it is durable.
 //!
-//! [`taking`] has what is taken, [`pace`] when batches are cut, [`returned`] what comes of events that the ledger did not execute,
+//! [`selection`] has whose events count, [`taking`] what is taken, [`pace`] when batches are cut, [`returned`] what comes of events that the ledger did not execute,
 //! [`own_word`] what the collector says itself, [`room`] what it does when spool or disk are full, [`throttling`] what it does before that,
 //! [`epoch`] what it does after a resume, [`resending`] how signed batches are sent again.
 
@@ -13,6 +13,7 @@ mod pace;
 mod resending;
 mod returned;
 mod room;
+mod selection;
 mod taking;
 mod throttling;
 
@@ -23,10 +24,12 @@ pub use throttling::Throttling;
 
 use crate::clock::now_nano;
 use crate::error::CollectorError;
-use crate::heartbeat::Heartbeat;
+use crate::heartbeat::Heartbeats;
 use crate::inventory::Inventories;
+use crate::labels::LabelFilter;
 use crate::recording::{CurrentCode, NewCode, Recorder};
 use crate::renewal::{Reason, Renewal};
+use crate::selector::Selector;
 use crate::source::Given;
 use crate::spool::{BatchLimits, Position, Prepared, Spool, SpoolError, Verdict};
 use crate::stats::SharedStats;
@@ -81,6 +84,8 @@ pub struct PipelineOptions {
     pub window: u64,
     /// Name of the source.
     pub source: String,
+    /// The containers that are recorded.
+    pub selector: Selector,
     /// Whether the source can give an event twice.
     pub repeats: bool,
     /// Whether the source can be made to wait for the ledger.
@@ -123,9 +128,13 @@ pub struct Pipeline {
     /// `None` where the source is no engine.
     pub(crate) inventories: Option<Inventories>,
     /// `None` where the source is no engine.
-    pub(crate) heartbeat: Option<Heartbeat>,
+    pub(crate) heartbeat: Option<Heartbeats>,
     /// `None` where the source is no engine.
     pub(crate) throttling: Option<Throttling>,
+    /// Which labels are recorded.
+    pub(crate) labels: LabelFilter,
+    /// Asks the source to inspect containers; `None` before its first comparison.
+    pub(crate) inspect_again: Option<mpsc::UnboundedSender<Vec<String>>>,
     /// What is recorded of each event.
     pub(crate) recorder: Recorder,
     /// What comes into force.
@@ -223,6 +232,8 @@ impl Pipeline {
             Progress::Sealed(head, epoch) => self.spool.seal(&head, epoch),
             Progress::NotExecuted(why) => self.stands_still(why),
             Progress::Unnamed(events) => self.say_unnamed(events),
+            // The round that follows looks at the configuration.
+            Progress::Configured => {}
             Progress::Clock(ahead) => self.peers_ahead(ahead),
             Progress::GivenUp(head) => self.give_up(head, Reason::NotTaken),
             Progress::Stands {
@@ -293,6 +304,7 @@ impl Pipeline {
         }
         self.take_what_waits(taken);
         self.take_new_code();
+        self.follow_labels();
         self.renew()?;
         self.standstill.awaits_refused &= self.spool.in_flight() > 0;
         self.watch_pressure(self.anchor.newest().limits.actor_daily_bytes);
@@ -360,6 +372,7 @@ impl Pipeline {
         let (mut line, quota) = (0, self.anchor.newest().limits.actor_daily_bytes);
         self.recorder.begin_round();
         for given in taken.drain(..) {
+            let given = self.select(given);
             // One round of large events can fill the disk.
             self.watch_bound();
             self.watch_pressure(quota);

@@ -4,9 +4,9 @@
 use crate::clock::now_nano;
 use crate::error::CollectorError;
 use crate::gap;
+use crate::labels::LabelFilter;
 use crate::pipeline::{Pipeline, Signing};
 use crate::recording::{Recorded, Recorder, code_name, strip};
-use crate::shortening::{encoded_len, fit};
 use crate::spool::{Reopening, Spool, SpoolError};
 use crate::stats::SharedStats;
 use e2l_ledger::SenderHead;
@@ -95,7 +95,7 @@ impl Renewal {
     pub fn renew(
         &mut self,
         spool: &mut Spool,
-        (recorder, most): (&mut Recorder, usize),
+        (recorder, labels, most): (&mut Recorder, &LabelFilter, usize),
         stats: &SharedStats,
     ) -> Result<(), SpoolError> {
         let (sender, old) = (spool.sender().clone(), spool.incarnation());
@@ -142,9 +142,7 @@ impl Renewal {
                 Recorded::Bare { .. } => failures += 1,
             }
             // The limits may be others, too.
-            if !fit(event, most) {
-                *event = gap::too_large(event, encoded_len(event));
-            }
+            labels.fit(event, most);
             true
         };
         let statement = |recorded, left_out| {
@@ -233,7 +231,13 @@ impl Pipeline {
         self.unsynced = None;
         let most = self.options.limits.event_bytes;
         let began = Instant::now();
-        match block_in_place(|| renewal.renew(&mut self.spool, (&mut self.recorder, most), &self.stats)) {
+        match block_in_place(|| {
+            renewal.renew(
+                &mut self.spool,
+                (&mut self.recorder, &self.labels, most),
+                &self.stats,
+            )
+        }) {
             Err(error @ SpoolError::NoRoomForCopy(_)) => {
                 tracing::error!(alarm = true, %error, "the collector sends nothing for now");
                 self.stats.trouble_because(NO_ROOM, Some(error.to_string()));

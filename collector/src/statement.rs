@@ -3,10 +3,10 @@
 use e2l_ledger::event::{Event, EventKind, Observation};
 
 /// A statement: `collector` is `actor/collector/name`, `now_nano` the collector's clock, nanoseconds since the Unix epoch.
-pub fn statement<'a>(
+pub fn statement(
     collector: &str,
     action: &str,
-    attributes: impl IntoIterator<Item = (&'a str, String)>,
+    attributes: impl IntoIterator<Item = (impl Into<String>, String)>,
     now_nano: i64,
 ) -> Event {
     let attributes = attributes.into_iter();
@@ -14,7 +14,7 @@ pub fn statement<'a>(
         kind: EventKind::Collector,
         action: action.to_owned(),
         actor_id: collector.to_owned(),
-        attributes: attributes.map(|(name, value)| (name.to_owned(), value)).collect(),
+        attributes: attributes.map(|(name, value)| (name.into(), value)).collect(),
         scope: "local".to_owned(),
         time: now_nano / 1_000_000_000,
         time_nano: now_nano,

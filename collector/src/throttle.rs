@@ -1,15 +1,14 @@
 //! Keeps one customer's containers from using up the quota and the spool, which all customers share.
 //!
-//! Everything is recorded while there is room. When room runs out, a throttled container keeps only the events and labels that bills need.
+//! Everything is recorded while there is room. When room runs out, a throttled container keeps only the events that bills need.
 //!
 //! The allowance belongs to a container, not to a customer: only labels name the customer, who can choose them.
 //! Skipped events are counted in an attribute, not recorded as a gap. A gap would put the container's run time in
 //! doubt, so a flood would lower its own bill.
 
-use crate::shortening::{encoded_len, keep_billed_labels};
 use e2l_ledger::attributes::THROTTLED;
 use e2l_ledger::event::{Event, EventKind, Observation};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 /// Actions that are never skipped. Usage, bills and searches by name depend on them.
@@ -24,10 +23,6 @@ const BURST: u64 = 64 << 10;
 const RATE: u64 = 2 << 10;
 /// A throttled container still records one event in this time. That event is a sign of life, and brings the count to the ledger.
 const SAMPLE_EVERY: Duration = Duration::from_secs(300);
-/// Bytes for unbilled labels in a throttled container's first event. Ordinary containers keep all their labels.
-const FIRST_LABELS: usize = 8 << 10;
-/// Bytes for unbilled labels in each later event of a throttled container.
-const LATER_LABELS: usize = 256;
 /// Most containers that are tracked. Each takes about 150 bytes.
 const MOST_TRACKED: usize = 32_768;
 
@@ -57,9 +52,9 @@ impl Pressure {
 /// What becomes of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is recorded with all its labels.
+    /// It is recorded.
     Whole,
-    /// It is recorded, and its labels may be shortened.
+    /// It is recorded, and marked as throttled.
     Throttled,
     /// It is only counted.
     Skipped,
@@ -147,15 +142,9 @@ impl Throttle {
     }
 }
 
-/// Shortens the labels of a throttled event. `indexed` are the labels that the actors have agreed on.
-/// `is_known` says whether an earlier event has recorded the container.
-pub fn shorten(event: &mut Event, indexed: &BTreeSet<String>, is_known: bool) {
-    keep_billed_labels(event, indexed, if is_known { LATER_LABELS } else { FIRST_LABELS });
-}
-
 /// About how many bytes of the quota an event takes.
 pub fn cost(event: &Event) -> u64 {
-    encoded_len(event) as u64 + OVERHEAD
+    event.encoded_len() as u64 + OVERHEAD
 }
 
 fn is_essential(event: &Event) -> bool {

@@ -128,14 +128,10 @@ async fn labels_of_any_length_hide_neither_their_container_nor_others() {
         ["c1", "c2", "c3"]
     );
     for event in [&first, &others[0]] {
-        assert_eq!(
-            event.attributes["event2ledger.shortened"],
-            "1 shortened, 0 left out"
-        );
         assert_eq!(event.attributes["name"], "web");
-        assert!(event.encode().len() < 300_000);
+        assert!(event.encode().len() < 1000);
     }
-    assert!(!others[1].attributes.contains_key("event2ledger.shortened"));
+    assert_eq!(others[1].attributes["x"].len(), 9);
     troubles(&stats, str::is_empty).await;
 }
 

@@ -190,17 +190,6 @@ def overview(page, text):
     assert all(text in card.text for card in page.find(".card")[:3]), page.text()
 
 
-def left_out(page, actor, container):
-    page.go("/usage?last=24h&by=container")
-    page.says(f"What {actor} has recorded is left out")
-    assert "incomplete" in page.text() and "web" in page.text() and not page.find(".mark"), page.text()
-    page.shoot("left-out")
-    # The actor has recorded nothing of this container, so its page lacks nothing.
-    page.go(f"/container/{container}")
-    page.verified("another actor's container")
-    assert not page.complaints(), page.complaints()
-
-
 def large_tariff(page):
     page.go("/bills")
     page.check("large-tariff")
@@ -315,6 +304,6 @@ def times(page):
 if __name__ == "__main__":
     page = Page(sys.argv[1], sys.argv[2])
     try:
-        {"use": use, "lies": lies, "overview": overview, "left-out": left_out, "large-tariff": large_tariff, "times": times}[sys.argv[3]](page, *sys.argv[4:])
+        {"use": use, "lies": lies, "overview": overview, "large-tariff": large_tariff, "times": times}[sys.argv[3]](page, *sys.argv[4:])
     finally:
         page.browser.quit()

@@ -10,6 +10,7 @@ from contracts import Rejected
 DAY = 86_400 * 10 ** 9
 MAX_HEARTBEAT = 4096
 PROBES = ("exec_create", "exec_start", "exec_die", "health_status")
+ENGINE_ATTRIBUTES = "name image containerExitCode execDuration execID exitCode namespace oldName pid podId runtime signal".split()
 SHORTEST_STRETCH, LISTED_EVERY = 32, 256
 
 
@@ -27,6 +28,21 @@ class Stretch(collections.namedtuple("Stretch", "first last first_nano last_nano
     def is_due(self):
         """Whether a growing stretch is listed at this length."""
         return self.length().bit_count() == 1 or self.length() % LISTED_EVERY == 0
+
+
+def is_agreed(entries, key):
+    is_label = key not in ENGINE_ATTRIBUTES and not key.startswith("event2ledger.") and len(key.encode()) <= 128
+    return any(is_label and key.startswith(entry[:-1]) if entry.endswith("*") else key == entry for entry in entries)
+
+
+def placement(labels):
+    """The lists of a container's service and project."""
+    name, project = labels.get("com.docker.swarm.service.name"), labels.get("com.docker.stack.namespace")
+    if name:
+        services = {name, project and name.removeprefix(project + "_") or name}
+    else:
+        services, project = {labels.get("com.docker.compose.service")}, labels.get("com.docker.compose.project")
+    return [*(("service", "", service or None) for service in services), ("project", "", project or None)]
 
 
 def is_routine(event, subject):
@@ -91,10 +107,14 @@ class Events:
         note_routine(space, event, subject, history, position)
         days = min(event["time_nano"] // DAY, caller.time // DAY + 1)
         day = (datetime.date(1970, 1, 1) + datetime.timedelta(days)).isoformat()
-        if space.append(f"day/{day}".encode(), argument) == 0:
-            space.append(b"days", day.encode())
+        if space.append(f"day/{caller.actor}/{day}".encode(), argument) == 0:
+            if space.append(f"days/{caller.actor}".encode(), day.encode()) == 0:
+                space.append(b"actors", caller.actor.encode())
         for log in cls.indexes(space, event, subject, position):
             space.append(log, of.encode())
+        begun = space.length(f"of/host/{by}".encode()), space.length(f"collector/{by}".encode())
+        if position == 0 and (subject, begun) in (("container", (1, 0)), ("collector", (0, 1))):
+            space.append(f"collectors/{caller.actor}".encode(), f"{caller.actor}/collector/{caller.name}".encode())
         return b""
 
     @classmethod
@@ -107,11 +127,9 @@ class Events:
             yield f"of/short/{caller.actor}/{of.split('/')[-1][:12]}".encode()
         if is_first and subject == "container":
             yield f"of/host/{caller.actor}/{caller.name}".encode()
-        if is_first and subject == "collector":
-            yield f"collectors/{caller.actor}".encode()
-        known = [("name", "", "name"), ("image", "", "image"), ("service", "", "com.docker.swarm.service.name"),
-                 ("project", "", "com.docker.compose.project"), *(("label", f"{key}=", key) for key in space.label_keys)]
-        found = [f"of/{what}/{caller.actor}/{begin}".encode() + attributes[name].encode()[:256] for what, begin, name in known if name in attributes]
+        known = [("name", "", attributes.get("name")), ("image", "", attributes.get("image")), *placement(attributes),
+                 *(("label", f"{key}=", value) for key, value in attributes.items() if is_agreed(space.label_keys, key))]
+        found = [f"of/{what}/{caller.actor}/{begin}".encode() + value.encode()[:256] for what, begin, value in known if value is not None]
         names = found[:1] if "name" in attributes else []
         unfiled = f"unfiled/{caller.actor}/{caller.name}/{of}".encode()
         if event["kind"] == 0:
@@ -135,7 +153,7 @@ class Events:
     @staticmethod
     def is_described_anew(event):
         of_containerd, inferred = "/" in event["actor_id"], event["observation"] == 1
-        return (event["action"] == "create"
+        return (event["action"] in ("create", "labels")
                 or event["action"] == "start" and inferred or event["action"] == "update" and of_containerd)
 
     @classmethod

@@ -225,7 +225,6 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     office.does("provider", &["statement", "issue", "--tariff", "provider/shop"]);
     let listed = office.0.network.json("user", &["statement", "list"]);
     assert_eq!(listed[0]["state"], "accepted, corrected", "{listed}");
-    a_list_keeps_to_the_read_limit(&office);
     for (actor, number, total) in [
         ("provider", 1, "17.81"),
         ("provider", 2, "1.11"),
@@ -268,14 +267,5 @@ fn lies_are_refused(office: &Office, file: &Value, verify: &[&str]) {
         let text = said(&output);
         assert_eq!(output.status.code(), Some(1), "{place}: {text}");
         assert!(text.contains("NOT valid"), "{place}: {text}");
-    }
-}
-
-/// The recording actor of a tariff cannot make `statement list` read without a limit.
-fn a_list_keeps_to_the_read_limit(office: &Office) {
-    for limit in ["provider=1KiB", "provider=0"] {
-        let list = ["--read-limit", limit, "statement", "list"];
-        let listed = office.0.network.json("user", &list);
-        assert_eq!(listed[0]["state"], "accepted, corrections not known", "{listed}");
     }
 }

@@ -220,14 +220,6 @@ fn ends_while_a_page_listens(mut console: Console) {
     page.wait().unwrap();
 }
 
-/// Checks in a browser that a console with this read limit leaves an actor out of its usage, and shows another actor's container.
-pub fn console_leaves_out(network: &Network, limit: &str, (actor, container): (&str, &str)) {
-    use_console(
-        &Console::open(network, &["--read-limit", limit]),
-        &["left-out", actor, container],
-    );
-}
-
 /// Checks in a browser that a console with this checkpoint shows a text in its overview.
 pub fn overview_says(network: &Network, checkpoint: &str, text: &str) {
     use_console(

@@ -97,6 +97,30 @@ fn an_edited_database_is_found_out_and_mended_while_the_demo_runs() {
     assert_eq!(wrong.status.code(), Some(2), "{}", said(&wrong));
 }
 
+#[test]
+fn a_recording_that_cannot_be_used_ends_the_demo_with_its_line() {
+    let root = tempfile::tempdir().unwrap();
+    let good = include_str!("attribution/stack.jsonl");
+    std::fs::write(
+        root.path().join("events"),
+        format!("{good}2026-11-01T10:00:00Z container start\n"),
+    )
+    .unwrap();
+    let mut demo = Demo::start(root.path(), "demo", "replay:events");
+    let ended = wait_until("the demo ends", STARTS_WITHIN, || {
+        demo.process.try_wait().unwrap()
+    });
+    let log = std::fs::read_to_string(root.path().join("demo.log")).unwrap();
+    let log = Vec::from_iter(log.split_whitespace()).join(" ");
+    assert!(
+        !ended.success()
+            && log.contains("line 3")
+            && log.contains("10:00:00Z container start")
+            && log.contains("--format"),
+        "{log}"
+    );
+}
+
 /// The first block of commands in a document.
 fn commands_of(document: &Path) -> String {
     let text = std::fs::read_to_string(document).unwrap();

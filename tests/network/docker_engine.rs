@@ -1,6 +1,6 @@
 //! A real engine: what it emits is on all three ledgers once, in its order, as an independent recording has it.
 
-use e2l_tests::{Docker, Network, skip, wait_until};
+use e2l_tests::{Docker, Network, free_addresses, skip, wait_until};
 use serde_json::Value;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -10,9 +10,6 @@ fn identity(kind: &str, action: &str, id: &str, attributes: &Value, time_nano: &
     format!("{kind} {action} {id} {attributes} {time_nano}")
 }
 
-/// How the long label ends where it is shortened, which it is in the events of an `exec`.
-const CUT: &str = "xxxxxxxx…";
-
 #[test]
 fn containers_handled_by_hand_are_on_every_ledger() {
     let Some(docker) = Docker::reachable() else {
@@ -21,7 +18,8 @@ fn containers_handled_by_hand_are_on_every_ledger() {
             "no Docker engine answers",
         );
     };
-    let network = Network::start(1);
+    let mut network = Network::laid_out(&free_addresses(), 1, &["--label", "weird", "--label", "long"]);
+    network.start_peers();
     let recording = network.root().join("recording.jsonl");
     let file = std::fs::File::create(&recording).unwrap();
     let mut reference = Command::new("docker")
@@ -91,9 +89,8 @@ fn containers_handled_by_hand_are_on_every_ledger() {
             };
             let (actor, id) = (&event["Actor"], event["Actor"]["ID"].as_str().unwrap());
             let mut attributes = actor["Attributes"].clone();
-            if action.starts_with("exec_") {
-                attributes["long"] = CUT.into();
-                attributes["event2ledger.shortened"] = "1 shortened, 0 left out".into();
+            if let Some(long) = attributes.get_mut("long") {
+                *long = format!("{}…", "x".repeat(509)).into();
             }
             identity("container", &action, id, &attributes, &event["timeNano"])
         })
@@ -111,18 +108,11 @@ fn containers_handled_by_hand_are_on_every_ledger() {
             .iter()
             .map(|event| {
                 let text = |name: &str| event[name].as_str().unwrap();
-                let mut attributes = event["attributes"].clone();
-                if attributes["long"]
-                    .as_str()
-                    .is_some_and(|label| label.ends_with(CUT))
-                {
-                    attributes["long"] = CUT.into();
-                }
                 identity(
                     text("type"),
                     text("action"),
                     text("actor_id"),
-                    &attributes,
+                    &event["attributes"],
                     &event["time_nano"],
                 )
             })
@@ -150,8 +140,11 @@ fn containers_handled_by_hand_are_on_every_ledger() {
         let died = died.unwrap_or_else(|| panic!("its labels hide a container's end: {events:?}"));
         let attributes = &died["attributes"];
         assert_eq!(
-            (&died["facts"]["exit_code"], &attributes["event2ledger.shortened"]),
-            (&3.into(), &"6 shortened, 0 left out".into())
+            (
+                &died["facts"]["exit_code"],
+                &attributes["event2ledger.labels_left_out"]
+            ),
+            (&3.into(), &"6".into())
         );
         assert!(!attributes["name"].as_str().unwrap().is_empty());
     }

@@ -133,7 +133,7 @@ fn three_actors_found_a_network_that_bills_and_no_key_leaves_its_machine() {
         "user has no peer",
         "Contract billing",
         "Contract eventdb",
-        "Labels for tariffs: customer",
+        "Recorded labels: customer",
     ] {
         assert!(shown[0].contains(part), "{}", shown[0]);
     }

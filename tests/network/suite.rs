@@ -4,6 +4,7 @@
 
 mod adversary;
 mod agreement;
+mod attribution;
 mod audits;
 mod bench;
 mod billing;

@@ -3,15 +3,14 @@
 use crate::event2ledger::ledger::types::RejectionKind;
 use crate::event2ledger::ledger::{logs, state};
 use crate::{CallContext, Rejection, index, reject, routine};
-use e2l_event::logs::{DAYS, MAX_HEARTBEAT, Recording, heartbeat_key, of_day};
+use e2l_event::logs::{ACTORS, MAX_HEARTBEAT, Recording, days, heartbeat_key, of_day};
+use e2l_event::report::Heartbeat;
 use e2l_event::{Day, Event, EventError, EventKind, Glance, Subject};
 
-/// Action of a collector's statement that it is there.
-const HEARTBEAT: &str = "heartbeat";
 /// Longest action of a service, bytes: it is part of a key.
 const MAX_SERVICE_ACTION: usize = 256;
 
-/// Checks the event and appends it to the history that its collector keeps of whom it is about, and to the log of its day. The
+/// Checks the event and appends it to the history that its collector keeps of whom it is about, and to its actor's log of the day. The
 /// host keeps the bytes once, as part of the transaction, with the transaction's id and its sender's CommonName. Of a service's
 /// event each manager of a Swarm reports the same occurrence: the first counts, the others are witnesses.
 pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
@@ -25,7 +24,7 @@ pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, R
     speaks_for_itself(context, &event)?;
     match (event.kind, event.subject) {
         (EventKind::Service, _) => occurs_once(context, &event)?,
-        (EventKind::Collector, Subject::Collector { .. }) if event.action == HEARTBEAT => {
+        (EventKind::Collector, Subject::Collector { .. }) if event.action == Heartbeat::ACTION => {
             keep_heartbeat(context, argument);
         }
         _ => {}
@@ -36,8 +35,9 @@ pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, R
     let position = logs::append_argument(&history, 0, length);
     routine::note(context, &event, &history, position);
     let day = Day::filed(event.time_nano, context.block_time_nano);
-    if logs::append_argument(&of_day(day), 0, length) == 0 {
-        logs::append(DAYS, &day.text());
+    let begins_day = logs::append_argument(&of_day(&context.actor, day), 0, length) == 0;
+    if begins_day && logs::append(&days(&context.actor), &day.text()) == 0 {
+        logs::append(ACTORS, context.actor.as_bytes());
     }
     index::note(context, &event, position);
     Ok(Vec::new())

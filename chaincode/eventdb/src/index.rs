@@ -3,17 +3,14 @@
 
 use crate::CallContext;
 use crate::event2ledger::ledger::{logs, network, state};
-use e2l_event::logs::{Index, collectors, recorded};
+use e2l_event::labels::{Placement, RELABEL_ACTION, is_agreed};
+use e2l_event::logs::{Index, Recording, collectors, recorded};
 use e2l_event::{EventKind, Glance, Observation, Subject};
 
 /// Attribute with a container's or service's name.
 const NAME: &str = "name";
 /// Attribute with a container's image.
 const IMAGE: &str = "image";
-/// Labels that Swarm and Docker Compose give their containers. Whoever starts one by hand can write them.
-const SWARM_SERVICE: &str = "com.docker.swarm.service.name";
-const PROJECT: &str = "com.docker.compose.project";
-
 /// Files the id of whom an event is about where the event says something new of it. `position` is that of the event in its history. An
 /// event that says nothing new costs no look at the state, which would be a quarter of all that it costs.
 pub fn note(context: &CallContext, event: &Glance, position: u64) {
@@ -26,11 +23,17 @@ pub fn note(context: &CallContext, event: &Glance, position: u64) {
         file(&recorded(event.actor_id));
         file_under(Index::Short(id));
     }
-    if is_first && matches!(event.subject, Subject::Container(_)) {
-        file_under(Index::Host(&context.sender));
-    }
-    if is_first && matches!(event.subject, Subject::Collector { .. }) {
-        file(&collectors(&context.actor));
+    let (actor, collector) = (context.actor.as_str(), context.sender.as_str());
+    let own = Recording::Collector { actor, collector };
+    // A collector is listed with its first container or its first report, whichever comes first.
+    let is_new_collector = is_first
+        && match event.subject {
+            Subject::Container(_) => file_under(Index::Host(collector)) == 0 && logs::length(&own.log()) == 0,
+            Subject::Collector { .. } => logs::length(&Index::Host(collector).log(actor)) == 0,
+            Subject::Service(_) => false,
+        };
+    if is_new_collector {
+        logs::append(&collectors(actor), own.id().as_bytes());
     }
     let belongs_to = match event.kind {
         EventKind::Container => of_container(context, event, position),
@@ -72,6 +75,7 @@ fn is_described_anew(event: &Glance) -> bool {
         "create" => true,
         // It may follow a gap.
         "start" => event.observation == Observation::Inferred,
+        RELABEL_ACTION => true,
         "update" => event.subject.is_of_containerd(),
         _ => false,
     }
@@ -104,19 +108,19 @@ fn of_name<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
 
 /// The lists of all that a container with an event's attributes belongs to.
 fn belongs_to<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
+    let attributes = Vec::from_iter(event.attributes());
+    let attribute = |wanted: &str| Some(attributes[attributes.binary_search_by_key(&wanted, |pair| pair.0).ok()?].1);
+    let placement = Placement::of(attribute);
+    let other_name = placement.swarm_service.filter(|name| Some(*name) != placement.service);
+    let fixed = [
+        attribute(NAME).map(Index::Name),
+        attribute(IMAGE).map(Index::Image),
+        placement.service.map(Index::Service),
+        other_name.map(Index::Service),
+        placement.project.map(Index::Project),
+    ];
     let agreed = network::label_keys();
-    let mut found = Vec::new();
-    for (name, value) in event.attributes() {
-        found.extend(match name {
-            NAME => Some(Index::Name(value)),
-            IMAGE => Some(Index::Image(value)),
-            SWARM_SERVICE => Some(Index::Service(value)),
-            PROJECT => Some(Index::Project(value)),
-            _ => None,
-        });
-        if agreed.iter().any(|key| key == name) {
-            found.push(Index::Label { key: name, value });
-        }
-    }
-    found
+    let labels = attributes.iter().filter(|(key, _)| is_agreed(&agreed, key));
+    let labels = labels.map(|&(key, value)| Index::Label { key, value });
+    fixed.into_iter().flatten().chain(labels).collect()
 }

@@ -38,7 +38,7 @@ const FUNCTIONS: [(&str, FunctionKind, ArgumentEncoding, &str); 3] = [
         "queryAllEvents",
         FunctionKind::Query,
         ArgumentEncoding::Json,
-        "All events of a day in ledger order: {\"day\": \"2026-12-19\", \"from\": 0, \"limit\": 100}.",
+        "All events of a day in ledger order: {\"day\": \"2026-12-19\", \"actor\": \"provider\", \"from\": 0, \"limit\": 100}.",
     ),
 ];
 

@@ -3,10 +3,10 @@
 use crate::event2ledger::ledger::logs;
 use crate::event2ledger::ledger::types::LogEntry;
 use crate::{CallContext, Rejection, reject};
-use e2l_event::logs::{DAYS, Recording, of_day, recorded};
+use e2l_event::logs::{ACTORS, Recording, days, of_day, recorded};
 use e2l_event::{Day, Event, Facts, Subject};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Most events in one page.
 const MAX_LIMIT: u32 = 1000;
@@ -21,7 +21,7 @@ const NAMED: u32 = 10;
 /// How `getHistory` is asked.
 const HISTORY_LIKE: &str = "{\"id\": \"...\", \"collector\": \"ACTOR/NAME\", \"from\": 0, \"limit\": 100}";
 /// How `queryAllEvents` is asked.
-const ALL_LIKE: &str = "{\"day\": \"2026-12-19\", \"from\": 0, \"limit\": 100}";
+const ALL_LIKE: &str = "{\"day\": \"2026-12-19\", \"actor\": \"provider\", \"from\": 0, \"limit\": 100}";
 
 fn default_limit() -> u32 {
     100
@@ -42,6 +42,7 @@ struct HistoryArgument {
 #[serde(deny_unknown_fields)]
 struct AllArgument {
     day: Option<String>,
+    actor: Option<String>,
     #[serde(default)]
     from: u64,
     #[serde(default = "default_limit")]
@@ -112,10 +113,7 @@ pub fn get_history(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         }
         (None, _) => only_recording(&argument.id, subject)?,
     };
-    let entries = match log {
-        Some(log) => Entries::read(&log, argument.from, argument.limit)?,
-        None => Entries::none(argument.limit)?,
-    };
+    let entries = Entries::read(log.as_slice(), argument.from, argument.limit)?;
     json(&entries.page(argument.from))
 }
 
@@ -136,7 +134,7 @@ fn only_recording(id: &str, subject: Subject) -> Result<Option<Vec<u8>>, Rejecti
     )))
 }
 
-/// The events of one day of UTC; without one, of the newest that has any, up to the day of the newest block: events of a clock that
+/// The events of one day of UTC, of one actor or of all. Without a day, those of the newest that has any, up to the day of the newest block: events of a clock that
 /// is ahead are found by `after`.
 pub fn query_all_events(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     let argument = if argument.is_empty() { b"{}" } else { argument };
@@ -144,15 +142,15 @@ pub fn query_all_events(context: &CallContext, argument: &[u8]) -> Result<Vec<u8
     let wanted = argument.day.as_deref().map(|text| {
         Day::parse(text).ok_or_else(|| reject(format!("`day` is `{text}`; it must be a day like 2026-12-19")))
     });
-    let days = days();
+    let actors = argument.actor.map_or_else(|| texts(ACTORS), |actor| vec![actor]);
+    let days = actors.iter().flat_map(|actor| texts(&days(actor)));
+    let days = BTreeSet::from_iter(days.filter_map(|day| Day::parse(&day)));
     let today = Day::of(context.block_time_nano);
     let newest = || days.iter().copied().filter(|day| *day <= today).max();
     let first = || days.iter().copied().min();
     let day = wanted.transpose()?.or_else(newest).or_else(first);
-    let entries = match day {
-        Some(day) => Entries::read(&of_day(day), argument.from, argument.limit)?,
-        None => Entries::none(argument.limit)?,
-    };
+    let logs = Vec::from_iter(day.iter().flat_map(|day| actors.iter().map(|actor| of_day(actor, *day))));
+    let entries = Entries::read(&logs, argument.from, argument.limit)?;
     let beside = |found: Option<&Day>| found.map(Day::to_string);
     json(&DayPage {
         before: beside(days.iter().filter(|other| Some(**other) < day).max()),
@@ -162,21 +160,11 @@ pub fn query_all_events(context: &CallContext, argument: &[u8]) -> Result<Vec<u8
     })
 }
 
-/// The days that have events, in the order in which they came.
-fn days() -> Vec<Day> {
-    let mut days = Vec::new();
-    loop {
-        let found = logs::read(DAYS, days.len() as u64, MAX_LIMIT);
-        let is_last = (found.len() as u32) < MAX_LIMIT;
-        // Nothing else is appended there.
-        days.extend(found.iter().map(|entry| {
-            let text = std::str::from_utf8(&entry.value).unwrap_or_default();
-            Day::parse(text).unwrap_or(Day::of(0))
-        }));
-        if is_last {
-            return days;
-        }
-    }
+/// All entries of a log of names.
+pub fn texts(log: &[u8]) -> Vec<String> {
+    let pages = (0..logs::length(log)).step_by(MAX_LIMIT as usize);
+    let entries = pages.flat_map(|from| logs::read(log, from, MAX_LIMIT));
+    entries.map(|entry| String::from_utf8_lossy(&entry.value).into_owned()).collect()
 }
 
 pub fn parse<'a, T: Deserialize<'a>>(argument: &'a [u8], expected: &str) -> Result<T, Rejection> {
@@ -188,49 +176,88 @@ fn json(answer: &impl Serialize) -> Result<Vec<u8>, Rejection> {
     serde_json::to_vec(answer).map_err(|error| reject(error.to_string()))
 }
 
-/// Entries of a log of events.
+/// A position in one log of a [`Merge`].
+struct Cursor<'a> {
+    log: &'a [u8],
+    /// The positions that are not read yet.
+    unread: std::ops::Range<u64>,
+    /// Entries that are read, and not taken yet.
+    buffer: VecDeque<LogEntry>,
+}
+
+/// Several logs as one, in the order of the ledger.
+struct Merge<'a>(Vec<Cursor<'a>>);
+
+impl<'a> Merge<'a> {
+    fn of(logs: &'a [Vec<u8>]) -> Self {
+        let cursors = logs.iter().map(|log| Cursor {
+            log,
+            unread: 0..logs::length(log),
+            buffer: VecDeque::new(),
+        });
+        Self(cursors.collect())
+    }
+
+    /// Skips the first `count` entries, with a logarithmic number of reads.
+    fn skip(&mut self, mut count: u64) {
+        loop {
+            self.0.retain(|cursor| !cursor.unread.is_empty());
+            // Each log offers an equal share. The share that ends first lies wholly within the entries to skip.
+            let share = (count / self.0.len().max(1) as u64).max(1);
+            let end = |cursor: &Cursor| cursor.unread.end.min(cursor.unread.start.saturating_add(share));
+            let place = |cursor: &&mut Cursor| logs::read(cursor.log, end(cursor) - 1, 1).first().map(place);
+            let Some(first) = self.0.iter_mut().filter(|_| count > 0).min_by_key(place) else {
+                return;
+            };
+            let skipped = end(first) - first.unread.start;
+            first.unread.start += skipped;
+            count -= skipped;
+        }
+    }
+
+    /// The next entry. It reads at most `stride` entries of a log ahead.
+    fn next(&mut self, stride: u32) -> Option<LogEntry> {
+        for cursor in self.0.iter_mut().filter(|cursor| cursor.buffer.is_empty() && !cursor.unread.is_empty()) {
+            cursor.buffer = logs::read(cursor.log, cursor.unread.start, stride).into();
+            cursor.unread.start += cursor.buffer.len() as u64;
+        }
+        let waiting = self.0.iter_mut().filter(|cursor| !cursor.buffer.is_empty());
+        waiting.min_by_key(|cursor| cursor.buffer.front().map(place))?.buffer.pop_front()
+    }
+}
+
+fn place(entry: &LogEntry) -> (u64, u32) {
+    (entry.height, entry.index)
+}
+
+/// One page of the events of some logs.
 struct Entries {
     total: u64,
     found: Vec<(LogEntry, Event)>,
 }
 
 impl Entries {
-    /// Of a log that there is not.
-    fn none(limit: u32) -> Result<Self, Rejection> {
+    /// Reads as many as a page takes. `from` and the entries' positions count the entries of all logs together.
+    fn read(logs: &[Vec<u8>], from: u64, limit: u32) -> Result<Self, Rejection> {
         check_limit(limit)?;
-        Ok(Self {
-            total: 0,
-            found: Vec::new(),
-        })
-    }
-
-    /// From a position on, as many as a page takes.
-    fn read(log: &[u8], from: u64, limit: u32) -> Result<Self, Rejection> {
-        check_limit(limit)?;
-        let total = logs::length(log);
-        let mut entries: Vec<(LogEntry, Event)> = Vec::new();
-        let mut bytes = 0;
-        'pages: while (entries.len() as u32) < limit {
-            let wanted = STRIDE.min(limit - entries.len() as u32);
-            let found = logs::read(log, from.saturating_add(entries.len() as u64), wanted);
-            if found.is_empty() {
+        let mut merge = Merge::of(logs);
+        let total = merge.0.iter().map(|cursor| cursor.unread.end).sum();
+        merge.skip(from);
+        let stride = (STRIDE / merge.0.len().max(1) as u32).max(1);
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        while let left @ 1.. = limit - found.len() as u32
+            && let Some(entry) = merge.next(stride.min(left))
+        {
+            bytes += entry.value.len();
+            if bytes > MAX_PAGE_BYTES && !found.is_empty() {
                 break;
             }
-            for entry in found {
-                bytes += entry.value.len();
-                if bytes > MAX_PAGE_BYTES && !entries.is_empty() {
-                    break 'pages;
-                }
-                let event = Event::decode(&entry.value).map_err(|error| {
-                    reject(format!(
-                        "the entry at position {} is unreadable: {error}",
-                        entry.position
-                    ))
-                })?;
-                entries.push((entry, event));
-            }
+            let position = from + found.len() as u64;
+            let event = Event::decode(&entry.value)
+                .map_err(|error| reject(format!("the entry at position {position} is unreadable: {error}")))?;
+            found.push((LogEntry { position, ..entry }, event));
         }
-        Ok(Self { total, found: entries })
+        Ok(Self { total, found })
     }
 
     fn page(&self, from: u64) -> Page<'_> {

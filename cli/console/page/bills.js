@@ -72,8 +72,6 @@ function tariff(one) {
       [`Until (${zone()})`, (row) => stamp(row.until), "minor"],
       ["Its issuer asks for", (row) => [name(row.total), ` ${one.currency}`], "right"],
     ], one.statements, "No statement was issued yet."),
-    one.over_read_limit && note("It is not known which statements are corrected, because what ", name(one.over_read_limit),
-      " has recorded is over the read limit."),
     versions.map((terms) => prices(terms, terms.version === one.agreed)),
     one.open && command(`e2l tariff agree ${one.tariff} --version ${one.open}`),
     one.excluded.map(excluded),

@@ -63,10 +63,9 @@ function life(containers, events) {
   ];
 }
 
-function report({ id, recordings, more, containers, is_partial: isPartial }, title) {
+function report({ id, recordings, more, containers }, title) {
   // The first recording describes it: any other actor's collector may say what it likes about the same id.
   const events = recordings[0]?.events ?? [];
-  if (!events.length && isPartial) return note("No actor that was read has recorded anything about ", name(id), ".");
   if (!events.length) return note("Nobody has recorded anything about ", name(id), ".");
   const { name: called, image, ...labels } = events.findLast((event) => event.attributes.name)?.attributes ?? {};
   title.replaceChildren(name(called || shortId(id)));
@@ -90,8 +89,7 @@ async function load(id, options) {
   const runs = await ask({ ask: "runs", since: 0, until: Date.now() + DAY, of: `container=${id}` }, options);
   // The filter also finds containers that are named like this id.
   const containers = runs.answer.containers.filter((one) => one.container === id);
-  const older = runs.verified.height < history.verified.height ? runs.verified : history.verified;
-  const verified = { ...older, left_out: [...new Set([...history.verified.left_out, ...runs.verified.left_out])] };
+  const verified = runs.verified.height < history.verified.height ? runs.verified : history.verified;
   return { answer: { ...history.answer, containers }, verified };
 }
 

@@ -18,7 +18,7 @@ function results({ ids, transaction, has_more, is_partial }, text, go) {
       [`Recorded (${zone()})`, (hit) => stamp(hit.time)],
     ], ids, "Nothing was found."),
     has_more && note("Only the newest results of each actor are shown."),
-    is_partial && note("Only recent events were searched for this beginning. A whole name, or 12 characters of an id, finds older ones too."),
+    is_partial && note("Only recent events were searched for the beginning of a name. A whole name finds older ones too."),
   ];
 }
 

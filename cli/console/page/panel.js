@@ -44,17 +44,15 @@ function showProof({ height, newest, time, block, endorsed_by, voters, busy }) {
 
 // Updates a card's mark in place, so that it keeps the keyboard's focus.
 function setMark(mark, verified) {
-  const flaw = verified?.height < verified?.newest ? "outdated" : verified?.left_out?.length > 0 && "incomplete";
+  const flaw = verified?.height < verified?.newest && "outdated";
   mark.disabled = !verified;
   mark.className = `verdict ${flaw ? `${flaw} warn` : verified ? "mark" : "soft"}`;
   mark.textContent = verified ? `${flaw || "verified"} · block ${verified.height}` : "not verified";
   mark.onclick = () => showProof(verified);
 }
 
-// Names the actors whose recordings an answer lacks.
-const leftOut = (actors = []) => actors.map((actor) => h("p", { class: "warn" },
-  "What ", name(actor), " has recorded is left out, because of the read limit. To allow more, start the console with ",
-  h("code", {}, `--read-limit ${actor}=2GiB`), "."));
+// Says whose recordings count, if the console was started with `--recorded-by`.
+const recordedBy = (member) => member && note("Only what ", name(member), " has recorded.");
 
 const failure = (error) => h("div", { class: "failed", role: "alert" },
   h("strong", { class: "bad" }, error.unproven ? "NOT VERIFIED" : "This cannot be shown"),
@@ -88,7 +86,7 @@ export function panel(title, { signal, load, draw, live = false, after, preview 
     try {
       const { answer, verified } = await load({ signal, progress });
       if (signal.aborted) return;
-      replace(body, [leftOut(verified?.left_out), draw(answer)]);
+      replace(body, [draw(answer), recordedBy(verified?.recorded_by)]);
       setMark(mark, verified);
       rest = Math.max(REST, 4 * (verified?.busy ?? 0));
     } catch (error) {
@@ -106,7 +104,7 @@ export function panel(title, { signal, load, draw, live = false, after, preview 
   function showPreview(answer) {
     if (!body.querySelector(".waits")) return;
     const source = note(`As of block ${answer.height}, ${stamp(Date.parse(answer.time))} ${zone()}. `, h("code", {}, "e2l"), " has checked this; the page has not yet.");
-    body.prepend(h("div", { class: "preview" }, leftOut(answer.left_out), draw(answer), source));
+    body.prepend(h("div", { class: "preview" }, draw(answer), source));
   }
 
   const progress = (bytes) => (mark.textContent = `verifying… ${Math.round(bytes / 1e6)} MB`);

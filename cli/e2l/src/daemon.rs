@@ -158,6 +158,27 @@ impl Daemon {
         }
     }
 
+    /// The error that it has ended with: the last line of its log that begins with `error:`.
+    pub fn last_error(&self) -> Option<CliError> {
+        let log = std::fs::read_to_string(&self.spec.log).ok()?;
+        let error = log
+            .lines()
+            .rev()
+            .take(LOG_LINES)
+            .find_map(|line| line.strip_prefix("error: "))?;
+        Some(CliError::usage(
+            format!(
+                "{} has failed: {}",
+                self.spec.name,
+                crate::output::sanitise(error)
+            ),
+            format!(
+                "correct that and start again; its log is {}",
+                self.spec.log.display()
+            ),
+        ))
+    }
+
     fn ended_early(&self, status: std::io::Result<ExitStatus>) -> CliError {
         let how = status.map_or_else(|error| error.to_string(), describe);
         let tail = log_tail(&self.spec.log);

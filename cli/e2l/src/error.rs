@@ -138,6 +138,10 @@ impl From<Unproven> for CliError {
                 format!("the answer is not proven: {error}"),
                 "ask again a little later, or another actor's peer with --actor NAME",
             ),
+            error @ Unproven::TooLarge(_) => Self::not_proven(
+                error.to_string(),
+                "ask for less, such as a shorter period or one actor's recordings (--recorded-by, --collector), or raise --read-limit",
+            ),
             error @ Unproven::NoEvent(_) => Self::usage(error, "name the events contract with --chaincode"),
             error @ Unproven::Unlinked(_) => Self::refused(
                 error,

@@ -2,7 +2,7 @@
 
 use crate::output::{Cell, Column, Style, Table, Terminal, clock, short_id, short_stamp, span, stamp};
 use e2l_ledger::ValidationCode;
-use e2l_ledger::attributes::{OOM, SHORTENED, THROTTLED};
+use e2l_ledger::attributes::{OOM, PROBES, THROTTLED};
 use e2l_reader::EventRecord;
 use std::time::Duration;
 
@@ -241,8 +241,8 @@ fn particulars(event: &EventRecord) -> Vec<String> {
             .filter(|_| event.r#type == "collector")
             .map(str::to_owned),
     );
-    if let Some(shortened) = attribute(SHORTENED) {
-        parts.push(format!("labels: {shortened}"));
+    if let Some(probes) = attribute(PROBES) {
+        parts.push(format!("{probes} health probes before"));
     }
     if let Some(image) = attribute("image") {
         // A digest behind the tag is 71 characters that nobody reads in a table.

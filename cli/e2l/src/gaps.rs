@@ -2,6 +2,7 @@
 
 use crate::output::{short_id, stamp};
 use e2l_ledger::event::Subject;
+use e2l_ledger::event::report::Gap;
 use e2l_reader::{EventRecord, GAPS_OF_ACTOR};
 use std::collections::BTreeMap;
 
@@ -65,13 +66,12 @@ impl Gaps {
 }
 
 fn words(event: &EventRecord) -> String {
-    let attribute = |name: &str| event.attributes.get(name).map(String::as_str);
-    let moment = |name: &str| attribute(name).and_then(|text| text.parse::<i64>().ok());
-    let when = match (moment("from"), moment("to")) {
+    let gap = Gap::from_attributes(&event.attributes);
+    let when = match (gap.from, gap.to) {
         (Some(from), Some(to)) => format!("from {} to {} UTC", stamp(from), stamp(to)),
         _ => format!("at {} UTC", stamp(event.time_nano)),
     };
-    let reason = crate::output::sanitise(attribute("reason").unwrap_or("no reason is given"));
+    let reason = crate::output::sanitise(gap.reason.as_deref().unwrap_or(gap.kind().as_str()));
     let who = event.collector.as_deref().unwrap_or(&event.sender);
     // One that is about all that the collector watches has the collector's own id.
     let whom = match Subject::of(&event.actor_id) {

@@ -8,7 +8,7 @@ use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::proof::{FinalHeader, LogPageProof};
-use e2l_reader::{Budget, EventRecord, Gatherer, LogRead, ReadLimit, Shelf, SwarmLog, decoded_size};
+use e2l_reader::{EventRecord, Gatherer, LogRead, MemoryUse, Shelf, SwarmLog, decoded_size};
 use std::sync::Arc;
 
 /// Reads what one chaincode keeps.
@@ -18,16 +18,15 @@ pub struct Reader<'a> {
     chaincode: String,
     verify: bool,
     shelf: Option<CacheShelf>,
-    budget: Arc<Budget>,
+    /// What the histories that it has returned take together.
+    memory: Arc<MemoryUse>,
     keeps_proofs: bool,
 }
 
-/// All entries of a log, except those of actors that the read limit leaves out.
+/// All entries of a log.
 pub struct WholeLog {
     /// The entries, in order.
     pub entries: Vec<LogEntry>,
-    /// Whether the read limit has left any out.
-    pub is_cut: bool,
     /// As of which height.
     pub height: u64,
     /// Time of that block, nanoseconds since the Unix epoch.
@@ -59,11 +58,6 @@ pub struct History {
 }
 
 impl History {
-    /// The actor that has recorded it.
-    pub fn actor(&self) -> &str {
-        Recording::of_log(&self.log).map_or("", Recording::actor)
-    }
-
     /// Who has recorded it.
     pub fn recorder(&self) -> String {
         Recording::of_log(&self.log).map_or_else(String::new, Recording::recorder)
@@ -78,7 +72,7 @@ impl<'a> Reader<'a> {
             chaincode: chaincode.to_owned(),
             verify,
             shelf: verify.then(|| CacheShelf::new(&session.network(), chaincode)),
-            budget: session.budget(None),
+            memory: Arc::new(MemoryUse::within(session.read_limit())),
             keeps_proofs: false,
         }
     }
@@ -90,22 +84,6 @@ impl<'a> Reader<'a> {
             keeps_proofs: true,
             ..self
         }
-    }
-
-    /// Reads within another budget than the session's usual one.
-    pub fn within(self, budget: Arc<Budget>) -> Self {
-        Self { budget, ..self }
-    }
-
-    /// Lifts the read limit of an actor, which is given as `ACTOR` or `ACTOR/NAME`. The budget begins anew.
-    pub fn trusting(self, member: &str) -> Self {
-        let limit = self.session.read_limit().trusting(member);
-        self.within(Arc::new(Budget::new(limit)))
-    }
-
-    /// This reader's budget. It names the actors that were left out.
-    pub fn budget(&self) -> &Budget {
-        &self.budget
     }
 
     /// Lends out a gatherer that uses the cache and shows its progress.
@@ -120,31 +98,28 @@ impl<'a> Reader<'a> {
         Ok(read(self.gatherer(&verifier, &progress)).await?)
     }
 
-    /// A gatherer that uses this reader's cache and budget.
+    /// A gatherer that uses this reader's cache.
     pub fn gatherer<'g>(
         &'g self,
         verifier: &'g Verifier,
         progress: &'g (dyn Fn(&'static str, u64, u64) + Sync),
     ) -> Gatherer<'g, LedgerClient> {
-        Gatherer::new(verifier, &self.chaincode, self.shelf(), progress).within(Arc::clone(&self.budget))
+        Gatherer::new(verifier, &self.chaincode, self.shelf(), progress)
     }
 
     fn shelf(&self) -> Option<&dyn Shelf> {
         self.shelf.as_ref().map(|shelf| shelf as &dyn Shelf)
     }
 
-    /// A log, and whether it has all entries.
-    async fn read(&self, log: &[u8]) -> CliResult<(LogRead, bool)> {
+    async fn read(&self, log: &[u8]) -> CliResult<LogRead> {
         let verifier = self.verifier()?;
-        let (read, is_whole) = verifier
-            .cached_log(&self.chaincode, log, &self.budget, self.shelf())
-            .await?;
-        if !(self.keeps_proofs && is_whole) {
-            return Ok((read, is_whole));
+        let read = verifier.cached_log(&self.chaincode, log, self.shelf()).await?;
+        if !self.keeps_proofs {
+            return Ok(read);
         }
-        // The first reading has shown that the log fits into memory.
+        // The first reading has shown that the log is within the read limit.
         drop(read);
-        Ok((verifier.log(&self.chaincode, log).await?, true))
+        Ok(verifier.log(&self.chaincode, log).await?)
     }
 
     /// On whose behalf.
@@ -162,26 +137,12 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// No peer answers; what it answers is incomplete, or not proven.
     pub async fn log(&self, log: &[u8]) -> CliResult<WholeLog> {
-        let (read, is_whole) = self.read(log).await?;
-        Ok(WholeLog {
-            is_cut: !is_whole,
-            ..self.whole(read)
-        })
-    }
-
-    /// The newest entries of a list, so many at least if there are; what is before them is left out.
-    ///
-    /// # Errors
-    /// As for [`Reader::log`].
-    pub async fn newest(&self, log: &[u8], least: u64) -> CliResult<WholeLog> {
-        let verifier = self.verifier()?;
-        Ok(self.whole(verifier.newest_of_log(&self.chaincode, log, least).await?))
+        Ok(self.whole(self.read(log).await?))
     }
 
     fn whole(&self, read: LogRead) -> WholeLog {
         WholeLog {
             entries: read.entries,
-            is_cut: false,
             height: read.block.header.height,
             time_nano: read.block.header.time_nano,
             proof: self.verify.then_some(LogProof {
@@ -215,33 +176,27 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// As for [`Reader::history`].
-    pub async fn swarm_log(&self, log: &[u8], limit: &ReadLimit) -> CliResult<SwarmLog> {
+    pub async fn swarm_log(&self, log: &[u8]) -> CliResult<SwarmLog> {
         Ok(self
             .verifier()?
-            .swarm_log(&self.chaincode, log, limit, self.shelf())
+            .swarm_log(&self.chaincode, log, self.shelf())
             .await?)
     }
 
-    /// A log of events; `None` if the read limit leaves its actor out. All histories that one reader returns share the limit.
+    /// A log of events. All histories that one reader returns share the read limit.
     ///
     /// # Errors
     /// As for [`Reader::log`]; it holds something else than events.
-    pub async fn history(&self, log: &[u8]) -> CliResult<Option<History>> {
-        let actor = Recording::of_log(log).map_or("", Recording::actor);
-        if !self.budget.admits(actor) {
-            return Ok(None);
-        }
-        let (read, is_whole) = self.read(log).await?;
+    pub async fn history(&self, log: &[u8]) -> CliResult<History> {
+        let read = self.read(log).await?;
         let sizes = read
             .entries
             .iter()
             .map(|entry| entry.value.len() as u64 + decoded_size(&entry.value));
-        if !is_whole || self.budget.charge(actor, sizes.sum()).is_err() {
-            return Ok(None);
-        }
+        self.memory.charge(sizes.sum())?;
         let events = read.events(self.session.anchor());
         let whole = self.whole(read);
-        Ok(Some(History {
+        Ok(History {
             log: log.to_vec(),
             events: events.map_err(|why| {
                 CliError::usage(
@@ -252,7 +207,7 @@ impl<'a> Reader<'a> {
             height: whole.height,
             time_nano: whole.time_nano,
             proof: whole.proof,
-        }))
+        })
     }
 }
 

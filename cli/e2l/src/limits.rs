@@ -1,7 +1,6 @@
 //! Limits of a network as they are given on the command line: `NAME=VALUE`.
 
 use crate::error::{CliError, CliResult};
-use crate::read_limit::parse_size;
 use e2l_ledger::Limits;
 
 /// Reads `NAME=VALUE`. Underscores in the value are ignored. A limit in bytes may have a unit, as in `2GiB`.
@@ -13,6 +12,21 @@ pub(crate) fn parse_setting(text: &str) -> Result<(String, u64), String> {
         false => Err(format!("`{value}` is not a whole number")),
     })?;
     Ok((name.to_owned(), number))
+}
+
+/// Reads a size with a unit, such as `500MiB`, and returns bytes.
+pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
+    let with_unit = |(unit, bytes): (&str, u64)| {
+        text.trim()
+            .strip_suffix(unit)?
+            .parse::<u64>()
+            .ok()?
+            .checked_mul(bytes)
+    };
+    let size = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)]
+        .into_iter()
+        .find_map(with_unit);
+    size.ok_or_else(|| format!("`{text}` is not a size: write one such as 500MiB or 2GiB"))
 }
 
 /// Limits with some of them set anew.

@@ -15,7 +15,6 @@ use e2l_identity::{
 };
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Certificate, Digest, GenesisFile, Header, InForce, Role, Signer};
-use e2l_reader::{Budget, ReadLimit};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeSet;
@@ -33,7 +32,7 @@ pub struct Session {
     format: Format,
     chaincode_dir: Option<PathBuf>,
     checkpoint: Option<PathBuf>,
-    read_limit: ReadLimit,
+    read_limit: u64,
     /// Actors whose peers are asked first.
     prefer: Vec<String>,
     timeout: Duration,
@@ -148,7 +147,7 @@ impl Session {
         self.since_checkpoint(Verifier::new(self.client.clone(), Arc::clone(&self.anchor)))
     }
 
-    /// Makes a verifier refuse answers that are older than `--checkpoint`, or of another chain.
+    /// Makes a verifier keep to the read limit, and refuse answers that are older than `--checkpoint`, or of another chain.
     ///
     /// # Errors
     /// As [`last_checkpoint`](Self::last_checkpoint).
@@ -156,6 +155,7 @@ impl Session {
         &self,
         verifier: e2l_reader::Verifier<S>,
     ) -> CliResult<e2l_reader::Verifier<S>> {
+        let verifier = verifier.within(self.read_limit);
         Ok(match self.last_checkpoint()? {
             Some(checkpoint) => verifier.since(checkpoint),
             None => verifier,
@@ -179,27 +179,16 @@ impl Session {
         Ok(Some(checkpoint))
     }
 
-    /// How much memory each actor's recordings may take. The caller's own actor has no limit, unless the caller has set one.
-    pub fn read_limit(&self) -> ReadLimit {
-        self.read_limit_for_all().trusting(self.actor())
-    }
-
-    /// Like [`read_limit`](Self::read_limit), but it applies to the caller's own actor too.
-    pub fn read_limit_for_all(&self) -> ReadLimit {
-        self.read_limit.clone()
-    }
-
-    /// A budget for one question. `recorded_by` is the actor or collector that the question is limited to, as `ACTOR` or `ACTOR/NAME`.
-    pub fn budget(&self, recorded_by: Option<&str>) -> Arc<Budget> {
-        Arc::new(Budget::new(match recorded_by {
-            Some(member) => self.read_limit().only(member),
-            None => self.read_limit(),
-        }))
+    /// Bytes of memory that one answer may take.
+    pub fn read_limit(&self) -> u64 {
+        self.read_limit
     }
 
     /// Reads logs on the peer's word.
     pub fn believer(&self) -> Verifier {
-        Verifier::new(self.client.clone(), Arc::clone(&self.anchor)).believing()
+        Verifier::new(self.client.clone(), Arc::clone(&self.anchor))
+            .believing()
+            .within(self.read_limit)
     }
 
     /// What is trusted: the genesis, and the changes of the configuration that were proven since.
@@ -356,6 +345,11 @@ impl Session {
     /// Says something to people, on standard error.
     pub fn note(&self, text: &str) {
         say_wrapped(Style::Dim, text);
+    }
+
+    /// Says on standard error what is probably a mistake.
+    pub fn warn(&self, text: &str) {
+        say_wrapped(Style::Warn, &format!("warning: {text}"));
     }
 }
 

@@ -2,11 +2,10 @@
 //! defaults.
 
 use crate::error::{CliError, CliResult};
+use crate::limits::parse_size;
 use crate::network_dir::NetworkDir;
 use crate::output::{Format, parse_duration};
 use crate::profile::Profile;
-use crate::read_limit;
-use e2l_reader::ReadLimit;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -37,10 +36,9 @@ pub struct Global {
     /// Longest wait for an answer, such as 500ms or 30s [env: E2L_TIMEOUT; default: 10s]
     #[arg(long, global = true, value_name = "DURATION", value_parser = parse_duration)]
     pub timeout: Option<Duration>,
-    /// Memory for what each other actor has recorded: SIZE, ACTOR=SIZE, or several with commas. An actor that needs more is left out
-    /// [env: E2L_READ_LIMIT; default: 512MiB]
-    #[arg(long, global = true, value_name = "LIMIT", value_parser = read_limit::checked)]
-    pub read_limit: Option<String>,
+    /// Most memory for one answer; a question that needs more fails [env: E2L_READ_LIMIT; default: 2GiB]
+    #[arg(long, global = true, value_name = "SIZE", value_parser = parse_size)]
+    pub read_limit: Option<u64>,
     /// Say on standard error what happens inside: -v, -vv
     #[arg(short, long, global = true, action = clap::ArgAction::Count)]
     pub verbose: u8,
@@ -123,22 +121,16 @@ impl Global {
         named.or_else(|| profile.and_then(|profile| profile.checkpoint.clone()))
     }
 
-    /// The limit of the environment, changed by the flag. Raising one actor's limit must not bring back an actor that the environment excludes.
+    /// The read limit in bytes: of the flag, else of the environment, else the default.
     ///
     /// # Errors
-    /// `E2L_READ_LIMIT` is not a limit.
-    pub fn read_limit(&self, around: &Surroundings<'_>) -> CliResult<ReadLimit> {
-        let mut limit = ReadLimit::default();
-        for (place, text) in [
-            ("E2L_READ_LIMIT", set(around, "E2L_READ_LIMIT")),
-            ("--read-limit", self.read_limit.clone()),
-        ] {
-            if let Some(text) = text {
-                limit = read_limit::changed(limit, &text)
-                    .map_err(|why| CliError::usage(format!("{place}: {why}"), "correct it"))?;
-            }
+    /// `E2L_READ_LIMIT` is not a size.
+    pub fn read_limit(&self, around: &Surroundings<'_>) -> CliResult<u64> {
+        match (self.read_limit, set(around, "E2L_READ_LIMIT")) {
+            (None, Some(text)) => parse_size(&text)
+                .map_err(|why| CliError::usage(format!("E2L_READ_LIMIT: {why}"), "correct it")),
+            (limit, _) => Ok(limit.unwrap_or(2 << 30)),
         }
-        Ok(limit)
     }
 
     fn place(&self, around: &Surroundings<'_>) -> CliResult<Place> {
@@ -200,6 +192,6 @@ pub struct Settings {
     pub timeout: Duration,
     /// File of the last checkpoint.
     pub checkpoint: Option<PathBuf>,
-    /// Memory for what each other actor has recorded.
-    pub read_limit: ReadLimit,
+    /// Bytes of memory that one answer may take.
+    pub read_limit: u64,
 }

@@ -4,7 +4,7 @@ use crate::error::CliError;
 use crate::events_contract::events_contract;
 use crate::history_read::Reader;
 use crate::session::Session;
-use e2l_reader::{Histories, ReadLimit, SwarmCheck, SwarmLog};
+use e2l_reader::{Histories, MemoryUse, SwarmCheck, SwarmLog};
 use std::time::{Duration, Instant};
 
 /// Reads them from the caller's peers.
@@ -28,7 +28,7 @@ pub fn swarm_check<'a>(
         verify,
         began: Instant::now(),
     };
-    SwarmCheck::new(histories, session.read_limit())
+    SwarmCheck::new(histories, MemoryUse::within(session.read_limit()))
 }
 
 impl<'a> OfPeers<'a> {
@@ -48,8 +48,8 @@ impl<'a> OfPeers<'a> {
 impl Histories for OfPeers<'_> {
     type Error = CliError;
 
-    async fn log(&mut self, log: &[u8], limit: &ReadLimit) -> Result<SwarmLog, CliError> {
-        self.reader().await?.swarm_log(log, limit).await
+    async fn log(&mut self, log: &[u8]) -> Result<SwarmLog, CliError> {
+        self.reader().await?.swarm_log(log).await
     }
 
     async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<SwarmLog>>, CliError> {

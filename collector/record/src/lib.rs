@@ -2,12 +2,10 @@
 //!
 //! An answer cannot change an event's subject, its time, or how it was observed.
 
+use e2l_ledger::event::labels::RESERVED;
 use e2l_ledger::event::{Event, Facts};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-
-/// Prefix of the collector's own attributes. No label and no component can set them.
-pub const RESERVED: &str = "event2ledger.";
 
 /// An event, in the engine's words, and what the collector knows.
 #[derive(Serialize)]

@@ -2,10 +2,12 @@
 
 use super::Pipeline;
 use crate::clock::{self, Ahead, Said, SaidOfPeers, Watch, now_nano};
-use crate::reconcile::{Inventory, WATCHED};
+use crate::reconcile;
 use crate::source::NOT_READ;
+use crate::statement::statement;
 use crate::unconfirmed;
 use e2l_ledger::event::Event;
+use e2l_ledger::event::report::{Heartbeat, Inventory, UnconfirmedRun};
 use std::time::Duration;
 
 /// The clocks that matter.
@@ -80,30 +82,30 @@ impl Pipeline {
             return;
         }
         let now = (std::time::Instant::now(), now_nano());
-        let (collector, stats) = (self.spool.sender().to_string(), self.stats.get());
-        if let Some(mut event) = self
-            .heartbeat
-            .as_mut()
-            .map(|due| due.beat(&collector, &stats, now))
-        {
-            let watched = self.spool.recorded().watched_nano();
-            event
-                .attributes
-                .extend(watched.map(|nano| (WATCHED.to_owned(), nano.to_string())));
-            self.report(vec![event]);
-        }
+        let Some(heartbeats) = &mut self.heartbeat else {
+            return;
+        };
+        let heartbeat = heartbeats.beat(&self.stats.get(), now);
+        let heartbeat = Heartbeat {
+            selector: self.options.selector.statement(),
+            watched_nano: self.spool.recorded().watched_nano(),
+            unconfirmed: self.report_unconfirmed(),
+            ..heartbeat
+        };
+        self.say(statement(
+            &self.spool.sender().to_string(),
+            Heartbeat::ACTION,
+            heartbeat.attributes(),
+            now.1,
+        ));
     }
 
-    /// Records a heartbeat or the parts of an inventory, each with the runs that are unconfirmed.
-    fn report(&mut self, events: Vec<Event>) {
+    /// The unconfirmed runs, for a heartbeat or an inventory.
+    fn report_unconfirmed(&mut self) -> Vec<UnconfirmedRun> {
         let runs = Vec::from_iter(self.unconfirmed_runs());
         let (count, list) = (runs.len(), unconfirmed::list(runs));
         self.reported_unconfirmed = count;
-        for mut event in events {
-            let list = list.clone().map(|list| (unconfirmed::ATTRIBUTE.to_owned(), list));
-            event.attributes.extend(list);
-            self.say(event);
-        }
+        list
     }
 
     fn unconfirmed_runs(&self) -> impl Iterator<Item = (i64, &str)> {
@@ -141,7 +143,12 @@ impl Pipeline {
     }
 
     /// A comparison has come to its end: says what runs, if that is due.
-    pub(super) fn take_inventory(&mut self, seen: &Inventory, unsettled: usize, inspected_nano: i64) {
+    pub(super) fn take_inventory(
+        &mut self,
+        seen: &reconcile::Inventory,
+        unsettled: usize,
+        inspected_nano: i64,
+    ) {
         let Some(inventories) = &mut self.inventories else {
             return;
         };
@@ -151,7 +158,16 @@ impl Pipeline {
         }
         let collector = self.spool.sender().to_string();
         let alive = self.spool.recorded().still_running(seen);
-        let parts = inventories.state(&collector, &alive, unsettled, inspected_nano);
-        self.report(parts);
+        let parts = inventories.state(&alive, unsettled);
+        let unconfirmed = self.report_unconfirmed();
+        for mut part in parts {
+            part.unconfirmed.clone_from(&unconfirmed);
+            self.say(statement(
+                &collector,
+                Inventory::ACTION,
+                part.attributes(),
+                inspected_nano,
+            ));
+        }
     }
 }

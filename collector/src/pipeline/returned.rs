@@ -6,7 +6,6 @@
 use super::Pipeline;
 use crate::error::CollectorError;
 use crate::gap;
-use crate::shortening::{encoded_len, fit};
 use crate::spool::{BatchLimits, CHAINCODE, Returned};
 use crate::submit::{Failure, Proven};
 use e2l_ledger::ValidationCode;
@@ -201,9 +200,7 @@ impl Pipeline {
             event.attributes.insert(REFUSED.to_owned(), code.to_string());
         }
         event.attributes.insert(REFUSED_AT.to_owned(), refused_at);
-        if !fit(&mut event, self.options.limits.event_bytes) {
-            event = gap::too_large(&event, encoded_len(&event));
-        }
+        self.labels.fit(&mut event, self.options.limits.event_bytes);
         if code == ValidationCode::ExpiredChaincode {
             // The event is not at fault, so it keeps its turn.
             self.spool.requeue(&mut event, since_nano);

@@ -194,7 +194,7 @@ mod tests {
             ..Full::default()
         };
         let given = |print: u8, observation: Observation| {
-            let mut event = statement("c1", "die", [], 7);
+            let mut event = statement("c1", "die", crate::labels::Labels::new(), 7);
             event.observation = observation;
             Given::Event(Sourced {
                 print: Some([print; 16]),

@@ -7,9 +7,9 @@ use crate::lack_of_memory;
 use crate::recent::fingerprint;
 use crate::reconcile::{self, Context};
 use crate::recording::{self, Recorded, Recorder};
-use crate::shortening::{encoded_len, fit, fit_repeated};
 use crate::source::{Asked, Sourced};
 use crate::stats::SharedStats;
+use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Observation};
 
 impl Pipeline {
@@ -35,6 +35,7 @@ impl Pipeline {
             // The clock may have been set back meanwhile.
             now_nano: inspected_nano.min(now_nano),
             dequeued_nano: now_nano,
+            labels_from: self.labels.from,
         };
         let plan = reconcile::plan(self.spool.recorded(), &inventory, &context);
         let mut last_id = String::new();
@@ -44,10 +45,12 @@ impl Pipeline {
                 return;
             }
             last_id.clone_from(&event.actor_id);
-            tracing::warn!(
-                kind = %event.kind, action = %event.action, id = %event.actor_id, observed = %event.observation,
-                "the engine's state differs from what its events said: what is missing is inferred"
-            );
+            if event.action != RELABEL_ACTION {
+                tracing::warn!(
+                    kind = %event.kind, action = %event.action, id = %event.actor_id, observed = %event.observation,
+                    "the engine's state differs from what its events said: what is missing is inferred"
+                );
+            }
             self.take(Sourced::once(event, now_nano));
         }
         self.spool.note_comparison(&inventory);
@@ -62,6 +65,17 @@ impl Pipeline {
         if !plan.again.is_empty() {
             // Nobody asks again when the collector stops.
             let _ = again.send(plan.again);
+        }
+        self.inspect_again = Some(again);
+    }
+
+    /// Filters by the newest list of labels. When that changes, all containers are compared at once, which records their labels again.
+    pub(super) fn follow_labels(&mut self) {
+        if self.labels.follow(&self.anchor)
+            && let Some(again) = &self.inspect_again
+        {
+            // Nobody asks again when the collector stops.
+            let _ = again.send(self.spool.recorded().containers().cloned().collect());
         }
     }
 
@@ -107,16 +121,16 @@ impl Pipeline {
             reconcile::narrow_gap(self.spool.recorded(), &mut event, now_nano());
         }
         lack_of_memory::judge(&mut event);
+        self.labels.apply(&mut event, self.options.limits.event_bytes);
+        if event.action == RELABEL_ACTION || self.spool.recorded().container(&event.actor_id).is_none() {
+            self.labels.mark(&mut event);
+        }
         if !is_recorded(&mut self.recorder, &self.stats, &mut event) {
             self.spool.pass_over(&event, print);
             self.spool.touch(&event.actor_id, number);
             return;
         }
-        let is_known = self.spool.recorded().container(&event.actor_id).is_some();
-        if is_known {
-            fit_repeated(&mut event);
-        }
-        if !self.passes_throttle(&mut event, is_known) {
+        if !self.passes_throttle(&mut event) {
             // After a restart, the engine may send this event again.
             print.into_iter().for_each(|print| self.spool.leave_out(print));
             return;
@@ -133,15 +147,7 @@ impl Pipeline {
 
     /// Returns the event in a form that the ledger accepts, or a gap in its place.
     fn acceptable(&self, mut event: Event) -> Event {
-        let most = self.options.limits.event_bytes;
-        if !fit(&mut event, most) {
-            let size = encoded_len(&event);
-            tracing::error!(
-                alarm = true, size, limit = most, action = %event.action, id = %event.actor_id,
-                "an event is larger than the network's limits, even without its labels: a gap is recorded in its place"
-            );
-            event = gap::too_large(&event, size);
-        }
+        self.labels.fit(&mut event, self.options.limits.event_bytes);
         event.sequence = 1;
         if event.check().is_err() {
             // What follows the verb is a command line, or what a component makes of it.

@@ -73,8 +73,8 @@ impl Pipeline {
         }
     }
 
-    /// Returns whether the event is recorded. `is_known` says whether an earlier event has recorded its container.
-    pub(super) fn passes_throttle(&mut self, event: &mut Event, is_known: bool) -> bool {
+    /// Returns whether the event is recorded.
+    pub(super) fn passes_throttle(&mut self, event: &mut Event) -> bool {
         let Some(throttling) = &mut self.throttling else {
             return true;
         };
@@ -83,13 +83,9 @@ impl Pipeline {
         if verdict != Verdict::Whole {
             throttling.report(&event.actor_id, &self.stats, now);
         }
-        match verdict {
-            Verdict::Whole => {}
-            Verdict::Throttled => throttle::shorten(event, &self.anchor.newest().labels, is_known),
-            Verdict::Skipped => {
-                self.stats.change(|stats| stats.skipped += 1);
-                return false;
-            }
+        if verdict == Verdict::Skipped {
+            self.stats.change(|stats| stats.skipped += 1);
+            return false;
         }
         throttling.quota.add(throttle::cost(event));
         true

@@ -47,6 +47,8 @@ pub struct Inspected {
     pub image_digest: Option<String>,
     /// Its labels.
     pub labels: BTreeMap<String, String>,
+    /// The command line of its health check, if it has one.
+    pub health_command: Option<String>,
     /// When it was created.
     pub created_nano: i64,
     /// What it does.

@@ -3,6 +3,9 @@
 use super::{Inventory, Phase};
 use crate::gap;
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::attributes::LABELS_FROM;
+use e2l_ledger::event::labels::RELABEL_ACTION;
+use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -20,9 +23,6 @@ pub(super) const LOGGED_WITHIN: i64 = 10_000_000_000;
 
 /// Attribute that tells a container's runs apart, where the moment of the start does not.
 pub const RUN: &str = "event2ledger.run";
-
-/// Attribute of a heartbeat that has [`Known::watched_nano`]. The collector reads it from its spool after a restart.
-pub const WATCHED: &str = "watched_nano";
 
 /// Whether this is an id of containerd, which a later container can take.
 pub fn is_of_containerd(id: &str) -> bool {
@@ -65,6 +65,8 @@ pub struct Container {
     pub last_nano: i64,
     /// Whether its creation was inferred.
     pub inferred: bool,
+    /// By which list of labels it was last described: see [`LABELS_FROM`].
+    pub labels_from: u64,
     /// Engine's time of its last comparison in this run of the collector; 0 for none.
     #[borsh(skip)]
     compared_nano: i64,
@@ -139,7 +141,7 @@ impl Known {
             EventKind::Container => self.note_container(event),
             EventKind::Service => self.note_service(event),
             EventKind::Collector => {
-                let said = event.attributes.get(WATCHED).and_then(|nano| nano.parse().ok());
+                let said = Heartbeat::of(event).and_then(|heartbeat| heartbeat.watched_nano);
                 self.watched_nano = said.or(self.watched_nano);
                 if let Some(time) = gap::unread_time(event) {
                     self.note_unread(&time);
@@ -374,6 +376,12 @@ impl Known {
                 return;
             }
             "create" | "start" | "die" | "pause" | "unpause" | "inspect" => {}
+            RELABEL_ACTION => {
+                if let Some(container) = self.containers.get_mut(id) {
+                    container.labels_from = labels_from(event);
+                }
+                return;
+            }
             _ => {
                 if let Some(container) = self.containers.get_mut(id) {
                     container.last_nano = event.time_nano;
@@ -385,7 +393,7 @@ impl Known {
             return container.note(event, inferred);
         }
         self.make_room();
-        let mut container = Container::new(inferred && event.action == "create");
+        let mut container = Container::new(inferred && event.action == "create", labels_from(event));
         container.note(event, inferred);
         self.containers.insert(id.clone(), container);
     }
@@ -454,6 +462,11 @@ impl Known {
     }
 }
 
+fn labels_from(event: &Event) -> u64 {
+    let height = event.attributes.get(LABELS_FROM);
+    height.and_then(|height| height.parse().ok()).unwrap_or(0)
+}
+
 impl Service {
     fn new(event: &Event, inferred: bool) -> Self {
         Self {
@@ -480,8 +493,9 @@ impl Service {
 }
 
 impl Container {
-    fn new(inferred: bool) -> Self {
+    fn new(inferred: bool, labels_from: u64) -> Self {
         Self {
+            labels_from,
             phase: Phase::Created,
             started: None,
             finished: None,

@@ -16,10 +16,11 @@ mod watched;
 mod wording;
 
 pub use inventory::{Inspected, InspectedService, Inventory, Phase, RunMark};
-pub use known::{Container, Known, Limits, WATCHED};
+pub use known::{Container, Known, Limits};
 pub use watched::narrow_gap;
 
-use e2l_ledger::event::{Event, EventKind, Observation};
+use e2l_ledger::event::labels::RELABEL_ACTION;
+use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use known::is_of_containerd;
 use std::ops::Range;
 
@@ -33,6 +34,8 @@ pub struct Context {
     pub now_nano: i64,
     /// When the comparison left the queue, by the same clock. A workload can delay that by minutes.
     pub dequeued_nano: i64,
+    /// The height from which the network's list of labels is in force.
+    pub labels_from: u64,
 }
 
 impl Context {
@@ -80,6 +83,19 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
                 containers::gone(id, entry, context.now_nano, context.now_nano)
             }),
         });
+        if let Some((seen, _)) = seen
+            .as_ref()
+            .zip(entry)
+            .filter(|(_, entry)| entry.labels_from != context.labels_from)
+        {
+            let what = (RELABEL_ACTION, context.now_nano);
+            plan.events.push(wording::of_container(
+                seen,
+                what,
+                Facts::default(),
+                context.now_nano,
+            ));
+        }
     }
     watched::narrow_gaps(known, &mut plan.events, context.dequeued_nano);
     if let Some(listed) = &inventory.listed {

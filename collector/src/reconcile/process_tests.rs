@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 const SECOND: i64 = 1_000_000_000;
 const CONTEXT: Context = Context {
+    labels_from: 0,
     opened_nano: 100 * SECOND,
     now_nano: 1000 * SECOND,
     dequeued_nano: 1000 * SECOND,
@@ -16,6 +17,7 @@ const ID: &str = "default/web";
 fn seen(phase: Phase, process: Option<&str>) -> Inspected {
     let dead = phase == Phase::Dead;
     Inspected {
+        health_command: None,
         id: ID.to_owned(),
         name: "web".to_owned(),
         image: "shop:1".to_owned(),

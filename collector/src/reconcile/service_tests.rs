@@ -3,6 +3,7 @@ use e2l_ledger::event::EventKind;
 
 const SECOND: i64 = 1_000_000_000;
 const CONTEXT: Context = Context {
+    labels_from: 0,
     opened_nano: 100 * SECOND,
     now_nano: 10_000 * SECOND,
     dequeued_nano: 10_000 * SECOND,

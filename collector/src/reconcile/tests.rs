@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 const SECOND: i64 = 1_000_000_000;
 const CONTEXT: Context = Context {
+    labels_from: 0,
     opened_nano: 100 * SECOND,
     now_nano: 10_000 * SECOND,
     dequeued_nano: 10_000 * SECOND,
@@ -26,6 +27,7 @@ struct Model {
 impl Model {
     fn created(at: i64) -> Self {
         let state = Inspected {
+            health_command: None,
             id: "c".repeat(64),
             name: "web".to_owned(),
             image: "shop:1".to_owned(),

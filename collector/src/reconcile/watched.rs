@@ -4,8 +4,8 @@
 //! shows that nothing was missed before it, so no later gap reaches back beyond the last comparison.
 
 use super::Known;
-use crate::gap;
 use e2l_ledger::event::Event;
+use e2l_ledger::event::report::Gap;
 
 /// Most nanoseconds of a gap after the clock was set back: ten minutes. Its true length is unknown. Without a limit, one boot with a slow
 /// clock would put all earlier bills in doubt.
@@ -21,7 +21,7 @@ pub(super) fn narrow_gaps(known: &Known, events: &mut [Event], now_nano: i64) {
 
 /// Moves the start of a gap up to the last comparison. Other events stay as they are. `now_nano` is by the collector's clock.
 pub fn narrow_gap(known: &Known, event: &mut Event, now_nano: i64) {
-    let Some(time) = gap::time_of(event) else {
+    let Some(time) = Gap::of(event).and_then(|gap| gap.time()) else {
         return;
     };
     let watched = known.watched_nano();
@@ -32,6 +32,10 @@ pub fn narrow_gap(known: &Known, event: &mut Event, now_nano: i64) {
         .chain(assumed)
         .find(|from| time.contains(from))
     {
-        event.attributes.insert("from".to_owned(), from.to_string());
+        let narrowed = Gap {
+            from: Some(from),
+            ..Gap::default()
+        };
+        event.attributes.extend(narrowed.attributes());
     }
 }

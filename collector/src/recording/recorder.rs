@@ -2,16 +2,13 @@
 
 use super::component::{Component, NoAnswer};
 use super::rules::redact_action;
-use crate::shortening::{encoded_len, fit};
 use e2l_ledger::Digest;
+use e2l_ledger::event::labels::RESERVED;
 use e2l_ledger::event::{Event, EventKind};
-use e2l_record::{RESERVED, apply, argument};
+use e2l_record::{apply, argument};
 
 /// Attribute of an event that the component gave no answer about: why.
 const FAILED: &str = "event2ledger.component";
-
-/// An event of more bytes is shortened when the component gives no answer: it may have had too much to read.
-const READABLE: usize = 16 << 10;
 
 /// What becomes of an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,15 +58,7 @@ impl Recorder {
             event.action = redact_action(&event.action);
             return Recorded::Taken;
         };
-        let mut answer = ask(component, event);
-        // JSON can take six times an event's bytes, and the actors may have lowered the limits.
-        for most in [READABLE, READABLE / 4, READABLE / 16] {
-            if answer.is_err() && encoded_len(event) > most {
-                fit(event, most);
-                answer = ask(component, event);
-            }
-        }
-        match answer {
+        match ask(component, event) {
             Ok(true) => Recorded::Taken,
             Ok(false) => Recorded::LeftOut,
             Err(NoAnswer { kind, detail }) => {

@@ -1,13 +1,10 @@
 //! An event as an engine writes it in JSON, and as the ledger records it.
 
-use crate::shortening::{MOST, Shortened, shorten};
+use crate::labels::{Labels, bound, count_left_out};
+use e2l_ledger::event::labels::RESERVED;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
-use e2l_record::RESERVED;
 use serde::Deserialize;
 use std::collections::BTreeMap;
-
-/// Put before a label that would pass for one of them.
-pub const LABEL: &str = "label:";
 
 /// Why a line is no event.
 #[derive(Debug, thiserror::Error)]
@@ -18,6 +15,9 @@ pub enum LineError {
     /// Another kind of JSON value.
     #[error("it is not a JSON object")]
     NotAnObject,
+    /// The object has no end.
+    #[error("its JSON object has no end")]
+    Unfinished,
     /// A field is missing.
     #[error("the event has no `{0}`")]
     Missing(&'static str),
@@ -60,8 +60,6 @@ pub struct EngineEvent {
 pub struct Said {
     /// Attributes of the collector's own: names without their reserved beginning.
     pub attributes: BTreeMap<&'static str, String>,
-    /// How the labels were shortened.
-    pub shortened: Shortened,
     /// What the engine's event proves, and no label can forge.
     pub facts: Option<Facts>,
 }
@@ -91,14 +89,13 @@ impl EngineEvent {
         if event.kind.is_empty() {
             return Err(LineError::Missing("Type"));
         }
-        let labels = event.actor.attributes.as_mut();
-        event.said.shortened = labels.map_or_else(Shortened::default, |labels| shorten(labels, MOST));
-        event.said.shortened.left_out += std::mem::take(&mut event.left_out);
+        event.left_out = event
+            .left_out
+            .saturating_add(event.actor.attributes.as_mut().map_or(0, bound));
         Ok(event)
     }
 
-    /// In the ledger's form, without sequence number and facts, and with everything that the engine says; `None` for kinds that it does not record. A label
-    /// that would pass for an attribute of the collector's own is marked as the label that it is.
+    /// In the ledger's form, without sequence number and facts, and with everything that the engine says; `None` for kinds that it does not record.
     ///
     /// # Errors
     /// A field is missing that every event has.
@@ -120,10 +117,10 @@ impl EngineEvent {
                 return Err(LineError::Missing(name));
             }
         }
-        let mut attributes = marked(self.actor.attributes.unwrap_or_default());
+        let mut attributes = self.actor.attributes.unwrap_or_default();
         let said = self.said.attributes.into_iter();
         attributes.extend(said.map(|(name, value)| (format!("{RESERVED}{name}"), value)));
-        self.said.shortened.note(&mut attributes);
+        count_left_out(&mut attributes, self.left_out);
         Ok(Some(Event {
             kind,
             action: self.action,
@@ -144,23 +141,9 @@ impl EngineEvent {
     }
 }
 
-/// The labels of a container as attributes: not more than an event keeps, and none that passes for one of the collector's own.
-/// `left_out` is how many others were not even read.
-pub fn of_labels(mut labels: BTreeMap<String, String>, left_out: u64) -> BTreeMap<String, String> {
-    let mut shortened = shorten(&mut labels, MOST);
-    shortened.left_out += left_out;
-    let mut attributes = marked(labels);
-    shortened.note(&mut attributes);
-    attributes
-}
-
-/// Names that are the collector's own, put apart.
-fn marked(mut attributes: BTreeMap<String, String>) -> BTreeMap<String, String> {
-    let reserved = attributes.keys().filter(|name| name.starts_with(RESERVED));
-    for name in reserved.cloned().collect::<Vec<_>>() {
-        if let Some(value) = attributes.remove(&name) {
-            attributes.insert(format!("{LABEL}{name}"), value);
-        }
-    }
-    attributes
+/// The labels of a container as attributes, within their [bounds](bound). `unread` is how many others were not even read.
+pub fn of_labels(mut labels: Labels, unread: u64) -> Labels {
+    let dropped = bound(&mut labels);
+    count_left_out(&mut labels, unread.saturating_add(dropped));
+    labels
 }

@@ -2,9 +2,7 @@
 
 use crate::statement::statement;
 use e2l_ledger::event::Event;
-
-/// Action of these events.
-const ACTION: &str = "engine";
+use e2l_ledger::event::report::EngineReport;
 
 /// What an engine says it is. That is its own word.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,21 +36,19 @@ impl EngineIdentity {
     /// What is recorded of it: `collector` is `actor/collector/name`, `address` where the engine is, `now_nano` the collector's
     /// clock, nanoseconds since the Unix epoch.
     pub fn statement(&self, collector: &str, address: &str, now_nano: i64) -> Event {
-        let attributes = [
-            ("address", address.to_owned()),
-            ("api", self.api.clone()),
-            ("name", self.name.to_owned()),
-            ("version", self.version.clone()),
-        ];
-        let host = &self.host;
-        let told = [
-            ("engine_id", host.engine.clone()),
-            ("host", host.name.clone()),
-            ("swarm_node", host.swarm_node.clone()),
-            ("cpus", host.cpus.map(|cpus| cpus.to_string())),
-            ("memory", host.memory.map(|memory| memory.to_string())),
-        ];
-        let told = told.into_iter().filter_map(|(name, value)| Some((name, value?)));
-        statement(collector, ACTION, attributes.into_iter().chain(told), now_nano)
+        let host = self.host.clone();
+        let report = EngineReport {
+            name: Some(self.name.to_owned()),
+            version: Some(self.version.clone()),
+            api: Some(self.api.clone()),
+            address: Some(address.to_owned()),
+            engine_id: host.engine,
+            host: host.name,
+            swarm_node: host.swarm_node,
+            cpus: host.cpus.and_then(|cpus| cpus.try_into().ok()),
+            memory: host.memory.and_then(|memory| memory.try_into().ok()),
+            selector: None,
+        };
+        statement(collector, EngineReport::ACTION, report.attributes(), now_nano)
     }
 }

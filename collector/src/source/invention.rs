@@ -96,7 +96,7 @@ impl Invention {
             ("com.docker.swarm.task.name", name.clone()),
             ("image", format!("{}@{}", IMAGES[image], self.digests[image])),
             ("name", name),
-            ("synthetic", "true".to_owned()),
+            ("event2ledger.synthetic", "true".to_owned()),
         ];
         if action == "die" {
             attributes.push(("exitCode", "0".to_owned()));

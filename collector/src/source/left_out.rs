@@ -12,6 +12,11 @@ const MOST: usize = 256;
 pub struct LeftOut(VecDeque<Fingerprint>);
 
 impl LeftOut {
+    /// One event that is not to be recorded, or none.
+    pub fn of(print: Option<Fingerprint>) -> Self {
+        Self(print.into_iter().collect())
+    }
+
     /// Adds one.
     pub fn add(&mut self, print: Fingerprint) {
         if self.0.len() == MOST {

@@ -5,6 +5,7 @@ mod cpuset;
 mod docker;
 mod engine_event;
 mod identity;
+mod image_labels;
 mod intake;
 mod invention;
 mod left_out;
@@ -47,7 +48,7 @@ pub enum Given {
     Event(Sourced),
     /// What the engine said when it was asked.
     Inventory(Box<Asked>),
-    /// Events that are lost, which a gap before this says, and must not be taken later.
+    /// Events that are not recorded, and must not be taken later.
     LeftOut(LeftOut),
 }
 
@@ -83,7 +84,7 @@ pub struct Sourced {
     pub number: u64,
     /// When its latency began, nanoseconds since the Unix epoch: when it was meant to happen, or was read.
     pub since_nano: i64,
-    /// Line of a recording, from 1; 0 for other sources.
+    /// Its position in a recording, from 1; 0 for other sources.
     pub line: u64,
     /// When its container's ended runs were, if it was inspected for this event. Nanoseconds since the Unix epoch.
     pub ended_runs: Option<Range<i64>>,
@@ -108,7 +109,7 @@ impl Sourced {
 pub struct Resume {
     /// Events before this moment are not this spool's, nanoseconds since the Unix epoch.
     pub floor_nano: i64,
-    /// Lines of the recording that were taken before.
+    /// Objects of the recording that were taken before.
     pub lines: u64,
     /// The events that were taken last, oldest first.
     pub recent: Vec<Fingerprint>,
@@ -187,18 +188,24 @@ pub enum SourceError {
     #[error("the thread that invents events does not run: {0}; check `ulimit -u`")]
     Generator(String),
     /// A line of a recording is no event.
-    #[error(
-        "{path}, line {line}: {source}; record with `docker events --format '{{{{json .}}}}'`, or remove the line"
-    )]
+    #[error("{path}, line {line}: {why}: `{excerpt}`; remove the line, or record with {RECORD}")]
     Line {
         /// The file.
         path: PathBuf,
         /// Counted from 1.
         line: u64,
+        /// The line's beginning.
+        excerpt: String,
         /// What is wrong.
-        source: LineError,
+        why: LineError,
     },
+    /// A recording has nothing to replay.
+    #[error("{0} has no event of a container or service: record with {RECORD}")]
+    NoEvents(PathBuf),
 }
+
+/// How a recording is made.
+const RECORD: &str = "`docker events --format '{{json .}}'` or `podman events --format json`";
 
 fn remedy(error: &std::io::Error) -> &'static str {
     match error.kind() {

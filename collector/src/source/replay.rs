@@ -1,14 +1,19 @@
-//! A recording of `docker events --format '{{json .}}'`.
+//! A recording of `docker events` or `podman events`, in JSON.
 
+mod objects;
+mod podman;
+
+use super::docker::Dialect;
 use super::engine_event::{EngineEvent, LineError};
 use super::{Given, Resume, Source, SourceError, Sourced};
 use crate::clock::now_nano;
 use e2l_ledger::event::Event;
 use futures::future::BoxFuture;
+use objects::Objects;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
@@ -67,23 +72,33 @@ async fn replay(
         path: path.to_owned(),
         source,
     };
-    let file = tokio::fs::File::open(path).await.map_err(unreadable)?;
-    let mut lines = BufReader::new(file).lines();
+    let mut file = tokio::fs::File::open(path).await.map_err(unreadable)?;
+    let (mut objects, mut buffer, mut is_read) = (Objects::default(), vec![0; 64 << 10], false);
     let mut pace = Pace { pace, first: None };
-    let mut line = 0;
-    while let Some(text) = lines.next_line().await.map_err(unreadable)? {
-        line += 1;
-        if line <= skip || text.trim().is_empty() {
+    let (mut position, mut has_events) = (0, skip > 0);
+    loop {
+        let Some(mut object) = objects.ready.pop_front() else {
+            if is_read {
+                break;
+            }
+            let length = file.read(&mut buffer).await.map_err(unreadable)?;
+            objects.push(&buffer[..length]);
+            is_read = length == 0;
+            continue;
+        };
+        position += 1;
+        if position <= skip {
             continue;
         }
-        let failed = |source| SourceError::Line {
+        let event = object.error.take().map_or_else(|| read(&object.text), Err);
+        let event = event.map_err(|why| SourceError::Line {
             path: path.to_owned(),
-            line,
-            source,
-        };
-        let Some(mut event) = read(&text).map_err(failed)? else {
-            continue;
-        };
+            line: object.line,
+            excerpt: object.excerpt(),
+            why,
+        })?;
+        let Some(mut event) = event else { continue };
+        has_events = true;
         tokio::select! {
             () = pace.wait(event.time_nano) => {}
             () = events.closed() => return Ok(()),
@@ -92,7 +107,7 @@ async fn replay(
         let since_nano = event.received_nano;
         if events
             .send(Given::Event(Sourced {
-                line,
+                line: position,
                 ..Sourced::once(event, since_nano)
             }))
             .await
@@ -101,11 +116,20 @@ async fn replay(
             return Ok(());
         }
     }
-    Ok(())
+    match has_events {
+        true => Ok(()),
+        false => Err(SourceError::NoEvents(path.to_owned())),
+    }
 }
 
-fn read(line: &str) -> Result<Option<Event>, LineError> {
-    EngineEvent::parse(line)?.normalise(now_nano())
+/// The event of a JSON object; `None` if it is about something that the ledger does not record, such as a network.
+fn read(text: &str) -> Result<Option<Event>, LineError> {
+    let mut event = EngineEvent::parse(text)?;
+    if event.action.is_empty() {
+        event = podman::parse(text).unwrap_or(event);
+    }
+    // Docker has none of the words that this translates.
+    Dialect::Podman.translate(event).normalise(now_nano())
 }
 
 impl Source for ReplaySource {

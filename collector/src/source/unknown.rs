@@ -25,6 +25,8 @@ pub enum Part {
     Container,
     /// The facts of a container that an event is about.
     Facts,
+    /// The labels of an image.
+    Images,
     /// Which services there are.
     Services,
     /// Which tasks a Swarm has.

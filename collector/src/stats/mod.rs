@@ -72,6 +72,8 @@ pub struct Stats {
     pub left_out: u64,
     /// Events of throttled containers that were only counted, since the start.
     pub skipped: u64,
+    /// Health probes that were only counted, since the start.
+    pub probes: u64,
     /// How much of their quota the actor's collectors have used, in percent. This collector's backlog is included.
     pub quota_used_percent: u64,
     /// Events that the component gave no answer about, since the start.

@@ -69,6 +69,8 @@ pub enum Progress {
     Unnamed(u64),
     /// A block's time shows how far its leader's clock is ahead.
     Clock(Ahead),
+    /// A new configuration of the network is known.
+    Configured,
     /// Nothing of what waits will ever be taken: this is the last batch of its incarnation, and it is proven.
     GivenUp(SenderHead),
     /// Where the collector stands on the ledger: the spool knows whether it has left it there.

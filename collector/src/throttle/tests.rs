@@ -5,7 +5,7 @@ fn event(id: &str, action: &str) -> Event {
     Event {
         kind: EventKind::Container,
         observation: Observation::Observed,
-        ..statement(id, action, [], 7)
+        ..statement(id, action, crate::labels::Labels::new(), 7)
     }
 }
 
@@ -55,18 +55,4 @@ fn the_count_is_recorded_when_the_pressure_has_ended() {
         assert_eq!(next.attributes.get(THROTTLED).map(String::as_str), count);
     }
     assert!(throttle.allowances.is_empty());
-}
-
-#[test]
-fn padding_does_not_push_a_billed_label_out() {
-    let billed = ["name", "image", "com.docker.compose.project", "customer"];
-    let mut padded = event("a", "start");
-    let mut label = |name: &str, bytes| padded.attributes.insert(name.to_owned(), "x".repeat(bytes));
-    billed.iter().for_each(|name| drop(label(name, 1000)));
-    (0..1000).for_each(|number| drop(label(&number.to_string(), 100)));
-    label("signal", 50_000);
-    label("com.docker.swarm.service.name", 50_000);
-    shorten(&mut padded, &["customer".to_owned()].into(), true);
-    assert!(billed.iter().all(|name| padded.attributes[*name].len() == 1000));
-    assert!(encoded_len(&padded) < 6000, "{}", encoded_len(&padded));
 }

@@ -9,6 +9,7 @@ use crate::executor::label_keys;
 use crate::governance::refuse;
 use crate::host::{CallHost, call_limits};
 use crate::overlay::SharedArgument;
+use e2l_ledger::event::labels::{STACK, SWARM_SERVICE};
 use e2l_ledger::event::logs::MAX_INDEXED;
 use e2l_ledger::event::{Event, EventKind, Observation};
 use e2l_ledger::{
@@ -26,12 +27,7 @@ const ACTIONS: [&str; 3] = ["create", "start", "die"];
 /// Bytes of a batch with one event beyond that event's encoding (`SignedBatch::size`), and room for the contract's name.
 const BATCH_BYTES: u64 = 1024;
 /// Attributes by which the events contract files a container, besides those that the actors have agreed on.
-const FILED: [&str; 4] = [
-    "name",
-    "image",
-    "com.docker.swarm.service.name",
-    "com.docker.compose.project",
-];
+const FILED: [&str; 4] = ["name", "image", SWARM_SERVICE, STACK];
 /// Bytes of the lengths around an attribute's name and value.
 const AROUND: usize = 8;
 

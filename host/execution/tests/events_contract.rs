@@ -4,8 +4,8 @@
 use crate::common::members::{Identity, Members};
 use crate::common::peer::{Orderer, Peer, outcomes};
 use crate::common::{call, count, create_event, deep, event};
-use e2l_event::logs::{DAYS, Index, Recording, collectors, heartbeat_key, recorded};
-use e2l_event::{Event, EventKind, Facts, Observation, Resources, made_up_id};
+use e2l_event::logs::{Index, Recording, collectors, days, heartbeat_key, of_day, recorded};
+use e2l_event::{Day, Event, EventKind, Facts, Observation, Resources, made_up_id};
 use e2l_ledger::{Call, Digest, Envelope, Limits, StateKey, ValidationCode};
 use serde_json::Value;
 
@@ -217,6 +217,34 @@ fn pages_follow_each_other_without_gap_or_repetition() {
                 [0; 0]
             );
         }
+    });
+}
+
+#[test]
+fn each_actor_has_its_own_day_and_a_page_merges_them_in_the_order_of_the_ledger() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let mut peer = Peer::new(&members);
+        let events =
+            |numbers: std::ops::Range<u64>| Vec::from_iter(numbers.map(|number| event("c1", number)));
+        let batches = vec![
+            (&members.collector, events(0..3)),
+            (&members.foreign, events(3..70)),
+            (&members.second, events(70..90)),
+            (&members.longest_named, events(90..91)),
+        ];
+        apply_of(&mut peer, &members, batches);
+        let page = |argument: &str| sequences(&peer.json("eventdb", "queryAllEvents", argument));
+        for from in 0..=91 {
+            let expected = Vec::from_iter(from..91.min(from + 7));
+            assert_eq!(page(&format!(r#"{{"from": {from}, "limit": 7}}"#)), expected);
+        }
+        assert_eq!(
+            page(r#"{"actor": "provider"}"#),
+            Vec::from_iter((0..3).chain(70..90))
+        );
+        let log = StateKey::log("eventdb", &of_day("provider", Day::of(event("c1", 0).time_nano)));
+        assert_eq!(peer.store.view().log_head(&log).unwrap().length, 23);
     });
 }
 
@@ -598,7 +626,7 @@ fn events_are_found_by_their_day_and_days_by_each_other() {
         assert_eq!(day(r#"{"day": "2027-01-16"}"#), found(today, ahead, "-", &[6]));
         let none = day(r#"{"day": "2027-01-13", "from": 7}"#);
         assert_eq!(none, found(second, "2027-01-13", today, &[]));
-        assert_eq!(entries(&peer, DAYS), [first, second, today, ahead]);
+        assert_eq!(entries(&peer, &days("provider")), [first, second, today, ahead]);
         let empty = ledger(vec![vec![count()]]).json("eventdb", "queryAllEvents", "");
         assert_eq!((&empty["day"], &empty["total"]), (&Value::Null, &0.into()));
     });
@@ -613,7 +641,8 @@ fn whoever_belongs_to_something_is_in_its_list() {
         let web = [
             ("name", "web"),
             ("image", "nginx:1.27"),
-            ("com.docker.compose.project", "shop"),
+            ("com.docker.compose.project", "built-in"),
+            ("com.docker.stack.namespace", "shop"),
             ("com.docker.swarm.service.name", "shop_web"),
             ("team", "a=b/c"),
             ("unknown", "x"),
@@ -655,6 +684,8 @@ fn whoever_belongs_to_something_is_in_its_list() {
         assert_eq!(of(Index::Name("old")), [id.as_str()]);
         assert_eq!(of(Index::Image("nginx:1.27")), [id.as_str()]);
         assert_eq!(of(Index::Project("shop")), [id.as_str()]);
+        assert_eq!(of(Index::Project("built-in")), [""; 0]);
+        assert_eq!(of(Index::Service("web")), [id.as_str()]);
         assert_eq!(of(Index::Service("shop_web")), [id.as_str()]);
         let team = |value| Index::Label { key: "team", value };
         assert_eq!(of(team("a=b/c")), [id.as_str()]);

@@ -1,11 +1,13 @@
 //! Computes statements from verified reading.
 
+mod check;
 mod exchange;
 mod preview;
 mod reading;
 mod tasks;
 mod validity;
 
+pub use check::Findings;
 pub use preview::{Affected, Preview};
 
 use crate::error::BillingError;
@@ -13,18 +15,17 @@ use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
 use crate::money::{self, Exact, fixed, parse, round};
 use crate::record::{Record, TariffName};
 use crate::reporting::Words;
+use crate::selection::LabelDays;
 use crate::statement::{Correction, EventCounts, Statement};
 use crate::terms::Terms;
 use billing_terms::{Extra, Issued};
+use e2l_ledger::event::labels::is_always_recorded;
 use e2l_reader::{
-    Budget, Container, Filter, Gathered, Gatherer, Interval, Key, RULES, ReadLimit, Shelf, Source, Unproven,
-    Verifier, actor_of, actors_of, rfc3339,
+    Container, Gathered, Interval, Key, RULES, Shelf, Source, Unproven, Verifier, actor_of, actors_of,
+    label_days, rfc3339,
 };
 use reading::View;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// What one of [`Book::steps`] counts against a read limit, in bytes. The default limit then allows some seconds of computing.
-const STEP: u64 = 4;
 
 /// Until when a new statement bills.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +41,7 @@ pub enum Until {
 pub struct Draft {
     /// Until when it bills. It begins where the one before ends.
     pub until: Until,
-    /// It is computed from the ledger as of this height, or as of the last one that had the tariff's labels.
+    /// It is computed from the ledger as of this height.
     pub height: u64,
     /// Amounts that are not computed from the ledger.
     pub extras: Vec<Extra>,
@@ -52,18 +53,7 @@ pub struct Biller<'a, S> {
     /// The chaincode that keeps events.
     events: &'a str,
     name: TariffName,
-    /// Counts all that this biller reads and computes.
-    budget: Budget,
     shelf: Option<&'a dyn Shelf>,
-}
-
-/// Which statements of a tariff later statements correct.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Corrected {
-    /// For each corrected statement, the number of the last one that corrects it.
-    pub by: BTreeMap<u32, u32>,
-    /// An actor whose recordings are over the read limit. If there is one, `by` may be incomplete.
-    pub over_read_limit: Option<String>,
 }
 
 /// A time that is billed, as of a height.
@@ -80,7 +70,6 @@ impl<'a, S: Source> Biller<'a, S> {
             verifier,
             events,
             name,
-            budget: Budget::new(ReadLimit::NONE),
             shelf: None,
         }
     }
@@ -90,15 +79,6 @@ impl<'a, S: Source> Biller<'a, S> {
         Self {
             shelf: Some(shelf),
             ..self
-        }
-    }
-
-    /// A biller that fails with [`BillingError::OverReadLimit`] when all its work together exceeds `limit`.
-    pub fn within(&self, limit: ReadLimit) -> Self {
-        Self {
-            budget: Budget::new(limit),
-            name: self.name.clone(),
-            ..*self
         }
     }
 
@@ -115,16 +95,12 @@ impl<'a, S: Source> Biller<'a, S> {
         let number = u32::try_from(record.exchange.statements.len() + 1).unwrap_or(u32::MAX);
         let versions = self.versions(record, number)?;
         let since = begin(record, number, &versions).ok_or_else(|| self.nobody_agreed(record))?;
-        let height = self.billable_height(&versions, draft.height);
+        let height = draft.height;
         let until = match draft.until {
             Until::Moment(until) => until,
             Until::Reported => self.reported(record, &versions, height).await?,
         };
         if until <= since {
-            // If the tariff has lost its label, that is the better explanation.
-            versions
-                .iter()
-                .try_for_each(|terms| self.can_bill_up_to(terms, draft.height))?;
             return Err(BillingError::Question(format!(
                 "nothing is left to bill before {}",
                 rfc3339(since)
@@ -134,26 +110,7 @@ impl<'a, S: Source> Biller<'a, S> {
             time: Interval::new(since, until),
             height,
         };
-        let statement = self.statement(record, number, billed, &draft.extras).await?;
-        if height < draft.height && self.has_reported_since(&statement, draft.height).await? {
-            return Err(BillingError::Question(format!(
-                "the actors have dropped a label of tariff {}, so only the time that was reported by height {height} can be billed",
-                self.name
-            )));
-        }
-        Ok(statement)
-    }
-
-    /// `height`, or the last height before the actors dropped a label of the tariff. Usage up to there can still be billed.
-    fn billable_height(&self, versions: &[Terms], height: u64) -> u64 {
-        let configs = self.verifier.anchor().versions();
-        let can_bill = |height| {
-            versions
-                .iter()
-                .all(|terms| self.can_bill_up_to(terms, height).is_ok())
-        };
-        let first_without = configs.get(configs.partition_point(|config| can_bill(config.from)));
-        first_without.map_or(height, |config| height.min(config.from.saturating_sub(1)))
+        self.statement(record, number, billed, &draft.extras).await
     }
 
     /// What an issued statement bills, and its extras.
@@ -182,16 +139,15 @@ impl<'a, S: Source> Biller<'a, S> {
         let time = statement.time().unwrap_or(Interval::new(0, 0));
         let scopes = scopes(&versions, time);
         let read = self.read(&versions, &View::new(record, statement.height)).await?;
-        Ok(parts(&scopes, &Book::of(&versions, &read)))
+        Ok(parts(&scopes, &self.book(&versions, &read, statement.height)))
     }
 
-    /// Finds the statements that later ones correct. It computes those of [`Record::worth_computing`] that have more lines than their tariff.
-    /// Nobody has asked for these statements, so all reading and computing together must fit into the recording actor's `limit`.
+    /// For each corrected statement, the number of the last one that corrects it. It computes those of [`Record::worth_computing`] that
+    /// have more lines than their tariff.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
-    pub async fn corrected(&self, record: &Record, limit: &ReadLimit) -> Result<Corrected, S::Error> {
-        let limited = self.within(limit.clone());
+    /// There is no answer, it is not proven, or it exceeds the read limit.
+    pub async fn corrected(&self, record: &Record) -> Result<BTreeMap<u32, u32>, S::Error> {
         let has_corrections = |number: u32| {
             record.before(number)?;
             let (issued, versions) = (record.issued(number)?.0, record.agreed(number).ok()?);
@@ -199,7 +155,7 @@ impl<'a, S: Source> Biller<'a, S> {
             let priced: usize = scopes.iter().map(|scope| scope.terms.lines.len()).sum();
             Some(issued.lines as usize > priced + issued.extras.len())
         };
-        let mut corrected = Corrected::default();
+        let mut corrected = BTreeMap::new();
         for number in record
             .worth_computing()
             .filter(|number| has_corrections(*number) == Some(true))
@@ -207,15 +163,10 @@ impl<'a, S: Source> Biller<'a, S> {
             let Ok((billed, extras)) = self.as_issued(record, number) else {
                 continue;
             };
-            match limited.statement(record, number, billed, extras).await {
+            match self.statement(record, number, billed, extras).await {
                 Ok(later) => {
                     let earlier = later.corrections.iter().map(|one| (one.statement, number));
-                    corrected.by.extend(earlier);
-                }
-                // Later statements read at least as much.
-                Err(BillingError::OverReadLimit(actor)) => {
-                    corrected.over_read_limit = Some(actor);
-                    break;
+                    corrected.extend(earlier);
                 }
                 Err(BillingError::Source(error)) => return Err(error),
                 // A statement that cannot be computed corrects nothing.
@@ -230,32 +181,31 @@ impl<'a, S: Source> Biller<'a, S> {
     /// # Errors
     /// Says why not. Nobody should agree to such a version.
     pub fn can_bill(&self, terms: &Terms) -> Result<(), BillingError<S::Error>> {
-        let has_namespace = |filter: &&Filter| filter.key == Key::Container && filter.value.contains('/');
-        if let Some(filter) = terms.containers.iter().find(has_namespace) {
-            return Err(BillingError::Tariff(format!(
-                "tariff {}: `{filter}` would bill nothing, because no list has ids with a namespace: select by a label",
-                self.name
-            )));
+        self.check_recorder(terms)?;
+        let selectors = terms.containers.iter().map(|filter| (filter, true));
+        let of_lines = terms
+            .lines
+            .iter()
+            .filter_map(|line| Some((line.of.as_ref()?, false)));
+        for (filter, needs_list) in selectors.chain(of_lines) {
+            if let Key::Label(key) = &filter.key
+                && (needs_list || !is_always_recorded(key))
+                && label_days(self.verifier.anchor(), key, u64::MAX)
+                    .last()
+                    .is_none_or(|days| days.to < i64::MAX)
+            {
+                return Err(BillingError::Label(key.clone()));
+            }
         }
-        self.can_bill_up_to(terms, u64::MAX)
+        Ok(())
     }
 
-    /// Like [`can_bill`](Self::can_bill), but for a statement as of this height. A label that is dropped later does not matter to it.
-    fn can_bill_up_to(&self, terms: &Terms, height: u64) -> Result<(), BillingError<S::Error>> {
+    fn check_recorder(&self, terms: &Terms) -> Result<(), BillingError<S::Error>> {
         let recorded_by = actor_of(&terms.tariff.recorded_by);
-        if !actors_of(self.verifier.anchor()).contains(recorded_by) {
-            return Err(BillingError::Tariff(format!(
+        match actors_of(self.verifier.anchor()).contains(recorded_by) {
+            true => Ok(()),
+            false => Err(BillingError::Tariff(format!(
                 "tariff {}: `{recorded_by}`, whose recordings are to count, is no actor of the network",
-                self.name
-            )));
-        }
-        let progress = |_: &'static str, _: u64, _: u64| {};
-        let gatherer = Gatherer::new(self.verifier, self.events, None, &progress).up_to(height);
-        match terms.containers.iter().find(|filter| !gatherer.has_lists(filter)) {
-            None => Ok(()),
-            Some(filter) => Err(BillingError::Tariff(format!(
-                "tariff {}: `{filter}`: the actors have not agreed on this label since the genesis, so no list proves that none of its \
-                 containers is missing",
                 self.name
             ))),
         }
@@ -276,6 +226,15 @@ impl<'a, S: Source> Biller<'a, S> {
     fn versions(&self, record: &Record, number: u32) -> Result<Vec<Terms>, BillingError<S::Error>> {
         let agreed = record.agreed(number);
         agreed.map_err(|error| BillingError::Tariff(format!("tariff {}: {error}", self.name)))
+    }
+
+    /// The containers that were read as of a height.
+    fn book<'b>(&self, versions: &'b [Terms], read: &'b [Gathered], height: u64) -> Book<'b> {
+        Book::of(
+            versions,
+            read,
+            LabelDays::of(versions, self.verifier.anchor(), height),
+        )
     }
 
     fn nobody_agreed(&self, record: &Record) -> BillingError<S::Error> {
@@ -300,12 +259,16 @@ impl<'a, S: Source> Biller<'a, S> {
         };
         let view = View::new(record, billed.height);
         let read = self.read(&versions, &view).await?;
-        let book = Book::of(&versions, &read);
+        let book = self.book(&versions, &read, billed.height);
         let sums = lines(&scopes, &book);
         let corrections = match record.before(number) {
             Some(before) => {
                 let then = self.read(&versions, &View::new(record, before.height)).await?;
-                self.corrections(record, number, (&Book::of(&versions, &then), &book))?
+                self.corrections(
+                    record,
+                    number,
+                    (&self.book(&versions, &then, before.height), &book),
+                )?
             }
             None => Vec::new(),
         };
@@ -347,12 +310,6 @@ impl<'a, S: Source> Biller<'a, S> {
         })
     }
 
-    /// Counts work that an actor's recordings cause.
-    fn spend(&self, actor: &str, bytes: u64) -> Result<(), BillingError<S::Error>> {
-        let charged = self.budget.charge(actor, bytes);
-        charged.map_err(|_| BillingError::OverReadLimit(actor.to_owned()))
-    }
-
     /// Up to when all collectors have reported that matter.
     async fn reported(
         &self,
@@ -385,13 +342,6 @@ impl<'a, S: Source> Biller<'a, S> {
             };
             let scopes = scopes(&versions, billed.time);
             let decimals = decimals(&versions);
-            for scope in &scopes {
-                let steps = then.steps(*scope).saturating_add(now.steps(*scope));
-                self.spend(
-                    actor_of(&scope.terms.tariff.recorded_by),
-                    steps.saturating_mul(STEP),
-                )?;
-            }
             let both = amounts(&scopes, then).into_iter().zip(amounts(&scopes, now));
             let changed = both
                 .zip(1..)

@@ -9,13 +9,13 @@ pub enum BillingError<E> {
     /// There is no such tariff, or nobody has agreed to it.
     #[error("{0}")]
     Tariff(String),
+    /// A tariff selects by a label with this key, on which the actors have not agreed.
+    #[error("the actors have not agreed on the label `{0}`, so it selects nothing")]
+    Label(String),
     /// What is asked for makes no sense.
     #[error("{0}")]
     Question(String),
     /// The issuer has chosen rules or a height that the customer need not accept.
     #[error("{0}")]
     Invalid(String),
-    /// The recordings of this actor are over the reader's limit.
-    #[error("what {0} has recorded is over the read limit")]
-    OverReadLimit(String),
 }

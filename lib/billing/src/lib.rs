@@ -6,12 +6,14 @@
 //! - [`Record`]: what the ledger has of a tariff and its statements.
 //! - [`Statement`]: what is to be paid, line by line.
 //! - [`Biller`]: computes statements from verified reading.
+//! - [`Coverage`]: which of an issuer's tariffs bill a container, and when.
 //! - [`StatementFile`]: a statement with all that proves it.
 //! - [`reconcile`]: compares somebody else's bill with a statement.
 //!
 //! Money is counted in exact fractions and rounded once, at the end of a line.
 
 mod biller;
+mod coverage;
 mod error;
 mod file;
 pub mod focus;
@@ -23,10 +25,12 @@ mod reasons;
 mod reconcile;
 mod record;
 mod reporting;
+mod selection;
 mod statement;
 mod terms;
 
-pub use biller::{Affected, Biller, Corrected, Draft, Preview, Until};
+pub use biller::{Affected, Biller, Draft, Findings, Preview, Until};
+pub use coverage::Coverage;
 pub use error::BillingError;
 pub use file::{NotValid, StatementFile, Verified, confirm};
 pub use lines::RunPart;

@@ -3,6 +3,7 @@
 use crate::money::{Exact, exact, fixed, round};
 use crate::quantity::Quantity;
 use crate::reasons::Reasons;
+use crate::selection::LabelDays;
 use crate::statement::Line;
 use crate::terms::{Priced, Terms};
 use billing_terms::{Bills, Rounding};
@@ -14,8 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Where more runs of a container than this begin at the same moment, each shows only this many events. No engine tells such runs.
 const SHARED_EVENTS: usize = 8;
-/// What each event and selector of a billed container counts in [`Book::steps`].
-const STEPS_OF_EVENT: u64 = 32;
 
 /// A container, as those have recorded it whose word counts.
 pub struct Ran<'a> {
@@ -75,11 +74,12 @@ pub struct Book<'a> {
     ran: BTreeMap<&'a str, Vec<Ran<'a>>>,
     /// Pairs of recording actor and id, for Docker and Podman containers.
     ids: BTreeSet<(&'a str, &'a str)>,
+    labels: LabelDays,
 }
 
 impl<'a> Book<'a> {
     /// From all that was read. A container that several collectors have recorded is there once.
-    pub fn of(versions: &'a [Terms], read: &'a [Gathered]) -> Self {
+    pub fn of(versions: &'a [Terms], read: &'a [Gathered], labels: LabelDays) -> Self {
         let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
         let mut ids = BTreeSet::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
@@ -109,30 +109,15 @@ impl<'a> Book<'a> {
                 each.collect()
             });
         }
-        Self { ran: books, ids }
+        Self {
+            ran: books,
+            ids,
+            labels,
+        }
     }
 
-    /// A measure of the work that [`amounts`] takes for a scope. One step skips a container that ran at another time.
-    pub fn steps(&self, scope: Scope<'_>) -> u64 {
-        let selectors = scope.terms.containers.len() as u64;
-        let of_one = |ran: &Ran<'_>, priced| match ran.is_near(scope, priced) {
-            true => STEPS_OF_EVENT * (selectors + ran.container.events() - ran.container.probes()),
-            false => 1,
-        };
-        let of_line = |priced| {
-            self.recorded_for(scope)
-                .iter()
-                .map(move |ran| of_one(ran, priced))
-        };
-        scope
-            .terms
-            .lines
-            .iter()
-            .flat_map(of_line)
-            .fold(0, u64::saturating_add)
-    }
-
-    fn recorded_for(&self, scope: Scope<'_>) -> &[Ran<'a>] {
+    /// The containers whose recordings count for a version.
+    pub fn recorded_for(&self, scope: Scope<'_>) -> &[Ran<'a>] {
         let ran = self.ran.get(scope.terms.tariff.recorded_by.as_str());
         ran.map_or(&[][..], Vec::as_slice)
     }
@@ -149,15 +134,28 @@ impl<'a> Book<'a> {
         !is_meant && meant.next().is_some()
     }
 
-    /// Those that a line of a version is about, and that ran within a time or shortly before.
-    fn selected<'b>(&'b self, scope: Scope<'b>, priced: &'b Priced) -> impl Iterator<Item = &'b Ran<'a>> {
-        self.recorded_for(scope).iter().filter(move |ran| {
-            let holds = |filter: &Filter| {
-                filter.holds(ran.container, ran.watch) && !self.is_id_of_another(filter, ran.container)
-            };
-            ran.is_near(scope, priced)
-                && scope.terms.containers.iter().any(holds)
-                && priced.of.as_ref().is_none_or(holds)
+    /// The parts of a version's time in which one of its lines bills a container, ascending.
+    pub fn billed(&self, ran: &Ran<'_>, scope: Scope<'_>, priced: &Priced) -> Vec<Interval> {
+        let holds = |filter: &Filter| {
+            filter.holds(ran.container, ran.watch) && !self.is_id_of_another(filter, ran.container)
+        };
+        self.labels.billed(scope.terms, priced, scope.time, holds)
+    }
+
+    /// The containers that a line of a version bills, and that ran within its time or shortly before. Each comes with the time for which
+    /// it is billed, and comes again for each further one.
+    fn selected<'b>(
+        &'b self,
+        scope: Scope<'b>,
+        priced: &'b Priced,
+    ) -> impl Iterator<Item = (&'b Ran<'a>, Scope<'b>)> {
+        let near = self
+            .recorded_for(scope)
+            .iter()
+            .filter(move |ran| ran.is_near(scope, priced));
+        near.flat_map(move |ran| {
+            let times = self.billed(ran, scope, priced).into_iter();
+            times.map(move |time| (ran, Scope { time, ..scope }))
         })
     }
 }
@@ -258,7 +256,7 @@ pub struct Amount<'a> {
 pub fn amounts<'a>(scopes: &'a [Scope<'a>], book: &Book<'_>) -> Vec<Amount<'a>> {
     let amount = |(scope, priced): (Scope<'a>, &'a Priced)| {
         let mut all = Quantity::default();
-        for ran in book.selected(scope, priced) {
+        for (ran, scope) in book.selected(scope, priced) {
             let runs = priced
                 .measure
                 .of_runs(&ran.life, ran.watch, (scope.since, scope.time));
@@ -292,7 +290,7 @@ pub fn parts(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Vec<RunPart>> {
 
 fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> {
     let mut parts = Vec::new();
-    for ran in book.selected(scope, priced) {
+    for (ran, scope) in book.selected(scope, priced) {
         let uncapped = Life {
             cap: HostCap::Neither,
             ..ran.life.clone()
@@ -339,7 +337,7 @@ fn billed(quantity: Quantity, terms: &Terms, priced: &Priced) -> Exact {
 fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum {
     let (mut all, mut containers, mut runs) = (Quantity::default(), BTreeSet::new(), 0);
     let mut reasons = Reasons::within(scope.time);
-    for ran in book.selected(scope, priced) {
+    for (ran, scope) in book.selected(scope, priced) {
         let mut of_container = Quantity::default();
         for (run, quantity) in priced
             .measure

@@ -42,8 +42,8 @@ impl<'a> Reasons<'a> {
             let runs = merged(runs);
             let counts =
                 |gap: Interval| gap.common(self.time).is_some() && gap.common_with(&runs).next().is_some();
-            let gaps = watch.gaps().iter().filter(|(gap, _)| counts(*gap));
-            all.extend(gaps.map(|(_, reason)| Why::Gap(reason.clone())));
+            let gaps = watch.gaps().iter().filter(|gap| counts(gap.time));
+            all.extend(gaps.map(|gap| Why::Gap(gap.kind)));
         }
         all.iter().map(Why::code).collect()
     }

@@ -2,6 +2,8 @@
 
 use crate::wire::EventFilter;
 use e2l_ledger::Member;
+use e2l_ledger::event::labels::{Placement, SWARM_NODE_ID, SWARM_SERVICE_ID};
+use e2l_ledger::event::report::Gap;
 use e2l_ledger::event::{Event, EventKind, Observation, Subject};
 use e2l_reader::is_image;
 
@@ -16,16 +18,15 @@ pub(crate) fn passes(filter: &EventFilter, event: &Event, sender: &Member) -> bo
         && service.is_none_or(|wanted| match event.kind {
             EventKind::Service => wanted.is_about(event),
             _ => {
-                attribute("com.docker.swarm.service.name").is_some_and(|name| wanted.has_name(name))
-                    || attribute("com.docker.swarm.service.id").is_some_and(|id| wanted.has_id(id))
+                Placement::of(attribute).is_service(wanted.text) && wanted.has_name(wanted.text)
+                    || attribute(SWARM_SERVICE_ID).is_some_and(|id| wanted.has_id(id))
             }
         })
         && unset_or(&filter.image, &|wanted| {
             attribute("image").is_some_and(|image| is_image(image, wanted))
         })
         && unset_or(&filter.node, &|wanted| {
-            attribute("com.docker.swarm.node.id").is_some_and(|id| is_node(id, wanted))
-                || sender.name == wanted
+            attribute(SWARM_NODE_ID).is_some_and(|id| is_node(id, wanted)) || sender.name == wanted
         })
         && unset_or(&filter.collector, &|wanted| {
             sender.name == wanted || wanted.split_once('/') == Some((&sender.actor, &sender.name))
@@ -39,11 +40,11 @@ pub fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
     if event.observation != Observation::Gap || filter.r#type == EventKind::Collector.as_str() {
         return false;
     }
-    let moment = |name: &str| event.attributes.get(name)?.parse::<i64>().ok();
+    let gap = Gap::from_attributes(&event.attributes);
     // Of one event it has the time; of a while, its bounds.
     let (from, to) = (
-        moment("from").unwrap_or(event.time_nano),
-        moment("to").unwrap_or(event.time_nano),
+        gap.from.unwrap_or(event.time_nano),
+        gap.to.unwrap_or(event.time_nano),
     );
     // Of one container or service it has the id; of all on a host, the collector's.
     let of_all = matches!(Subject::of(&event.actor_id), Some(Subject::Collector { .. }));

@@ -196,6 +196,11 @@ impl Event {
         bytes
     }
 
+    /// Bytes of the canonical encoding.
+    pub fn encoded_len(&self) -> usize {
+        borsh::object_length(self).map_or(usize::MAX, |length| 1 + length)
+    }
+
     /// Reads the canonical encoding.
     ///
     /// # Errors

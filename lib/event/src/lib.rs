@@ -6,7 +6,9 @@
 mod day;
 mod event;
 mod glance;
+pub mod labels;
 pub mod logs;
+pub mod report;
 mod routine;
 mod subject;
 

@@ -6,8 +6,8 @@
 use crate::day::Day;
 use crate::subject::{Subject, short};
 
-/// Which days have events: one entry for each, its text, in the order in which they came.
-pub const DAYS: &[u8] = b"days";
+/// The actors that have recorded anything: one entry with each name, in the order in which they began.
+pub const ACTORS: &[u8] = b"actors";
 /// Longest value in the name of an index, bytes. What is longer is cut there, and its containers are in one log with others.
 pub const MAX_INDEXED: usize = 256;
 
@@ -151,11 +151,14 @@ pub fn routine(history: &[u8]) -> Vec<u8> {
     [b"routine/", history].concat()
 }
 
-/// Every event of a day.
-pub fn of_day(day: Day) -> [u8; 14] {
-    let mut name = *b"day/0000-00-00";
-    name[4..].copy_from_slice(&day.text());
-    name
+/// The days on which an actor has events: one entry with the text of each, in the order in which they came.
+pub fn days(actor: &str) -> Vec<u8> {
+    join(&["days", actor])
+}
+
+/// An actor's events of a day. Each actor has its own, so that no reader has to read another's.
+pub fn of_day(actor: &str, day: Day) -> Vec<u8> {
+    [b"day/", actor.as_bytes(), b"/", &day.text()].concat()
 }
 
 /// Who has recorded something of a container or service: an entry for each history that there is, made with its first entry
@@ -164,7 +167,7 @@ pub fn recorded(id: &str) -> Vec<u8> {
     join(&["recorded", id])
 }
 
-/// The collectors of an actor: an entry with its id for each that has said anything of itself.
+/// The collectors of an actor: an entry with the id of each that has recorded a container, or reported on itself.
 pub fn collectors(actor: &str) -> Vec<u8> {
     join(&["collectors", actor])
 }
@@ -179,13 +182,13 @@ pub enum Index<'a> {
     Name(&'a str),
     /// Those of an image, as it is called where they were created.
     Image(&'a str),
-    /// Those that say that they are tasks of a Swarm service of this name.
+    /// Those of a Swarm or Compose service of this name, in any project.
     Service(&'a str),
-    /// Those of a project of Docker Compose.
+    /// Those of a Swarm stack or Compose project.
     Project(&'a str),
     /// Those of which the collector of this name has recorded anything: all of its host.
     Host(&'a str),
-    /// Those with this value of a label whose key the actors have agreed on. No such key holds `=`.
+    /// Those with this value of a label whose key the actors have agreed on.
     Label {
         /// The label's key.
         key: &'a str,
@@ -261,8 +264,8 @@ mod tests {
         let container = made_up_id("web");
         for log in [
             "all",
-            "days",
-            "day/2026-12-19",
+            "days/provider",
+            "day/provider/2026-12-19",
             &format!("id/{container}"),
             &format!("recorded/{container}"),
             &format!("container/provider/{container}"),

@@ -5,6 +5,7 @@
 
 use crate::event::{EventKind, Observation};
 use crate::glance::Glance;
+use crate::report::{Heartbeat, Inventory};
 use crate::subject::Subject;
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -23,8 +24,8 @@ impl Glance<'_> {
         self.observation != Observation::Gap
             && match (self.kind, self.subject, self.action) {
                 (EventKind::Container, _, action) => is_probe(action),
-                (EventKind::Collector, Subject::Collector { .. }, "heartbeat") => true,
-                (EventKind::Collector, Subject::Collector { .. }, "inventory") => {
+                (EventKind::Collector, Subject::Collector { .. }, Heartbeat::ACTION) => true,
+                (EventKind::Collector, Subject::Collector { .. }, Inventory::ACTION) => {
                     !self.attributes().any(is_pause)
                 }
                 _ => false,

@@ -3,8 +3,18 @@
 /// What an event's attributes claim and inspection denies.
 pub const CONFLICT: &str = "event2ledger.conflict";
 
-/// How many attributes are shorter than they were, or missing, because the ledger takes no more.
-pub const SHORTENED: &str = "event2ledger.shortened";
+/// How many of the container's labels the event lacks.
+pub const LABELS_LEFT_OUT: &str = "event2ledger.labels_left_out";
+
+/// The height from which the list of labels is in force by which the event describes its container. It is omitted for the list of the
+/// genesis, and on events of containers that are described already.
+pub const LABELS_FROM: &str = "event2ledger.labels_from";
+
+/// Present if the image's labels could not be read, so that the event may have some of them.
+pub const IMAGE_LABELS: &str = "event2ledger.image_labels";
+
+/// How many health probes of the container were only counted since its previous event.
+pub const PROBES: &str = "event2ledger.probes";
 
 /// What the kernel did for lack of memory, where that did not end the container.
 pub const OOM: &str = "event2ledger.oom";

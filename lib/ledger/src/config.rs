@@ -277,15 +277,13 @@ pub struct NetworkConfig {
     /// Components of collectors that were replaced, and how long batches that name them are taken; the newest last.
     #[serde(default)]
     pub replaced_collectors: Vec<ReplacedCollector>,
-    /// Keys of the labels by which containers are to be found.
+    /// The labels that collectors record and tariffs can select by: keys, or prefixes followed by `*`.
     #[serde(default)]
     pub labels: Shared<BTreeSet<String>>,
 }
 
-/// Most labels by which containers are to be found: each is a write of the call that brings a new container.
+/// Most entries of the list of labels. Each label costs a write when a container is filed.
 const MAX_LABELS: usize = 32;
-/// Longest key of one, bytes.
-const MAX_LABEL_KEY: usize = 128;
 
 impl Canonical for NetworkConfig {
     const WHAT: &'static str = "network configuration";
@@ -488,23 +486,23 @@ impl NetworkConfig {
         self.limits.check()
     }
 
-    /// A key is a part of names that contracts make: it ends at the first `=`, and can be seen as a whole.
+    /// A key becomes part of a log's name, where it ends at the first `=`.
     fn check_labels(&self) -> Result<(), ConfigError> {
+        use e2l_event::labels::MAX_KEY;
         if self.labels.len() > MAX_LABELS {
             return Err(ConfigError::Missing(format!(
-                "containers are to be found by {} labels, at most {MAX_LABELS} are allowed",
+                "the list has {} labels, at most {MAX_LABELS} are allowed",
                 self.labels.len()
             )));
         }
         let is_key = |key: &str| {
-            (1..=MAX_LABEL_KEY).contains(&key.len())
+            (1..=MAX_KEY).contains(&key.len())
                 && key.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'=')
         };
         match self.labels.iter().find(|key| !is_key(key)) {
             None => Ok(()),
             Some(key) => Err(ConfigError::Missing(format!(
-                "`{}` cannot be the key of a label by which containers are found: it must have 1 to {MAX_LABEL_KEY} \
-                 letters, digits and signs of ASCII, and no `=`",
+                "`{}` cannot be the key of a label: it must have 1 to {MAX_KEY} letters, digits and signs of ASCII, and no `=`",
                 key.escape_debug()
             ))),
         }

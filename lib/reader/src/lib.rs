@@ -6,18 +6,18 @@
 //! - [`Answers`]: what a source has sent, kept so that others can check it with no peer.
 //! - [`EventRecord`]: an event of the ledger as every output shows it.
 //! - [`Gatherer`]: reads what was recorded of the containers that somebody asks for.
-//! - [`Budget`]: how much memory a reading may spend on each actor.
+//! - [`Lookup`]: the containers and services that a name or the start of an id stands for.
 //! - [`SwarmCheck`]: whether containers are the Swarm tasks that their labels claim.
 //! - [`Life`]: when a container ran. [`Usage`]: what that comes to within a period.
 //!
 //! Nothing here knows a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times are nanoseconds since the Unix
 //! epoch, in UTC; all quantities are integers.
 
-mod budget;
 mod gather;
 mod image_name;
 mod member_name;
 mod newest_gaps;
+mod read_limit;
 mod record;
 mod rows;
 mod shortened;
@@ -25,24 +25,24 @@ mod swarm;
 mod usage;
 mod verify;
 
-pub use budget::{Budget, ReadLimit, decoded_size};
 pub use gather::{
-    Container, DAY, EVENTS_CONTRACT, EventRef, Excluded, Filter, Gathered, Gatherer, Key, Object, Objects,
-    Question, RULES, Recorder, Running, RunningNow, SHORT_ID, compared_life, time_of,
+    Container, DAY, EVENTS_CONTRACT, EventRef, Excluded, Filter, Gathered, Gatherer, Key, Lookup, Match,
+    Meaning, Question, RULES, Recorder, Running, RunningNow, SHORT_ID, compared_life, label_days, time_of,
 };
 pub use image_name::is_image;
-pub use member_name::actor_of;
+pub use member_name::{actor_of, is_by};
 pub use newest_gaps::{GAPS_OF_ACTOR, NewestGaps};
+pub use read_limit::{MemoryUse, decoded_size};
 pub use record::{EVENT_FIELDS, Endorsers, EventRecord, Place, lateness, nano_of, rfc3339};
 pub use rows::{
-    CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, line_object, measured_fields, paused,
-    run_fields, run_object,
+    CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, decimal, line_object, measured_fields,
+    paused, run_fields, run_object,
 };
 pub use shortened::brief_gap;
 pub use swarm::{Histories, SwarmCheck, SwarmLog};
 pub use usage::{
-    End, Host, HostCap, Interval, Life, LifeEvents, Line, Measured, Meter, OtherLimits, Range, Reading, Run,
-    Share, Unknown, Usage, Used, Watch, Why, inventory, merged,
+    End, Host, HostCap, HostGap, Interval, Life, LifeEvents, Line, Measured, Meter, OtherLimits, Range,
+    Reading, Run, Share, Unknown, Usage, Used, Watch, Why, merged,
 };
 pub use verify::{
     Answers, Chained, Checkpoint, Heights, Keeping, LogPages, LogRead, Page, SenderPlace, SentBlock,

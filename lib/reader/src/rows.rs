@@ -70,8 +70,8 @@ pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
         ("started_nano", run.time.from.into()),
         ("ended", json!(rfc3339(run.time.to))),
         ("ended_nano", run.time.to.into()),
-        ("seconds", json!(exact(run.time.length().into(), 9))),
-        ("paused_seconds", json!(exact(paused(run), 9))),
+        ("seconds", json!(decimal(run.time.length().into(), 9))),
+        ("paused_seconds", json!(decimal(paused(run), 9))),
         ("end", end.into()),
         ("exit_code", exit_code.into()),
         ("out_of_memory", killed.into()),
@@ -89,13 +89,15 @@ const LABEL_OVERHEAD: usize = 64;
 /// What a container is, and whose word that is. Every run and day repeats this, so texts are cut after 512 bytes, and labels
 /// are null if they take more than 32 KiB.
 pub fn container_fields(container: &Container, watch: &Watch) -> Map<String, Value> {
-    let of = |key: &Key| Value::from(key.value(container, watch).map(beginning));
+    let (placement, cut) = (container.placement(), |text: Option<&str>| {
+        Value::from(text.map(beginning))
+    });
     let fields = [
         ("container", Value::from(container.id.as_str())),
         ("name", container.name().into()),
-        ("service", of(&Key::Service)),
-        ("image", of(&Key::Image)),
-        ("project", of(&Key::Project)),
+        ("service", cut(placement.service)),
+        ("image", cut(container.attribute("image"))),
+        ("project", cut(placement.project)),
         ("host", Key::Host.value(container, watch).into()),
         ("labels", labels_object(container.labels())),
         ("collector", container.recorder.to_string().into()),
@@ -117,7 +119,7 @@ fn labels_object<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> Value 
 
 /// Quantities. Where lowest and highest differ, the first is the lowest.
 pub fn measured_fields(used: &Measured) -> Map<String, Value> {
-    let seconds = |amount: u128| Value::from(exact(amount, 9));
+    let seconds = |amount: u128| Value::from(decimal(amount, 9));
     let exits = used.exits.iter();
     let exits = exits.map(|(code, count)| (code.to_string(), Value::from(*count)));
     let fields = [
@@ -125,8 +127,8 @@ pub fn measured_fields(used: &Measured) -> Map<String, Value> {
         ("run_seconds_most", seconds(used.run.most)),
         ("paused_seconds", seconds(used.paused.least)),
         ("paused_seconds_most", seconds(used.paused.most)),
-        ("cpu_seconds", exact(used.cpu.least, 18).into()),
-        ("cpu_seconds_most", exact(used.cpu.most, 18).into()),
+        ("cpu_seconds", decimal(used.cpu.least, 18).into()),
+        ("cpu_seconds_most", decimal(used.cpu.most, 18).into()),
         ("memory_byte_seconds", seconds(used.memory.least)),
         ("memory_byte_seconds_most", seconds(used.memory.most)),
         ("seconds_without_cpu_limit", seconds(used.without_cpu_limit)),
@@ -158,7 +160,7 @@ pub fn paused(run: &Run) -> u128 {
 }
 
 /// An amount without its last decimals, as a decimal fraction that is exact.
-fn exact(amount: u128, decimals: u32) -> String {
+pub fn decimal(amount: u128, decimals: u32) -> String {
     let unit = 10_u128.pow(decimals);
     let fraction = format!("{:0width$}", amount % unit, width = decimals as usize);
     let fraction = fraction.trim_end_matches('0');
@@ -175,9 +177,9 @@ mod tests {
     #[test]
     fn nothing_is_lost_in_a_decimal() {
         let day = 86_400_000_000_000;
-        assert_eq!(exact(day, 9), "86400");
-        assert_eq!(exact(day + 1, 9), "86400.000000001");
-        assert_eq!(exact(5, 9), "0.000000005");
-        assert_eq!(exact(3 * 10_u128.pow(17), 18), "0.3");
+        assert_eq!(decimal(day, 9), "86400");
+        assert_eq!(decimal(day + 1, 9), "86400.000000001");
+        assert_eq!(decimal(5, 9), "0.000000005");
+        assert_eq!(decimal(3 * 10_u128.pow(17), 18), "0.3");
     }
 }

@@ -1,6 +1,7 @@
 //! Bounds the texts that a collector controls, where they are copied or compared for each container, run or day.
 
 use e2l_ledger::Domain;
+use e2l_ledger::event::report::Gap;
 use e2l_ledger::event::{Event, EventError};
 use std::borrow::Cow;
 
@@ -34,21 +35,16 @@ pub fn beginning(text: &str) -> Cow<'_, str> {
 /// The bytes are not an event.
 pub fn brief_gap(encoded: &[u8]) -> Result<Vec<u8>, EventError> {
     let gap = Event::decode(encoded)?;
-    let moment = |key: &str| {
-        Some((
-            key.to_owned(),
-            gap.attributes.get(key)?.parse::<i64>().ok()?.to_string(),
-        ))
+    let said = Gap::from_attributes(&gap.attributes);
+    let said = Gap {
+        reason: said.reason.map(|reason| beginning(&reason).into_owned()),
+        action: None,
+        ..said
     };
-    let reason = gap.attributes.get("reason");
-    let reason = reason.map(|reason| ("reason".to_owned(), beginning(reason).into_owned()));
     let brief = Event {
-        attributes: [moment("from"), moment("to"), reason]
-            .into_iter()
-            .flatten()
-            .collect(),
+        attributes: said.attributes(),
         // A gap that the contract has rejected can have any text in these.
-        action: "gap".to_owned(),
+        action: Gap::ACTION.to_owned(),
         actor_id: beginning(&gap.actor_id).into_owned(),
         scope: String::new(),
         facts: None,

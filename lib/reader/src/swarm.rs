@@ -5,8 +5,9 @@ mod readings;
 
 pub use log::SwarmLog;
 
-use crate::budget::{Budget, ReadLimit};
+use crate::read_limit::MemoryUse;
 use crate::record::EventRecord;
+use crate::verify::Unproven;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::swarm::{Judgement, Life, ServiceTasks, SwarmClaim, SwarmVerdict};
@@ -23,14 +24,10 @@ const MOST_LIVES: usize = 100_000;
 /// Reads histories for a [`SwarmCheck`].
 pub trait Histories: Send {
     /// Why one cannot be read.
-    type Error: Send;
+    type Error: Send + From<Unproven>;
 
     /// A log, as [`Verifier::swarm_log`](crate::Verifier::swarm_log) reads it.
-    fn log(
-        &mut self,
-        log: &[u8],
-        limit: &ReadLimit,
-    ) -> impl Future<Output = Result<SwarmLog, Self::Error>> + Send;
+    fn log(&mut self, log: &[u8]) -> impl Future<Output = Result<SwarmLog, Self::Error>> + Send;
 
     /// Those of these logs that are short, with few requests. A log without an answer is read by itself later.
     fn short_logs(
@@ -47,8 +44,8 @@ pub trait Histories: Send {
 /// Reads managers' statements as they are needed, and compares.
 pub struct SwarmCheck<H> {
     histories: H,
-    /// The claims of an actor that has used it up are no longer compared.
-    budget: Budget,
+    /// What the managers' statements take.
+    memory: MemoryUse,
     /// What managers said of services, by the log that has it.
     services: Readings<Vec<u8>, ServiceTasks>,
     /// When containers were there, by the log that says so.
@@ -64,10 +61,10 @@ enum LifeOf {
 
 impl<H: Histories> SwarmCheck<H> {
     /// Nothing is read yet.
-    pub fn new(histories: H, limit: ReadLimit) -> Self {
+    pub fn new(histories: H, memory: MemoryUse) -> Self {
         Self {
             histories,
-            budget: Budget::new(limit),
+            memory,
             services: Readings::default(),
             lives: Readings::default(),
         }
@@ -129,13 +126,12 @@ impl<H: Histories> SwarmCheck<H> {
         &mut self,
         claims: impl Iterator<Item = &SwarmClaim> + Send,
     ) -> Result<(), H::Error> {
-        let claims = claims.filter(|claim| self.budget.admits(&claim.actor));
         let logs = self.services.unread(claims.filter_map(service_log).collect());
         let began = self.histories.now();
         let read = self.histories.short_logs(&logs).await?;
         for (log, read) in logs.into_iter().zip(read) {
             if let Some(read) = read {
-                self.keep_tasks(log, read, began..self.histories.now());
+                self.keep_tasks(log, read, began..self.histories.now())?;
             }
         }
         Ok(())
@@ -153,14 +149,13 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// Keeps a service's new reading in place of its old one, if that is within its actor's limit.
-    fn keep_tasks(&mut self, log: Vec<u8>, read: SwarmLog, time: Range<Duration>) {
-        let (actor, size) = (actor_of(&log), read.size());
-        self.budget.refund(actor, self.services.size(&log));
-        if self.budget.charge(actor, size).is_ok() && self.budget.admits(actor) {
-            let tasks = read.tasks(actor);
-            self.services.keep(log, tasks, size, time);
-        }
+    /// Keeps a service's new reading in place of its old one.
+    fn keep_tasks(&mut self, log: Vec<u8>, read: SwarmLog, time: Range<Duration>) -> Result<(), Unproven> {
+        let size = read.size();
+        self.memory.refund(self.services.size(&log));
+        let tasks = read.tasks(actor_of(&log));
+        self.services.keep(log, tasks, size, time);
+        self.memory.charge(size)
     }
 
     fn keep_life(&mut self, log: Vec<u8>, read: &SwarmLog, time: Range<Duration>) {
@@ -170,40 +165,22 @@ impl<H: Histories> SwarmCheck<H> {
 
     /// Whether the verdict on a claim may depend on when its container was there.
     fn needs_life(&self, claim: &SwarmClaim) -> bool {
-        self.budget.admits(&claim.actor)
-            && service_log(claim).is_some_and(|log| match self.services.known(&log) {
-                Some(tasks) => {
-                    tasks.has_statements() && tasks.judge(claim, None).verdict == SwarmVerdict::Unconfirmed
-                }
-                // It is long, so managers have spoken.
-                None => true,
-            })
-    }
-
-    async fn judge(&mut self, claim: &SwarmClaim, life: &LifeOf) -> Result<Judgement, H::Error> {
-        if self.budget.admits(&claim.actor) {
-            let found = self.compare(claim, life).await?;
-            // The comparison may have used up the budget, and then lacked statements.
-            if self.budget.admits(&claim.actor) {
-                return Ok(found);
+        service_log(claim).is_some_and(|log| match self.services.known(&log) {
+            Some(tasks) => {
+                tasks.has_statements() && tasks.judge(claim, None).verdict == SwarmVerdict::Unconfirmed
             }
-        }
-        Ok(Judgement {
-            verdict: SwarmVerdict::Unconfirmed,
-            why: format!(
-                "not compared: what {} has recorded of tasks exceeds the read limit",
-                claim.actor
-            ),
+            // It is long, so managers have spoken.
+            None => true,
         })
     }
 
-    async fn compare(&mut self, claim: &SwarmClaim, life: &LifeOf) -> Result<Judgement, H::Error> {
+    async fn judge(&mut self, claim: &SwarmClaim, life: &LifeOf) -> Result<Judgement, H::Error> {
         let known = match life {
             LifeOf::Known(life) => *life,
             LifeOf::Log(_) => None,
         };
         let found = self.tasks(claim, false).await?.judge(claim, known);
-        if found.verdict != SwarmVerdict::Unconfirmed || !self.budget.admits(&claim.actor) {
+        if found.verdict != SwarmVerdict::Unconfirmed {
             return Ok(found);
         }
         let has_statements = self.tasks(claim, true).await?.has_statements();
@@ -220,7 +197,7 @@ impl<H: Histories> SwarmCheck<H> {
     async fn life(&mut self, log: &[u8]) -> Result<Option<Life>, H::Error> {
         let (key, began) = (log.to_vec(), self.histories.now());
         if self.lives.is_due(&key, true, began) {
-            let read = self.histories.log(log, self.budget.limit()).await?;
+            let read = self.histories.log(log).await?;
             self.keep_life(key.clone(), &read, began..self.histories.now());
         }
         Ok(*self.lives.get(&key))
@@ -230,8 +207,8 @@ impl<H: Histories> SwarmCheck<H> {
     async fn tasks(&mut self, claim: &SwarmClaim, wants_fresh: bool) -> Result<&ServiceTasks, H::Error> {
         let (log, began) = (service_log(claim).unwrap_or_default(), self.histories.now());
         if !log.is_empty() && self.services.is_due(&log, wants_fresh, began) {
-            let read = self.histories.log(&log, self.budget.limit()).await?;
-            self.keep_tasks(log.clone(), read, began..self.histories.now());
+            let read = self.histories.log(&log).await?;
+            self.keep_tasks(log.clone(), read, began..self.histories.now())?;
         }
         Ok(self.services.get(&log))
     }
@@ -318,9 +295,9 @@ mod tests {
     struct SlowLogs(u64);
 
     impl Histories for SlowLogs {
-        type Error = ();
+        type Error = Unproven;
 
-        async fn log(&mut self, _: &[u8], _: &ReadLimit) -> Result<SwarmLog, ()> {
+        async fn log(&mut self, _: &[u8]) -> Result<SwarmLog, Unproven> {
             self.0 += 1;
             Ok(SwarmLog::default())
         }
@@ -341,8 +318,8 @@ mod tests {
             event("container", &labels)
         };
         let mut events: Vec<EventRecord> = (0..10).map(claim).collect();
-        let mut check = SwarmCheck::new(SlowLogs(0), ReadLimit::default());
-        assert_eq!(check.mark_history(&mut events).now_or_never(), Some(Ok(())));
+        let mut check = SwarmCheck::new(SlowLogs(0), MemoryUse::within(u64::MAX));
+        check.mark_history(&mut events).now_or_never().unwrap().unwrap();
         assert_eq!(check.histories.0, 1);
     }
 
@@ -350,14 +327,14 @@ mod tests {
     struct EmptyLogs(usize);
 
     impl Histories for EmptyLogs {
-        type Error = ();
+        type Error = Unproven;
 
-        async fn log(&mut self, _: &[u8], _: &ReadLimit) -> Result<SwarmLog, ()> {
+        async fn log(&mut self, _: &[u8]) -> Result<SwarmLog, Unproven> {
             self.0 += 1;
             Ok(SwarmLog::default())
         }
 
-        async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<SwarmLog>>, ()> {
+        async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<SwarmLog>>, Unproven> {
             self.0 += logs.len().div_ceil(64);
             Ok(vec![Some(SwarmLog::default()); logs.len()])
         }
@@ -381,8 +358,8 @@ mod tests {
             }
         };
         let mut events: Vec<EventRecord> = (0..160 * 64).map(claim).collect();
-        let mut check = SwarmCheck::new(EmptyLogs(0), ReadLimit::default());
-        assert_eq!(check.mark(&mut events).now_or_never(), Some(Ok(())));
+        let mut check = SwarmCheck::new(EmptyLogs(0), MemoryUse::within(u64::MAX));
+        check.mark(&mut events).now_or_never().unwrap().unwrap();
         assert!(events.iter().all(|event| event.swarm == Some("unconfirmed")));
         assert_eq!(check.histories.0, 160);
     }

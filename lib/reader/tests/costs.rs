@@ -1,6 +1,7 @@
 //! What a malicious collector can record in bulk. Code whose cost is a product of two such counts needs far too long for each test.
 
 use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
+use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, Facts, Observation, Resources};
 use e2l_reader::{Life, LifeEvents, Range, Usage, Watch, Why};
 
@@ -100,8 +101,7 @@ fn many_containers_and_many_gaps_with_many_reasons() {
     }
     let line = &usage.lines()[0];
     assert_eq!(seconds(line.measured.paused), (0, COUNT * COUNT / 2));
-    let note = Why::Gap(format!("{ID} has gaps for more than 32 different reasons"));
-    assert!(line.reasons.len() == 33 && line.reasons.contains(&note));
+    assert_eq!(line.reasons, [Why::Gap(GapKind::Unread)]);
 }
 
 #[test]

@@ -1,15 +1,16 @@
 //! What is read from days comes to the same, whether containers are added up day by day or put together one by one.
 
 mod backdated;
-mod budget;
+mod quiet;
+mod read_limit;
 mod refused;
 
 use bytes::Bytes;
-use e2l_ledger::event::logs::{DAYS, Recording, collectors, of_day};
+use e2l_ledger::event::logs::{Recording, collectors, days, of_day};
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Subject, made_up_id};
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, LogPageProof, MapProof, PageEntry};
 use e2l_ledger::{Canonical, Digest, GenesisFile, Header, LogEntry, LogHead, Member, Provenance, Role};
-use e2l_reader::{Gatherer, Interval, Key, Line, Question, Shelf, Source, Unproven, Verifier};
+use e2l_reader::{Gatherer, Interval, Key, Line, Meaning, Question, Shelf, Source, Unproven, Verifier};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -27,8 +28,8 @@ struct Ledger {
     height: u64,
     /// How long ago the blocks of new entries were made, nanoseconds.
     age: i64,
-    /// The positions at which pages were asked for.
-    asked: Mutex<Vec<u64>>,
+    /// The logs and positions at which pages were asked for.
+    asked: Mutex<Vec<(String, u64)>>,
 }
 
 impl Ledger {
@@ -60,14 +61,18 @@ impl Ledger {
         self.height += 1;
         let subject = Subject::of(&event.actor_id).unwrap();
         let history = Recording::by(actor, collector, subject).log();
-        let is_first = self.append(history, event.encode(), &sender);
-        if is_first && event.kind == EventKind::Collector {
-            let id = event.actor_id.clone().into_bytes();
+        self.append(history, event.encode(), &sender);
+        let id = Recording::Collector { actor, collector }.id().into_bytes();
+        if self
+            .logs
+            .get(&collectors(actor))
+            .is_none_or(|list| list.iter().all(|entry| entry.value != id))
+        {
             self.append(collectors(actor), id, &sender);
         }
         let day = Day::of(event.time_nano);
-        if self.append(of_day(day).to_vec(), event.encode(), &sender) {
-            self.append(DAYS.to_vec(), day.text().to_vec(), &sender);
+        if self.append(of_day(actor, day), event.encode(), &sender) {
+            self.append(days(actor), day.text().to_vec(), &sender);
         }
     }
 
@@ -125,7 +130,10 @@ impl Source for &Ledger {
     type Error = Unproven;
 
     async fn log_page(&self, _: &str, log: &[u8], from: u64, _: u32) -> Result<Bytes, Unproven> {
-        self.asked.lock().unwrap().push(from);
+        self.asked
+            .lock()
+            .unwrap()
+            .push((String::from_utf8_lossy(log).into_owned(), from));
         Ok(self.page(log, from).encode().into())
     }
 
@@ -352,7 +360,7 @@ fn what_runs_is_the_last_whole_inventory_and_the_events_after_it() {
     ledger.record("c3", &minute(4, 0)[2]);
     let verifier = verifier(&ledger);
     let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
-    let now = futures::executor::block_on(gatherer.running(2)).unwrap();
+    let now = futures::executor::block_on(gatherer.running(2, None)).unwrap();
     let ids: Vec<&String> = now.containers.iter().map(|one| &one.id).collect();
     assert_eq!(ids, [&lives[2][0].actor_id, &lives[3][0].actor_id]);
     assert_eq!(
@@ -485,13 +493,8 @@ fn a_search_finds_a_name_that_only_a_rename_mentions() {
     ledger.record("one", &renamed);
     let verifier = verifier(&ledger);
     let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
-    assert_eq!(
-        futures::executor::block_on(gatherer.search("unseen", None))
-            .unwrap()
-            .found
-            .len(),
-        1
-    );
+    let lookup = futures::executor::block_on(gatherer.lookup("unseen", None, None)).unwrap();
+    assert_eq!(lookup.meaning(), Meaning::Name(vec![renamed.actor_id]));
 }
 
 #[test]
@@ -510,5 +513,5 @@ fn the_newest_entries_are_fetched_only_as_far_as_they_are_kept() {
     assert!(read.entries.iter().map(|entry| entry.position).eq(268..500));
     // The first page only tells the length.
     let asked = ledger.asked.lock().unwrap();
-    assert!(asked[1..].iter().all(|from| *from >= 244), "{asked:?}");
+    assert!(asked[1..].iter().all(|(_, from)| *from >= 244), "{asked:?}");
 }

@@ -1,5 +1,6 @@
 //! Lives of containers as collectors record them, and what they come to.
 
+use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Resources};
 use e2l_reader::{End, Interval, Life, Measured, Range, Usage, Watch, Why};
 use proptest::prelude::*;
@@ -266,7 +267,7 @@ fn an_end_that_was_not_read_lies_between_the_last_sign_of_life_and_the_gaps_end(
     assert!(
         life.unknown
             .iter()
-            .any(|unknown| matches!(&unknown.why, Why::Gap(reason) if reason.contains("is gone")))
+            .any(|unknown| unknown.why == Why::Gap(GapKind::Unread))
     );
 }
 

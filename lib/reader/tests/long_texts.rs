@@ -1,6 +1,7 @@
 //! Long texts of a malicious collector. Code that copies or parses such a text for each of many things runs out of time or memory here.
 
 use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
+use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, Observation, Resources};
 use e2l_reader::{Life, Usage, Watch, Why, brief_gap};
 
@@ -35,18 +36,7 @@ fn many_runs_cut_up_a_gap_with_a_long_reason() {
     usage.add("all", "m", &Life::of(ID, &history, &none), &none);
     let line = &usage.lines()[0];
     assert_eq!(seconds(line.measured.run), (COUNT, 2 * COUNT));
-    assert!(
-        matches!(&line.reasons[..], [Why::Gap(reason)] if reason.starts_with("rrr") && reason.len() < 600)
-    );
-}
-
-#[test]
-fn many_containers_in_gaps_with_long_reasons() {
-    let gaps: Vec<Event> = (0..32).map(|number| gap(0, 10, &long(number))).collect();
-    let (watch, mut usage) = (watch(&gaps), Usage::within(ALWAYS));
-    let life = Life::of(ID, &[inspected("die", 5, 1, Some(5))], &watch);
-    (0..MANY).for_each(|_| usage.add("all", "m", &life, &watch));
-    assert_eq!(usage.lines()[0].reasons.len(), 32, "the reasons stay different");
+    assert_eq!(line.reasons, [Why::Gap(GapKind::Unread)]);
 }
 
 #[test]

@@ -92,7 +92,7 @@ impl Stage {
             format: Format::Table,
             timeout: Duration::from_secs(5),
             checkpoint: None,
-            read_limit: Default::default(),
+            read_limit: u64::MAX,
         };
         Ok(Self {
             session: Session::open(settings, Role::Client)?,

@@ -2,7 +2,7 @@
 
 use crate::daemon::{Daemon, PATIENCE, why_not};
 use crate::docker::skip;
-use crate::image::image_archive;
+use crate::image::{IMAGE_LABEL, image_archive};
 use crate::network::wait_until;
 use crate::test_engine::{ContainerState, TestEngine};
 use serde_json::json;
@@ -259,7 +259,7 @@ fn write_image(directory: &Path) {
     let config = json!({
         "architecture": if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" },
         "os": "linux",
-        "config": {},
+        "config": { "Labels": { IMAGE_LABEL.0: IMAGE_LABEL.1 } },
         "rootfs": { "type": "layers", "diff_ids": [format!("sha256:{digest}")] },
     });
     let manifest = json!([{ "Config": "config.json", "RepoTags": [IMAGE], "Layers": ["layer.tar"] }]);

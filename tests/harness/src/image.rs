@@ -3,6 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+/// A label of the images of the Podman and containerd engines.
+pub const IMAGE_LABEL: (&str, &str) = ("vendor", "image");
+
 /// A static busybox, if one is installed.
 pub(crate) fn busybox() -> Option<&'static Path> {
     let places = ["/bin/busybox", "/usr/bin/busybox"].map(Path::new);

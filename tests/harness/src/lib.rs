@@ -57,6 +57,7 @@ pub use engine_host::EngineHost;
 pub use events::{event, log_of, now_nano};
 pub use files::copy_dir;
 pub use host_clock::HostClock;
+pub use image::IMAGE_LABEL;
 pub use ledger_copy::LedgerCopy;
 pub use load::{Load, Receipt};
 pub use lying_peer::{Lie, LyingPeer};

@@ -3,7 +3,7 @@
 use crate::daemon::{Daemon, PATIENCE, why_not};
 use crate::docker::skip;
 use crate::docker_cli::DockerCli;
-use crate::image::image_archive;
+use crate::image::{IMAGE_LABEL, image_archive};
 use crate::network::wait_until;
 use crate::test_engine::{ContainerState, TestEngine};
 use std::io::{Read, Write};
@@ -43,9 +43,10 @@ impl PodmanEngine {
         engine.wait_until_it_serves();
         let root = tempfile::tempdir().expect("a temporary directory");
         let archive = image_archive(root.path());
+        let label = format!("--change=LABEL {}={}", IMAGE_LABEL.0, IMAGE_LABEL.1);
         engine
             .cli()
-            .run(&["import", archive.to_str().expect("a path"), IMAGE]);
+            .run(&["import", &label, archive.to_str().expect("a path"), IMAGE]);
         Some(engine)
     }
 
@@ -79,10 +80,8 @@ impl PodmanEngine {
 
     /// Creates a container with this name, whose inspection fails with an internal error.
     pub fn create_uninspectable(&self, name: &str) {
-        let url = format!("--url=unix://{}", self.socket.display());
         let shares = format!("--cpu-shares={}", 1_u64 << 63);
-        let arguments = [
-            &url,
+        self.podman(&[
             "create",
             "--network=none",
             "--name",
@@ -90,13 +89,30 @@ impl PodmanEngine {
             &shares,
             IMAGE,
             "/bin/sh",
-        ];
-        let output = self
-            .daemon
-            .inside("podman")
-            .args(arguments)
-            .output()
-            .expect("podman runs");
+        ]);
+    }
+
+    /// Starts a container with a health check that only `podman healthcheck run` runs.
+    pub fn run_with_health_check(&self, name: &str) {
+        let check = ["--health-cmd=exit 0", "--health-interval=disable"];
+        self.podman(
+            &[
+                &["run", "-d", "--network=none", "--name", name],
+                &check[..],
+                &[IMAGE, "/bin/sleep", "3600"],
+            ]
+            .concat(),
+        );
+    }
+
+    /// Runs `podman` on it.
+    ///
+    /// # Panics
+    /// It does not succeed.
+    pub fn podman(&self, arguments: &[&str]) {
+        let mut command = self.daemon.inside("podman");
+        command.arg(format!("--url=unix://{}", self.socket.display()));
+        let output = command.args(arguments).output().expect("podman runs");
         assert!(output.status.success(), "{output:?}");
     }
 

@@ -51,7 +51,6 @@ fn a_label_is_dropped_only_on_purpose_and_its_statements_stay_valid() {
     // The time before the drop is not lost.
     office.does("provider", &["statement", "issue", "--out", &out]);
     office.does("user", &["verify", &out, "--genesis", &genesis]);
-    office.is_refused("user", &["statement", "draft"], "label");
 }
 
 #[test]

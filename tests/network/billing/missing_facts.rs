@@ -53,10 +53,7 @@ fn around_a_lost_spool(scene: &Scene) -> Vec<Event> {
         with_a_cpu(update),
         Event {
             actor_id: scene.at("refused", "die", 0, (0, None)).actor_id,
-            ..gap(
-                800,
-                &[("reason", "event refused by the ledger"), ("event.action", "die")],
-            )
+            ..gap(800, &[("kind", "rejected"), ("action", "die")])
         },
         scene.at("resumed", "pause", 700, (1000, None)),
         scene.word("heartbeat", 600, &[]),
@@ -64,10 +61,7 @@ fn around_a_lost_spool(scene: &Scene) -> Vec<Event> {
     events
         .iter_mut()
         .for_each(|event| event.received_nano = event.time_nano);
-    let lost = gap(
-        500,
-        &[("reason", "spool restored from an older copy"), ("from", "1")],
-    );
+    let lost = gap(500, &[("kind", "reset"), ("from", "1")]);
     let received_nano = lost.time_nano;
     let again = |name| Event {
         observation: Observation::Inferred,

@@ -86,36 +86,6 @@ fn a_customer_cannot_make_its_statements_too_large_for_a_file() {
     office.does("provider", &["statement", "issue", "--out", out]);
 }
 
-#[test]
-#[ignore = "long"]
-fn an_issuers_statements_share_one_read_limit_in_a_list() {
-    let office = agreed_tariff();
-    let (network, runtime) = (&office.0.network, &office.0.runtime);
-    let members = Members::of(network).unwrap();
-    let admin = members.identity("provider", Role::Admin, "admin").unwrap();
-    let height = network.view("provider").unwrap().final_height;
-    // Each claims many lines, so readers look for corrections in it.
-    let issue = |number: u32| {
-        let until = office.0.now - 100 + i64::from(number);
-        let deed = json!({"issue": {
-            "number": number, "since_nano": until - 1, "until_nano": until, "height": height, "rules": 1, "version": 1,
-            "lines": 999, "total": "1", "digest": "0".repeat(64),
-        }});
-        runtime.block_on(async {
-            let client = members.client(&admin, "user").unwrap();
-            assert!(say(&client, (members.digest(), &admin), number.into(), deed).await);
-        });
-    };
-    let list = ["--read-limit", "provider=400KiB", "statement", "list"];
-    (1..=2).for_each(issue);
-    assert_eq!(network.json("user", &list)[0]["state"], "issued");
-    (3..=13).for_each(issue);
-    assert_eq!(
-        network.json("user", &list)[0]["state"],
-        "issued, corrections not known"
-    );
-}
-
 /// The provider has issued a false first statement, which claims one line.
 fn false_statement() -> Office {
     let office = agreed_tariff();

@@ -42,7 +42,7 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
         if history.is_empty() {
             // It came and went while nobody read, and the engine has forgotten it.
             let removed = true_life.removed.expect("one that is there is told").1;
-            let mut gaps = watch.gaps().iter().map(|(time, _)| time);
+            let mut gaps = watch.gaps().iter().map(|gap| gap.time);
             assert!(
                 gaps.any(|gap| gap.from <= true_life.created.1 && removed <= gap.to),
                 "{round}: nothing tells of {id}: {true_life:#?}"
@@ -107,7 +107,7 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
         if life.runs.len() == true_life.runs.len() && life.runs.iter().all(|run| run.is_exact) {
             assert_eq!(measured.out_of_memory, killed as u64, "{}", context());
         }
-        let gaps_of_all = watch.gaps().iter().map(|(gap, _)| *gap);
+        let gaps_of_all = watch.gaps().iter().map(|gap| gap.time);
         let unknown = life.unknown.iter();
         let own_gaps = unknown.filter(|unknown| matches!(unknown.why, Why::Gap(_) | Why::Before));
         let gaps: Vec<Interval> = gaps_of_all.chain(own_gaps.map(|gap| gap.time)).collect();
@@ -138,11 +138,11 @@ fn is_of(event: &Event, id: &str) -> bool {
 
 impl TrueLife {
     /// Whether its limits were changed within one of these times.
-    fn was_updated_within(&self, gaps: &[(Interval, String)]) -> bool {
+    fn was_updated_within(&self, gaps: &[e2l_reader::HostGap]) -> bool {
         let mut updates = self.limits.iter().skip(1).map(|(moments, _)| moments);
         updates.any(|(before, after)| {
             gaps.iter()
-                .any(|(gap, _)| gap.from <= *after && *before <= gap.to)
+                .any(|gap| gap.time.from <= *after && *before <= gap.time.to)
         })
     }
 

@@ -183,6 +183,7 @@ fn check_gap_of_service(ledger: &[Value], id: &str, (from, to): (i64, i64)) {
     let mut of_it = ledger.iter().filter(|event| event["actor_id"] == id);
     let gap = of_it.find(|event| event["observed"] == "gap").unwrap();
     let bounds = json!({
+        "kind": "unread",
         "reason": "changes of the service between were not read",
         "from": from.to_string(),
         "to": to.to_string(),

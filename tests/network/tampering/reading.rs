@@ -4,7 +4,7 @@ use crate::stage::CONTAINERS;
 use crate::victim::Victim;
 use e2l_client::{Verifier, wire};
 use e2l_ledger::event::Day;
-use e2l_ledger::event::logs::{DAYS, Index, Recording, of_day, recorded};
+use e2l_ledger::event::logs::{Index, Recording, days, of_day, recorded};
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
 use e2l_ledger::{Block, Canonical, Digest, LogEntry, Member, SenderHead, SignedVote};
 use e2l_tests::{Members, made_up_id, now_nano};
@@ -256,8 +256,8 @@ fn all_logs() -> Vec<Vec<u8>> {
         };
         [history.log(), recorded(&id), Index::Name(&name).log("provider")]
     });
-    let today = of_day(Day::of(now_nano()));
-    of_each.chain([today.to_vec(), DAYS.to_vec()]).collect()
+    let today = of_day("provider", Day::of(now_nano()));
+    of_each.chain([today, days("provider")]).collect()
 }
 
 fn id_of(number: u64) -> String {

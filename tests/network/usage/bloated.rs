@@ -189,7 +189,7 @@ pub fn peak_memory(scene: &Scene, limit: &str, arguments: &[&str]) -> u64 {
         peak = peak.max(process_memory(child.id(), "VmHWM").unwrap_or_default() >> 20);
         std::thread::sleep(std::time::Duration::from_millis(2));
     }
-    // 1 says that nothing was found, and 3 that an actor was left out.
+    // 1 says that nothing was found, and 3 that the read limit was reached.
     assert!(
         matches!(child.wait().unwrap().code(), Some(0 | 1 | 3)),
         "{arguments:?}"

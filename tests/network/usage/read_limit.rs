@@ -1,11 +1,9 @@
-//! An actor records more than a reader's limit. The reader leaves that actor out, says so, and shows what the others have recorded.
+//! An actor records more than a reader's limit. A question about everybody fails with an error, and one about another actor is answered.
 
 use super::Scene;
 use super::bloated::peak_memory;
-use crate::console::console_leaves_out;
 use e2l_event::{Event, EventKind};
 use e2l_tests::{Members, TestCollector, made_up_id, said};
-use serde_json::Value;
 
 const LIMIT: &str = "4MiB";
 
@@ -54,103 +52,41 @@ fn expect_little_memory(scene: &Scene, limit: &str, command: &str) {
 }
 
 #[test]
-#[ignore = "long"]
-fn usage_exports_and_the_console_say_whom_they_leave_out() {
+fn a_flooding_actor_is_read_only_if_the_question_includes_it() {
     let scene = with_lies(|scene| {
         let died = |number: u32| padded(scene.at(&format!("lie-{number}"), "die", 50, (60, Some(50))));
-        (0..64).map(died).collect()
+        let mut lies = Vec::from_iter((0..8).map(died));
+        lies.extend(vec![padded(scene.at("web", "update", 150, (200, None))); 8]);
+        lies
     });
-    let usage = "usage --since 1h --by container";
-    expect_little_memory(&scene, LIMIT, usage);
-    expect(
-        &scene,
-        LIMIT,
-        usage,
-        (3, &["web", "0:01:40", "incomplete", "developer", "4 MiB"]),
+    let (usage, history) = (
+        "usage --since 1h --by container",
+        format!("history {}", made_up_id("web")),
     );
-    assert!(!run(&scene, LIMIT, usage).1.contains("lie-"));
-    expect(&scene, "developer=0", usage, (0, &["web", "LEFT OUT"]));
-    expect(&scene, "4MiB,developer=1GiB", usage, (0, &["web", "lie-63"]));
+    let out = scene.network.root().join("out");
+    let export = format!("export runs --proofs --format jsonl --out {}", out.display());
+    for command in [usage, &history, &export] {
+        expect(&scene, LIMIT, command, (3, &["4 MiB", "--read-limit"]));
+    }
     expect(
         &scene,
         LIMIT,
         &format!("{usage} --recorded-by provider"),
-        (0, &["web"]),
+        (0, &["web", "0:01:40"]),
     );
     expect(
         &scene,
         LIMIT,
-        &format!("{usage} --recorded-by developer"),
-        (0, &["lie-63"]),
-    );
-    expect(&scene, "develper=0", usage, (2, &["never an actor"]));
-    // Nobody is left out of its own reading.
-    assert!(said(&scene.usage(&["--by", "container", "--read-limit", LIMIT])).contains("lie-63"));
-
-    console_leaves_out(&scene.network, LIMIT, ("developer", &made_up_id("web")));
-
-    let path = |name: &str| scene.network.root().join(name).to_str().unwrap().to_owned();
-    let export = |out: &str| format!("export runs --proofs --format jsonl --out {}", path(out));
-    expect(
-        &scene,
-        LIMIT,
-        &export("refused"),
-        (3, &["is not exported", "ACTOR=0"]),
-    );
-    expect(
-        &scene,
-        "developer=0",
-        &export("out"),
-        (0, &["1 rows", "LEFT OUT"]),
+        &format!("{history} --collector provider"),
+        (0, &["all 3 events"]),
     );
     expect(
         &scene,
         LIMIT,
-        &export("out"),
-        (2, &["an export that leaves out developer"]),
+        &format!("{export} --recorded-by provider"),
+        (0, &["1 rows"]),
     );
-    let manifest = path("out/runs/manifest.json");
-    let verify = format!("verify {manifest} --genesis {}", path("genesis.json"));
-    expect(
-        &scene,
-        LIMIT,
-        &verify,
-        (0, &["valid", "WITHOUT what developer has recorded"]),
-    );
-    let mut forged: Value = serde_json::from_slice(&std::fs::read(&manifest).unwrap()).unwrap();
-    forged.as_object_mut().unwrap().remove("without");
-    std::fs::write(&manifest, forged.to_string()).unwrap();
-    assert_eq!(run(&scene, LIMIT, &verify).0, 1);
-}
-
-#[test]
-#[ignore = "long"]
-fn a_padded_second_recording_does_not_hide_the_first() {
-    let scene = with_lies(|scene| vec![padded(scene.at("web", "update", 150, (200, None))); 64]);
-    let id = made_up_id("web");
-    let (history, events) = (format!("history {id}"), format!("events --container {id}"));
-    expect_little_memory(&scene, LIMIT, &history);
-    expect(
-        &scene,
-        LIMIT,
-        &history,
-        (
-            3,
-            &[
-                "all 3 events that provider/",
-                "what developer has recorded is LEFT OUT",
-            ],
-        ),
-    );
-    expect(
-        &scene,
-        LIMIT,
-        &format!("{history} --collector developer"),
-        (0, &["all 64 events"]),
-    );
-    // `events` leaves nobody out: it reads the blocks instead.
-    expect_little_memory(&scene, LIMIT, &events);
-    expect(&scene, LIMIT, &events, (0, &["67 events"]));
+    expect(&scene, "1GiB", usage, (0, &["web", "lie-7"]));
 }
 
 #[test]

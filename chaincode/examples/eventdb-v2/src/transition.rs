@@ -52,11 +52,11 @@ impl Transition {
 
     /// Puts it into the index, when its event is the last that was appended to its day.
     pub fn keep_newest(&self, context: &CallContext) {
-        let day = of_day(Day::filed(self.time_nano as i64, context.block_time_nano));
+        let day = of_day(&context.actor, Day::filed(self.time_nano as i64, context.block_time_nano));
         self.keep(logs::length(&day).saturating_sub(1));
     }
 
-    /// Puts it into the index; `position` is that of its event among those of its day. Doing so again changes nothing.
+    /// Puts it into the index; `position` is that of its event among its actor's of that day. Doing so again changes nothing.
     pub fn keep(&self, position: u64) {
         let mut key = key_at(&self.service, &self.container, self.time_nano);
         // Of two at the same time the later in the ledger counts: it comes first here.

@@ -7,7 +7,7 @@ use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::{Index, Recording, of_day, recorded};
 use e2l_ledger::event::{Subject, is_probe};
 use e2l_reader::{
-    EVENTS_CONTRACT, EventRecord, Histories, ReadLimit, SwarmCheck, SwarmLog, Unproven, actors_of,
+    EVENTS_CONTRACT, EventRecord, Histories, Match, SwarmCheck, SwarmLog, Unproven, actor_of, is_by,
     decoded_size, is_image,
 };
 use futures::future::try_join_all;
@@ -16,7 +16,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Newest entries of each list that are looked at.
+/// Newest events of a log that are shown.
 const NEWEST: u64 = 200;
 /// Newest events of a day that are searched where no list has a text.
 const SEARCHED: u64 = 5000;
@@ -33,9 +33,9 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
     let mut logs = match subject {
         Subject::Collector { actor, name } => vec![Recording::by(actor, name, subject).log()],
         _ => {
-            let (list, _) = desk
+            let list = desk
                 .verifier
-                .cached_log(EVENTS_CONTRACT, &recorded(id), &desk.budget, None)
+                .cached_log(EVENTS_CONTRACT, &recorded(id), None)
                 .await?;
             let log = |entry: &LogEntry| {
                 let sender = &entry.provenance.sender;
@@ -44,44 +44,35 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
             list.entries.iter().map(log).collect()
         }
     };
+    let counts = |recording: Recording<'_>| desk.recorded_by.as_ref().is_none_or(|by| is_by(by, &recording.recorder()));
+    logs.retain(|log| Recording::of_log(log).is_some_and(counts));
     let (all, mut counts) = (logs.len(), BTreeMap::<String, usize>::new());
     logs.retain(|log| {
         let actor = Recording::of_log(log).map_or("", Recording::actor);
         let count = counts.entry(actor.to_owned()).or_default();
         *count += 1;
-        *count <= RECORDINGS_OF_ACTOR && desk.budget.admits(actor)
+        *count <= RECORDINGS_OF_ACTOR
     });
     let mut recordings = Vec::new();
-    let mut check = SwarmCheck::new(Read(desk), desk.budget.limit().clone());
+    let (mut check, memory) = (SwarmCheck::new(Read(desk), desk.verifier.memory()), desk.verifier.memory());
     for log in logs {
         let read = desk.verifier.newest_of_log(EVENTS_CONTRACT, &log, NEWEST).await?;
-        let actor = Recording::of_log(&log).map_or("", Recording::actor);
         // The events are decoded here, written as JSON, and decoded again by the page.
         let size: u64 = read
             .entries
             .iter()
             .map(|entry| 3 * decoded_size(&entry.value))
             .sum();
-        if desk.budget.charge(actor, size).is_err() {
-            continue;
-        }
+        memory.charge(size)?;
         let events = read.events(desk.verifier.anchor());
         let mut events = events.map_err(|why| Failure::NoAnswer(why.to_string()))?;
         check.mark_history(&mut events).await?;
-        recordings.push((
-            actor.to_owned(),
-            json!({
-                "by": Recording::of_log(&log).map(Recording::recorder), "events": events,
-                "older": read.entries.first().map_or(0, |first| first.position),
-            }),
-        ));
+        recordings.push(json!({
+            "by": Recording::of_log(&log).map(Recording::recorder), "events": events,
+            "older": read.entries.first().map_or(0, |first| first.position),
+        }));
     }
-    recordings.retain(|(actor, _)| desk.budget.admits(actor));
-    let recordings = Vec::from_iter(recordings.into_iter().map(|(_, recording)| recording));
-    Ok(
-        json!({ "id": id, "kind": subject.kind(), "is_partial": !desk.budget.left_out().is_empty(),
-        "more": all - recordings.len(), "recordings": recordings }),
-    )
+    Ok(json!({ "id": id, "kind": subject.kind(), "more": all - recordings.len(), "recordings": recordings }))
 }
 
 /// Histories that tell whether containers are the Swarm tasks that they claim to be.
@@ -90,8 +81,8 @@ struct Read<'a>(&'a Desk);
 impl Histories for Read<'_> {
     type Error = Failure;
 
-    async fn log(&mut self, log: &[u8], limit: &ReadLimit) -> Result<SwarmLog, Failure> {
-        self.0.verifier.swarm_log(EVENTS_CONTRACT, log, limit, None).await
+    async fn log(&mut self, log: &[u8]) -> Result<SwarmLog, Failure> {
+        self.0.verifier.swarm_log(EVENTS_CONTRACT, log, None).await
     }
 
     fn now(&self) -> Duration {
@@ -102,8 +93,9 @@ impl Histories for Read<'_> {
 
 /// The newest `count` events of the newest days, the newest first.
 async fn newest_events(desk: &Desk, count: u64) -> Result<Vec<EventRecord>, Failure> {
-    let days = desk.gatherer().days_with_events().await?;
-    let logs: Vec<_> = days.into_iter().rev().take(2).map(of_day).collect();
+    let days = desk.gatherer().days_with_events(desk.recorded_by.as_deref()).await?;
+    let newest = days.iter().rev().take(2);
+    let logs = Vec::from_iter(newest.flat_map(|(day, actors)| actors.iter().map(|actor| of_day(actor, *day))));
     let read = logs
         .iter()
         .map(|log| desk.verifier.newest_of_log(EVENTS_CONTRACT, log, count));
@@ -125,14 +117,13 @@ pub async fn latest(desk: &Desk, count: usize) -> Result<Value, Failure> {
 
 /// The containers and services to which a text leads, the newest first, and the transaction whose id begins with it.
 pub async fn find(desk: &Desk, text: &str) -> Result<Value, Failure> {
-    let mut found = listed(desk, text).await?;
-    // No list has the beginning of a name, or fewer than 12 characters of an id.
+    let mut found = looked_up(desk, text).await?;
+    // The lookup knows neither the beginning of a name, nor other spellings of an image.
     let is_partial = found.is_empty();
     if is_partial {
         for event in newest_events(desk, SEARCHED).await? {
             let attribute = |name: &str| event.attributes.get(name).map_or("", String::as_str);
             let matches = [
-                ("id", event.actor_id.starts_with(text)),
                 ("name", attribute("name").starts_with(text)),
                 ("image", is_image(attribute("image"), text)),
             ];
@@ -181,33 +172,21 @@ struct Hit {
     time: f64,
 }
 
-/// The newest entries of all lists that the contract keeps under a text.
-async fn listed(desk: &Desk, text: &str) -> Result<Vec<Hit>, Failure> {
-    let indexes = [
-        ("name", Index::Name(text)),
-        ("id", Index::Short(text)),
-        ("service", Index::Service(text)),
-        ("image", Index::Image(text)),
-        ("project", Index::Project(text)),
-    ];
-    let mut logs = Vec::from_iter(Subject::of(text).map(|_| ("id", recorded(text))));
-    for actor in actors_of(desk.verifier.anchor()) {
-        logs.extend(indexes.map(|(why, index)| (why, index.log(&actor))));
-    }
-    let read = logs
-        .iter()
-        .map(|(_, log)| desk.verifier.newest_of_log(EVENTS_CONTRACT, log, NEWEST));
-    let read = try_join_all(read).await?;
-    let hits = logs.iter().zip(&read).flat_map(|((why, _), read)| {
-        read.entries.iter().map(|entry| Hit {
-            id: String::from_utf8_lossy(&entry.value).into_owned(),
-            why,
-            actor: entry.provenance.sender.actor.clone(),
-            time: milliseconds(entry.provenance.block_time_nano),
-        })
-    });
-    // The list of ids is named by their first 12 characters only.
-    Ok(hits
-        .filter(|hit| hit.why != "id" || hit.id.contains(text))
-        .collect())
+/// What the text stands for by the lookup that all commands use, and the containers of a service, project or image of that name.
+async fn looked_up(desk: &Desk, text: &str) -> Result<Vec<Hit>, Failure> {
+    let (gatherer, by) = (desk.gatherer(), desk.recorded_by.as_deref());
+    let groups = [Index::Service(text), Index::Image(text), Index::Project(text)];
+    let groups = try_join_all(groups.map(|index| gatherer.newest_in(index, by))).await?;
+    let lookup = match groups.iter().all(Vec::is_empty) {
+        true => gatherer.lookup(text, None, by).await?,
+        false => gatherer.lookup_in_lists(text, None, by).await?,
+    };
+    let matches = ["name", "id", "service", "image", "project"].into_iter().zip([lookup.by_name, lookup.by_id].into_iter().chain(groups));
+    let hit = |why, one: Match| Hit {
+        why,
+        actor: actor_of(&one.recorder).to_owned(),
+        time: milliseconds(one.time_nano),
+        id: one.id,
+    };
+    Ok(matches.flat_map(|(why, all)| all.into_iter().map(move |one| hit(why, one))).collect())
 }

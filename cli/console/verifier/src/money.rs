@@ -4,15 +4,11 @@ use crate::page_source::Failure;
 use crate::question::milliseconds;
 use crate::reading::Desk;
 use e2l_billing::contract::{StatementState, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Corrected, Record, TariffName};
-use e2l_reader::{Budget, EVENTS_CONTRACT, actors_of};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Record, TariffName};
+use e2l_reader::{EVENTS_CONTRACT, actors_of};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// What each tariff costs its issuer's budget, bytes. That is more than its memory, because it takes requests of its own.
-const TARIFF: u64 = 256 << 10;
-/// A JSON value takes about so many times the bytes of its text.
-const VALUE_FACTOR: u64 = 8;
 /// The list reads an agreed tariff only if each side has written at most this many bytes. That is enough for 400 ordinary statements.
 const LISTED_BYTES: u32 = 256 << 10;
 /// The list reads an unagreed tariff only if it has at most this many bytes. Any actor can propose many of those.
@@ -23,7 +19,7 @@ fn failed(error: BillingError<Failure>) -> Failure {
         BillingError::Source(error) => error,
         BillingError::Tariff(why) | BillingError::Question(why) => Failure::NoAnswer(why),
         BillingError::Invalid(why) => Failure::FalseStatement(format!("Do not pay it: {why}.")),
-        BillingError::OverReadLimit(_) => Failure::NoAnswer(error.to_string()),
+        BillingError::Label(_) => Failure::NoAnswer(error.to_string()),
     }
 }
 
@@ -38,9 +34,6 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
     }
     let mut tariffs = Vec::new();
     for (name, has_customer) in names(desk).await? {
-        if desk.budget.charge(&name.issuer, TARIFF).is_err() || !desk.budget.admits(&name.issuer) {
-            continue;
-        }
         let unread = match has_customer {
             true => unread(desk, &name).await?,
             // An actor needs nobody's consent to bill itself, so it can make thousands of such tariffs.
@@ -50,10 +43,8 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
             Some(unread) => unread,
             None => whole(desk, &name).await?,
         };
-        tariffs.push((name.issuer, shown));
+        tariffs.push(shown);
     }
-    tariffs.retain(|(issuer, _)| desk.budget.admits(issuer));
-    let tariffs: Vec<Value> = tariffs.into_iter().map(|(_, shown)| shown).collect();
     Ok(json!({ "tariffs": tariffs, "is_deployed": true }))
 }
 
@@ -61,9 +52,9 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
 async fn names(desk: &Desk) -> Result<BTreeMap<TariffName, bool>, Failure> {
     let mut names = BTreeMap::new();
     for actor in actors_of(desk.verifier.anchor()) {
-        let (read, _) = desk
+        let read = desk
             .verifier
-            .cached_log(CHAINCODE, &logs::tariffs(&actor), &desk.budget, None)
+            .cached_log(CHAINCODE, &logs::tariffs(&actor), None)
             .await?;
         let read = read.entries.iter();
         for name in
@@ -106,19 +97,19 @@ async fn unread(desk: &Desk, name: &TariffName) -> Result<Option<Value>, Failure
 async fn whole(desk: &Desk, name: &TariffName) -> Result<Value, Failure> {
     let biller = biller(desk, name);
     let record = biller.record().await.map_err(failed)?;
-    let corrected = biller.corrected(&record, desk.budget.limit()).await?;
+    let corrected = biller.corrected(&record).await?;
     let mut shown = tariff(&record, &corrected);
-    shown["said"] = said_within(&record, &desk.budget).into();
+    shown["said"] = said(&record).into();
     Ok(shown)
 }
 
-fn tariff(record: &Record, corrected: &Corrected) -> Value {
+fn tariff(record: &Record, corrected: &BTreeMap<u32, u32>) -> Value {
     let exchange = &record.exchange;
     let statements = (1_u32..).zip(&exchange.statements).filter_map(|(number, state)| {
         let (issued, said) = record.issued(number)?;
         Some(json!({
             "number": number, "total": issued.total, "until": milliseconds(issued.until_nano), "issued": milliseconds(said.time_nano),
-            "state": standing(state), "corrected_by": corrected.by.get(&number),
+            "state": standing(state), "corrected_by": corrected.get(&number),
         }))
     });
     let open = exchange
@@ -128,21 +119,10 @@ fn tariff(record: &Record, corrected: &Corrected) -> Value {
     json!({
         "tariff": record.name.to_string(), "issuer": record.name.issuer, "customer": exchange.customer, "currency": exchange.currency,
         "agreed": exchange.agreed_version(), "open": open.map(|_| exchange.versions.len()), "statements": statements.collect::<Vec<_>>(),
-        "over_read_limit": corrected.over_read_limit,
         "excluded": Vec::from_iter(exchange.exclusions.in_force()), "requested": Vec::from_iter(record.requested_exclusions()),
     })
 }
 
-/// The messages about a tariff that fit into their authors' budgets.
-fn said_within(record: &Record, budget: &Budget) -> Vec<Value> {
-    let fits = |message: &Value| {
-        let size = VALUE_FACTOR * message.to_string().len() as u64;
-        budget
-            .charge(message["by"].as_str().unwrap_or_default(), size)
-            .is_ok()
-    };
-    said(record).into_iter().filter(fits).collect()
-}
 
 /// How far a statement has come.
 fn standing(state: &StatementState) -> Value {

@@ -113,9 +113,7 @@ impl Question {
             Self::Runs { .. }
                 | Self::Usage { .. }
                 | Self::Running { .. }
-                | Self::History { .. }
-                | Self::Bills
-                | Self::Tariff { .. }
+                | Self::History { .. } | Self::Latest { .. } | Self::Find { .. }
         );
         let answer = match self {
             Self::Runs { since, until, of } => usage::runs(desk, period(since, until), of.as_deref()).await?,
@@ -138,7 +136,7 @@ impl Question {
             Self::Statement { tariff, number } => money::statement(desk, &tariff, number).await?,
             Self::Network => ledger::network(desk, newest).await?,
         };
-        let left_out = is_limited.then(|| desk.budget.left_out()).unwrap_or_default();
+        let recorded_by = desk.recorded_by.as_ref().filter(|_| is_limited);
         let oldest = desk.verifier.oldest_answer();
         let oldest = oldest.ok_or_else(|| Failure::NoAnswer("nothing was read".to_owned()))?;
         let block = oldest.verify(desk.verifier.anchor()).map_err(Unproven::from)?;
@@ -146,7 +144,7 @@ impl Question {
             "answer": answer,
             "verified": {
                 "height": block.header.height, "time": milliseconds(block.header.time_nano), "block": block.header.digest(),
-                "endorsed_by": block.endorsed_by, "voters": block.voters, "newest": newest, "left_out": left_out,
+                "endorsed_by": block.endorsed_by, "voters": block.voters, "newest": newest, "recorded_by": recorded_by,
                 "epoch": desk.verifier.anchor().newest().epoch,
             },
         }))

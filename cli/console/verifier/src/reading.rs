@@ -4,7 +4,7 @@ use crate::page_source::{Failure, PageSource};
 use crate::question::Question;
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, GenesisFile};
-use e2l_reader::{Budget, Checkpoint, EVENTS_CONTRACT, Gatherer, ReadLimit, Shelf, Verifier};
+use e2l_reader::{Checkpoint, EVENTS_CONTRACT, Gatherer, Shelf, Unproven, Verifier};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -27,7 +27,7 @@ struct Reading {
 #[derive(Default)]
 pub struct Readings {
     trusted: Option<Verifier<PageSource>>,
-    read_limit: ReadLimit,
+    recorded_by: Option<String>,
     shelf: Arc<Memory>,
     readings: BTreeMap<u32, Reading>,
     last: u32,
@@ -39,15 +39,15 @@ pub struct Desk {
     pub verifier: Verifier<PageSource>,
     /// What was verified before.
     pub shelf: Arc<Memory>,
-    /// Limits the memory for each actor, and says who was left out of the answer.
-    pub budget: Arc<Budget>,
+    /// The actor or collector whose recordings count; all without.
+    pub recorded_by: Option<String>,
 }
 
 impl Desk {
     /// Reads containers.
     pub fn gatherer(&self) -> Gatherer<'_, PageSource> {
         Gatherer::new(&self.verifier, EVENTS_CONTRACT, Some(&*self.shelf), &|_, _, _| {})
-            .within(Arc::clone(&self.budget))
+            
     }
 }
 
@@ -64,11 +64,11 @@ impl Wake for Woken {
 impl Readings {
     /// Trusts a genesis file and a checkpoint: see the world's `trust`.
     pub fn trust(&mut self, trusted: &str) -> Result<(), String> {
-        let (genesis, checkpoint, read_limit): (GenesisFile, Option<(u64, Digest)>, ReadLimit) =
+        let (genesis, checkpoint, read_limit, recorded_by): (GenesisFile, Option<(u64, Digest)>, u64, _) =
             serde_json::from_str(trusted).map_err(|error| error.to_string())?;
         let anchor = Anchor::new(&genesis).map_err(|error| error.to_string())?;
-        let verifier = Verifier::new(PageSource::default(), Arc::new(anchor));
-        self.read_limit = read_limit;
+        let verifier = Verifier::new(PageSource::default(), Arc::new(anchor)).within(read_limit);
+ self.recorded_by = recorded_by;
         self.trusted = Some(match checkpoint {
             Some((height, header)) => verifier.since(Checkpoint { height, header }),
             None => verifier,
@@ -84,7 +84,7 @@ impl Readings {
         let desk = self.trusted.as_ref().map(|trusted| Desk {
             verifier: trusted.of(source.clone()),
             shelf: Arc::clone(&self.shelf),
-            budget: Arc::new(Budget::new(self.read_limit.clone())),
+            recorded_by: self.recorded_by.clone(),
         });
         let answer: Answer = Box::pin(async move {
             let desk = desk.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
@@ -118,6 +118,9 @@ impl Readings {
                 return json!({ "needs": needs });
             }
             Poll::Ready(Ok(answer)) => json!({ "done": answer }),
+            Poll::Ready(Err(Failure::Unproven(why @ Unproven::TooLarge(_)))) => {
+                json!({ "failed": format!("{why}: choose a shorter period, or start the console with --recorded-by ACTOR") })
+            }
             Poll::Ready(Err(why @ (Failure::Unproven(_) | Failure::FalseStatement(_)))) => {
                 json!({ "failed": why.to_string(), "unproven": true })
             }

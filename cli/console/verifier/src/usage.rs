@@ -3,7 +3,7 @@
 use crate::page_source::Failure;
 use crate::question::{milliseconds, nanoseconds};
 use crate::reading::Desk;
-use e2l_reader::{Container, End, Filter, Gathered, Interval, Key, NewestGaps, Question, Run, line_object};
+use e2l_reader::{Container, End, Filter, Gathered, HostGap, Interval, Key, NewestGaps, Question, Run, line_object};
 use serde_json::{Value, json};
 
 /// Most lines of usage that the page gets.
@@ -19,7 +19,7 @@ async fn gather(
     let question = Question {
         period,
         of: of.as_ref(),
-        recorded_by: None,
+        recorded_by: desk.recorded_by.as_deref(),
         sum_by,
     };
     desk.gatherer().gather(question).await
@@ -40,17 +40,18 @@ pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Val
 /// Times in which a collector may have missed whole containers: how many there are, and the latest of each actor.
 fn gaps(gathered: &Gathered, period: Interval) -> Value {
     let (mut latest, mut count) = (NewestGaps::default(), 0_u32);
-    for (recorder, time, why) in gathered.gaps(period) {
+    for (recorder, HostGap { time, reason, .. }) in gathered.gaps(period) {
         count += 1;
         latest.add(
             &recorder.actor,
             (time.from.max(0).cast_unsigned(), count),
-            (recorder, time, why),
+            (recorder, time, reason),
         );
     }
     let latest = latest.into_vec().into_iter();
-    let latest = latest.map(|(recorder, time, why)| json!({ "collector": recorder.to_string(), "time": between(&time), "why": why }));
-    json!({ "count": count, "latest": latest.collect::<Vec<_>>() })
+    let latest = latest.map(|(recorder, time, why)| json!({ "collector": recorder.to_string(), "time": between(time), "why": why }));
+    let unlisted = Vec::from_iter(gathered.without_inventory.iter().map(ToString::to_string));
+    json!({ "count": count, "latest": latest.collect::<Vec<_>>(), "without_inventory": unlisted })
 }
 
 /// The last collector to begin recording, if that was after the period's beginning.
@@ -83,7 +84,7 @@ fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<
     if runs.is_empty() && unknown.is_empty() {
         return None;
     }
-    // Without a Swarm, a Compose project or an image stands for the service.
+    // A container without a service is shown with its project, or else with its image.
     let watch = gathered.watch(container);
     let group = [Key::Service, Key::Project, Key::Image, Key::Container]
         .into_iter()
@@ -144,7 +145,7 @@ pub async fn lines(
 
 /// How many containers run now, and the `count` youngest of them.
 pub async fn running(desk: &Desk, count: usize) -> Result<Value, Failure> {
-    let now = desk.gatherer().running(count).await?;
+    let now = desk.gatherer().running(count, desk.recorded_by.as_deref()).await?;
     let youngest = now.containers.iter().take(count).map(|one| {
         json!({ "container": one.id, "name": one.name, "collector": one.recorder.to_string(), "started": one.started.map(milliseconds) })
     });

@@ -5,11 +5,11 @@ use crate::request::request;
 use crate::session::Session;
 use crate::shelf::CacheShelf;
 use e2l_billing::contract::{Deed, Exchange, Message, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Corrected, Record, TariffName};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, TariffName};
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
-use e2l_reader::{EVENTS_CONTRACT, Source};
+use e2l_reader::EVENTS_CONTRACT;
 use std::collections::BTreeSet;
 
 /// How the actors get this release's contract.
@@ -28,7 +28,10 @@ impl From<BillingError<VerifyError>> for CliError {
                 what,
                 "do not pay it: ask its issuer to cancel it and to issue it again with this release",
             ),
-            BillingError::OverReadLimit(_) => Self::not_proven(error.to_string(), "raise --read-limit"),
+            BillingError::Label(_) => Self::refused(
+                crate::output::sanitise(&error.to_string()),
+                "agree on it first with `e2l proposal create labels`, or select by project or service",
+            ),
         }
     }
 }
@@ -54,24 +57,18 @@ pub fn biller(session: &Session) -> CliResult<LiveBiller> {
     ))
 }
 
-/// Which statements of a tariff are corrected. Tells the user if the read limit hides some.
+/// The agreed tariffs of an issuer, except one.
 ///
 /// # Errors
 /// No peer answers, or what it says is not proven.
-pub async fn corrected<S: Source>(
-    session: &Session,
-    biller: &Biller<'_, S>,
-    record: &Record,
-) -> Result<Corrected, S::Error> {
-    let corrected = biller.corrected(record, &session.read_limit()).await?;
-    if let Some(actor) = &corrected.over_read_limit {
-        session.note(&format!(
-            "it is NOT KNOWN which statements of {} are corrected, because what {actor} has recorded is over the read limit: \
-             allow more with `--read-limit {actor}=SIZE`",
-            record.name
-        ));
+pub async fn coverage(session: &Session, issuer: &str, except: Option<&TariffName>) -> CliResult<Coverage> {
+    let (live, mut records) = (biller(session)?, Vec::new());
+    for name in tariffs_of(session, [issuer.to_owned()].into()).await? {
+        if name.issuer == issuer && Some(&name) != except && unagreed(session, &name).await?.is_none() {
+            records.push(live.of(&name).record().await?);
+        }
     }
-    Ok(corrected)
+    Ok(Coverage::of(&records, session.anchor()))
 }
 
 /// The caller's actor.
@@ -201,16 +198,22 @@ pub fn sole(
 /// # Errors
 /// No peer answers, or what it says is not proven.
 pub async fn tariff_names(session: &Session, whose: Whose) -> CliResult<Vec<TariffName>> {
+    session.current_config().await?;
+    let actors = match whose.all {
+        true => session.actors(),
+        false => BTreeSet::from([caller(session)]),
+    };
+    tariffs_of(session, actors).await
+}
+
+/// The tariffs that were ever proposed by these actors or to them.
+async fn tariffs_of(session: &Session, actors: BTreeSet<String>) -> CliResult<Vec<TariffName>> {
     has_contract(session).await?;
     // Between its approval and the next block there is nothing to read.
     let height = session.status().await?.final_height;
     if session.anchor().config_at(height).chaincode(CHAINCODE).is_none() {
         return Ok(Vec::new());
     }
-    let actors = match whose.all {
-        true => session.actors(),
-        false => BTreeSet::from([caller(session)]),
-    };
     let (mut names, mut seen) = (Vec::new(), BTreeSet::new());
     for actor in actors {
         let read = session.verifier()?.log(CHAINCODE, &logs::tariffs(&actor)).await?;

@@ -6,13 +6,10 @@ use crate::session::Session;
 use e2l_client::wire::CollectorStatus;
 use e2l_identity::{EndsIn, unix_now};
 use e2l_ledger::event::Event;
+use e2l_ledger::event::report::Heartbeat;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
-/// Attribute of a heartbeat that says what keeps the collector from recording what happens.
-const TROUBLES: &str = "troubles";
-
-const FIELDS: [&str; 22] = [
+const FIELDS: [&str; 23] = [
     "collector",
     "state",
     "troubles",
@@ -33,6 +30,7 @@ const FIELDS: [&str; 22] = [
     "component",
     "executable",
     "source",
+    "selector",
     "statements",
     "certificate_expires",
 ];
@@ -58,15 +56,20 @@ pub async fn run(session: &Session) -> CliResult<()> {
         Column::new("SOURCE").shrink(12).optional(7),
     ]);
     let (mut items, mut silent): (Vec<Value>, usize) = (Vec::new(), 0);
-    let (mut troubles, mut expiring) = (Vec::new(), Vec::new());
+    let (mut troubles, mut expiring, mut limited) = (Vec::new(), Vec::new(), Vec::new());
     for status in &reply.collectors {
         let said = said(status)?;
         silent += usize::from(status.silent);
         expiring.extend(expiry(status, &said, unix_now()));
-        troubles.extend(said.get(TROUBLES).filter(|said| !said.is_empty()).map(|said| {
+        troubles.extend(said.troubles.as_ref().map(|said| {
             let (said, moment) = (sanitise(said), stamp(status.heartbeat_time_nano));
             format!("{} said at {moment} UTC: {said}", status.member)
         }));
+        limited.extend(
+            said.selector
+                .as_ref()
+                .map(|only| format!("{} records only {}", status.member, sanitise(only))),
+        );
         table.push(row(status, &said));
         items.push(item(status, &said));
     }
@@ -76,7 +79,10 @@ pub async fn run(session: &Session) -> CliResult<()> {
         table,
     };
     listing.print(session.format())?;
-    expiring.iter().for_each(|note| session.note(note));
+    expiring
+        .iter()
+        .chain(&limited)
+        .for_each(|note| session.note(note));
     let count = match reply.collectors.len() {
         0 => "no collector has brought anything yet".to_owned(),
         1 => "1 collector".to_owned(),
@@ -104,10 +110,10 @@ pub async fn objects(session: &Session) -> CliResult<Vec<Value>> {
     reply.collectors.iter().map(object).collect()
 }
 
-/// Attributes of the newest heartbeat; none if there is none.
-fn said(status: &CollectorStatus) -> CliResult<BTreeMap<String, String>> {
+/// The newest heartbeat; an empty one if there is none.
+fn said(status: &CollectorStatus) -> CliResult<Heartbeat> {
     if status.heartbeat.is_empty() {
-        return Ok(BTreeMap::new());
+        return Ok(Heartbeat::default());
     }
     let event = Event::decode(&status.heartbeat).map_err(|error| {
         CliError::refused(
@@ -118,12 +124,12 @@ fn said(status: &CollectorStatus) -> CliResult<BTreeMap<String, String>> {
             "ask another actor's peer with --actor NAME; upgrade e2l if the peer is newer",
         )
     })?;
-    Ok(event.attributes)
+    Ok(Heartbeat::from_attributes(&event.attributes))
 }
 
 /// What there is to say of a collector's certificate: it says itself when that should be replaced.
-fn expiry(status: &CollectorStatus, said: &BTreeMap<String, String>, now: i64) -> Option<String> {
-    let ends = said.get("certificate_expires")?.parse().ok()?;
+fn expiry(status: &CollectorStatus, said: &Heartbeat, now: i64) -> Option<String> {
+    let ends = said.certificate_expires?;
     let when = EndsIn { ends, now };
     Some(format!(
         "the certificate of {} {when}: renew it with `e2l cert renew`",
@@ -131,24 +137,23 @@ fn expiry(status: &CollectorStatus, said: &BTreeMap<String, String>, now: i64) -
     ))
 }
 
-fn state(status: &CollectorStatus, said: &BTreeMap<String, String>) -> (&'static str, Style) {
-    let is_troubled = said.get(TROUBLES).is_some_and(|troubles| !troubles.is_empty());
+fn state(status: &CollectorStatus, said: &Heartbeat) -> (&'static str, Style) {
     match (status.silent, status.heartbeat.is_empty()) {
         (true, _) => ("silent", Style::Bad),
         // It is there, and does not see all that happens.
-        (false, false) if is_troubled => ("in trouble", Style::Bad),
+        (false, false) if said.troubles.is_some() => ("in trouble", Style::Bad),
         (false, false) => ("heard", Style::Good),
         // It has promised none yet, or its source is no engine.
         (false, true) => ("no heartbeat", Style::Dim),
     }
 }
 
-fn row(status: &CollectorStatus, said: &BTreeMap<String, String>) -> Vec<Cell> {
-    let text = |name: &str| said.get(name).map_or("", String::as_str);
+fn row(status: &CollectorStatus, said: &Heartbeat) -> Vec<Cell> {
+    let text = |text: &Option<String>| text.clone().unwrap_or_default();
     let (state, style) = state(status, said);
-    let number = |name: &str| text(name).parse::<i64>().ok();
-    let lag = number("lag_ms").map_or_else(String::new, |lag| format!("{lag} ms"));
-    let clocks = match (number("engine_ahead_ms"), number("peers_ahead_ms")) {
+    let count = |count: Option<u64>| count.map_or_else(String::new, |count| count.to_string());
+    let lag = said.lag_ms.map_or_else(String::new, |lag| format!("{lag} ms"));
+    let clocks = match (said.engine_ahead_ms, said.peers_ahead_ms) {
         (Some(engine), Some(peers)) => format!("{engine:+}, {peers:+} ms"),
         _ => String::new(),
     };
@@ -157,14 +162,14 @@ fn row(status: &CollectorStatus, said: &BTreeMap<String, String>) -> Vec<Cell> {
         Cell::new(state, style),
         Cell::new(stamp(status.last_time_nano), Style::Dim),
         Cell::from(status.last_batch.to_string()),
-        Cell::from(text("spooled").to_owned()),
+        Cell::from(count(said.spooled)),
         Cell::from(lag),
         Cell::from(clocks),
-        Cell::from(text("gaps").to_owned()),
-        Cell::from(text("version").to_owned()),
-        Cell::new(code(text("component")), Style::Dim),
-        Cell::new(short_id(text("executable")), Style::Dim),
-        Cell::from(text("source").to_owned()),
+        Cell::from(count(said.gaps)),
+        Cell::from(text(&said.version)),
+        Cell::new(code(&text(&said.component)), Style::Dim),
+        Cell::new(short_id(&text(&said.executable)), Style::Dim),
+        Cell::from(text(&said.source)),
     ]
 }
 
@@ -176,32 +181,31 @@ fn code(component: &str) -> &str {
     }
 }
 
-fn item(status: &CollectorStatus, said: &BTreeMap<String, String>) -> Value {
-    let text = |name: &str| said.get(name).filter(|text| !text.is_empty());
-    let number = |name: &str| text(name).and_then(|text| text.parse::<i64>().ok());
+fn item(status: &CollectorStatus, said: &Heartbeat) -> Value {
     json!({
         "collector": status.member,
         "state": state(status, said).0,
-        "troubles": text(TROUBLES),
+        "troubles": said.troubles,
         "incarnation": status.incarnation,
         "last_batch": status.last_batch,
         "last_height": status.last_height,
         "last_time_nano": status.last_time_nano,
         "heartbeat_time_nano": Some(status.heartbeat_time_nano).filter(|time| *time > 0),
-        "every_s": number("every_s"),
-        "spooled": number("spooled"),
-        "lag_ms": number("lag_ms"),
-        "engine_ahead_ms": number("engine_ahead_ms"),
-        "peers_ahead_ms": number("peers_ahead_ms"),
-        "gaps": number("gaps"),
-        "inferred": number("inferred"),
-        "started_nano": number("started_nano"),
-        "version": text("version"),
-        "component": text("component"),
-        "executable": text("executable"),
-        "source": text("source"),
+        "every_s": said.every_s,
+        "spooled": said.spooled,
+        "lag_ms": said.lag_ms,
+        "engine_ahead_ms": said.engine_ahead_ms,
+        "peers_ahead_ms": said.peers_ahead_ms,
+        "gaps": said.gaps,
+        "inferred": said.inferred,
+        "started_nano": said.started_nano,
+        "version": said.version,
+        "component": said.component,
+        "executable": said.executable,
+        "source": said.source,
+        "selector": said.selector,
         "statements": status.statements,
-        "certificate_expires": number("certificate_expires"),
+        "certificate_expires": said.certificate_expires,
     })
 }
 
@@ -217,7 +221,10 @@ mod tests {
                 heartbeat: heartbeat.into(),
                 ..CollectorStatus::default()
             };
-            let said = BTreeMap::from([(TROUBLES.to_owned(), troubles.to_owned())]);
+            let said = Heartbeat {
+                troubles: (!troubles.is_empty()).then(|| troubles.to_owned()),
+                ..Heartbeat::default()
+            };
             state(&status, &said).0
         };
         assert_eq!(of(false, b"x", ""), "heard");

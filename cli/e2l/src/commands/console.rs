@@ -1,9 +1,10 @@
 //! `e2l console`: what ran, in a browser that verifies it itself.
 
+use crate::collector_name::collector_name;
+use crate::commands::usage::check_recorded_by;
 use crate::console::{Console, listen, serve};
 use crate::error::CliResult;
 use crate::output::{Style, Terminal};
-use crate::read_limit;
 use crate::say;
 use crate::session::Session;
 use e2l_client::CaughtSignal;
@@ -19,6 +20,9 @@ pub struct ConsoleArgs {
     /// Serve the interface for scripts, without the page
     #[arg(long)]
     api_only: bool,
+    /// Whose recordings count in usage, timelines and searches [default: all]
+    #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
+    recorded_by: Option<String>,
 }
 
 /// Serves until SIGINT or SIGTERM.
@@ -30,11 +34,16 @@ pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
     // Better now than on the page: who cannot be reached, and what is not proven.
     session.current_config().await?;
     session.last_checkpoint()?;
-    read_limit::check_actors(session, None)?;
+    check_recorded_by(session, args.recorded_by.as_deref())?;
     // A container's first process does not end by a signal that it does not catch.
     let mut terminate = CaughtSignal::new(SignalKind::terminate())?;
     let listener = listen(args.listen).await?;
-    let console = Console::new(session.clone(), &listener, !args.api_only)?;
+    let console = Console::new(
+        session.clone(),
+        &listener,
+        !args.api_only,
+        args.recorded_by.clone(),
+    )?;
     let address = Terminal::stderr().paint(Style::Accent, &console.address());
     match args.api_only {
         true => say!(

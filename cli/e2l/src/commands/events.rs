@@ -5,24 +5,24 @@ mod of_container;
 mod sole;
 
 use crate::collector_name::collector_name;
-use crate::commands::history::find::named;
 use crate::error::{CliError, CliResult};
 use crate::event_sink::EventSink;
 use crate::event_view::{EventView, Lines};
 use crate::gaps::Gaps;
 use crate::history_read::Reader;
+use crate::lookup::Wanted;
 use crate::output::{Terminal, parse_moment, stamp};
 use crate::session::Session;
 use crate::swarm_check::swarm_check;
 use crate::unix_now_nano;
 use e2l_client::wire;
-use e2l_reader::{Budget, EventRecord, ReadLimit, decoded_size};
+use e2l_ledger::event::Subject;
+use e2l_reader::{EventRecord, decoded_size};
 use first_block::first_block;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use sole::{Sole, Start};
 use std::io::{BufWriter, Write};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// How long after `--until` and the collection window a stream waits for a block of that time, if none comes after it.
@@ -48,7 +48,7 @@ pub struct EventsArgs {
     /// Id of a container, its name (also one that it had before), or else the unique start of its id
     #[arg(long, value_name = "ID|NAME")]
     pub container: Option<String>,
-    /// The same of a service, with the events of its containers
+    /// The same of a Swarm service, with the events of its containers; or a Compose service, as NAME or PROJECT/NAME
     #[arg(long, value_name = "ID|NAME")]
     pub service: Option<String>,
     /// Image of the container or service; without tag and digest, every image of that name
@@ -230,16 +230,23 @@ async fn ids(
     if text.is_empty() {
         return Ok((text, ids));
     }
-    let wanted = args.collector.as_deref().filter(|name| name.contains('/'));
+    if Subject::of(&text).is_some_and(|subject| subject.kind() == kind) {
+        return Ok((text.clone(), vec![text]));
+    }
+    let recorded_by = args.collector.as_deref().filter(|name| name.contains('/'));
     for chaincode in &session.config().chaincodes {
-        // This command leaves no actor out. Only the newest entries of lists are read here.
-        let everybody = Arc::new(Budget::new(ReadLimit::NONE));
-        let reader = Reader::new(session, &chaincode.name, !args.no_verify).within(everybody);
-        let found = named(&reader, &text, kind, wanted).await?;
-        if let (true, [id]) = (found.is_id, found.ids.as_slice()) {
-            text.clone_from(id);
+        let wanted = Wanted {
+            text: &text,
+            kind: Some(kind),
+            recorded_by,
+        };
+        let found = wanted
+            .resolve_by_lists(&Reader::new(session, &chaincode.name, !args.no_verify))
+            .await?;
+        ids.extend(found.all_ids()?);
+        if let Some(id) = found.id().map(str::to_owned) {
+            text = id;
         }
-        ids.extend(found.ids);
     }
     ids.sort_unstable();
     ids.dedup();

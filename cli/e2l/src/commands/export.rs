@@ -14,10 +14,9 @@ use crate::commands::events::moment;
 use crate::commands::usage::check_recorded_by;
 use crate::error::{CliError, CliResult};
 use crate::file_digest::file_digest;
-use crate::output::{quoted, stamp};
+use crate::output::stamp;
 use crate::progress::Progress;
 use crate::proof_file::ProofFile;
-use crate::read_limit;
 use crate::session::Session;
 use crate::shelf::CacheShelf;
 use columns::{FileFormat, What};
@@ -33,7 +32,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, TryLockError};
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 /// Most days from long before the genesis that are exported without `--since`.
 const EARLY_DAYS: usize = 100;
@@ -56,7 +54,7 @@ pub struct ExportArgs {
     /// Up to this day, which is the last [default: the newest day that there is]
     #[arg(long, value_name = "DAY", value_parser = day)]
     until: Option<Day>,
-    /// Runs and usage only as this actor or collector has recorded them [default: all]
+    /// Only what this actor has recorded; for runs and usage it may be one collector [default: all]
     #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
     recorded_by: Option<String>,
     /// Add the proofs, from which `e2l verify` computes every row again without a peer. They take about 1 KB for each event
@@ -87,10 +85,10 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     {
         return Err(CliError::usage("--since is after --until", "swap them"));
     }
-    if args.what == What::Events && args.recorded_by.is_some() {
+    if args.what == What::Events && args.recorded_by.as_ref().is_some_and(|by| by.contains('/')) {
         return Err(CliError::usage(
-            "--recorded-by is for runs and usage",
-            "leave it out: each exported event names its collector",
+            "an export of events has all collectors of an actor",
+            "name only the actor: each exported event names its collector",
         ));
     }
     session.current_config().await?;
@@ -101,10 +99,6 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     let mut manifest = Manifest::new(session.network(), &args.chaincode, args.what, args.format);
     manifest.proofs = args.proofs;
     manifest.recorded_by.clone_from(&args.recorded_by);
-    let budget = session.budget(args.recorded_by.as_deref());
-    if args.what != What::Events {
-        manifest.without = budget.left_out();
-    }
     match Manifest::read(&directory.join(MANIFEST))? {
         Some(known) if args.proofs && !known.proofs => {
             return Err(CliError::usage(
@@ -113,7 +107,6 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
             ));
         }
         Some(known) if known.is_like(&manifest) => manifest = known,
-        Some(known) if known.without != manifest.without => return Err(other_actors(&directory, &known)),
         Some(_) => {
             return Err(CliError::usage(
                 format!(
@@ -132,8 +125,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     let export = Export {
         session,
         verifier: &verifier,
-        shared: &Gatherer::new(&reader, &args.chaincode, Some(&shelf), &|_, _, _| {})
-            .within(Arc::clone(&budget)),
+        shared: &Gatherer::new(&reader, &args.chaincode, Some(&shelf), &|_, _, _| {}),
         args,
         directory: &directory,
         written_configs: Cell::new(0),
@@ -149,32 +141,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
         manifest.files.len(),
         scope.unwrap_or_default()
     ));
-    match args.what {
-        What::Events => {
-            for actor in budget.limit().excluded() {
-                session.note(&format!(
-                    "the events of {actor} are included: the read limit holds for runs and usage only"
-                ));
-            }
-            Ok(())
-        }
-        What::Runs | What::Usage => read_limit::report(session, &budget),
-    }
-}
-
-/// The error for an export that leaves out other actors than the one in its directory.
-fn other_actors(directory: &Path, known: &Manifest) -> CliError {
-    let without = match Vec::from_iter(known.without.iter().map(quoted)).as_slice() {
-        [] => "no actor".to_owned(),
-        actors => actors.join(" and "),
-    };
-    CliError::usage(
-        format!(
-            "{} holds an export that leaves out {without}",
-            directory.display()
-        ),
-        "leave out the same actors with `--read-limit ACTOR=0`, or name another directory with --out",
-    )
+    Ok(())
 }
 
 /// The error for a peer that shows fewer events than a day is known to have.
@@ -239,7 +206,11 @@ impl Export<'_> {
     /// Brings the days that are asked for up to date, and returns how many files are new or changed. Other days stay as they are.
     async fn update(&self, manifest: &mut Manifest) -> CliResult<usize> {
         let gatherer = Gatherer::new(self.verifier, &self.args.chaincode, None, &|_, _, _| {});
-        let with_events = gatherer.days_with_events().await?;
+        let with_events = gatherer
+            .days_with_events(manifest.recorded_by.as_deref())
+            .await?
+            .into_keys()
+            .collect();
         // This answer sets the height for all later ones. An old one would take the export back in time.
         check_age(self.verifier, manifest.height())?;
         let days = self.days(&with_events);
@@ -361,7 +332,7 @@ impl Export<'_> {
     async fn day(&self, manifest: &Manifest, day: Day, known: Option<&DayFile>) -> CliResult<DayFile> {
         let staged = self.stage(manifest, day, HEAD)?;
         let head = self.reader(staged.as_ref());
-        let events = events_on(&head, &manifest.chaincode, day).await?;
+        let events = events_on(&head, manifest, day).await?;
         check_age(&head, self.height())?;
         let file = match known {
             // After an update of single days, a file can be newer than the manifest's block.
@@ -399,7 +370,6 @@ impl Export<'_> {
             // Each day's directory needs all its proofs, so read without the cache and without other days' answers.
             let verifier = self.reader(staged.as_ref());
             let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None, &|_, _, _| {});
-            let gatherer = gatherer.within(self.session.budget(manifest.recorded_by.as_deref()));
             self.write_rows(&gatherer, manifest, day, file).await?
         } else {
             self.write_rows(self.shared, manifest, day, file).await?

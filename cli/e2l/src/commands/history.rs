@@ -1,27 +1,25 @@
 //! `e2l history`: one container's or service's whole life, as those tell it who have recorded it.
 
 mod compare;
-pub(super) mod find;
-mod listed;
-pub(super) mod search;
+mod find;
 
 use crate::collector_name::collector_name;
 use crate::error::{CliError, CliResult};
 use crate::event_view::life_table;
 use crate::events_contract::events_contract;
 use crate::history_read::{History, Reader, WholeLog};
+use crate::lookup::list;
 use crate::output::{Format, Listing, sanitise, stamp};
 use crate::proof_file::ProofFile;
-use crate::read_limit;
 use crate::session::Session;
 use crate::swarm_check::swarm_check;
 use compare::compare;
 use e2l_ledger::event::Event;
 use e2l_ledger::event::logs::Recording;
+use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::{COLLECTOR, Role};
 use e2l_reader::{EVENT_FIELDS, EventRecord};
 use find::{Found, find};
-use listed::list;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -58,14 +56,11 @@ pub struct HistoryArgs {
 /// Nothing of that name is on the ledger, or several are; the answer is incomplete; no peer answers.
 pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
     let chaincode = chaincode(session, args).await?;
-    read_limit::check_actors(session, args.collector.as_deref())?;
     let mut reader = Reader::new(session, &chaincode, !args.no_verify);
     if args.out.is_some() {
         reader = reader.with_all_proofs();
     }
-    if let Some(collector) = &args.collector {
-        reader = reader.trusting(collector);
-    }
+
     let (id, logs) = match find(&reader, &args.id, args.collector.as_deref()).await? {
         Found::Histories { id, logs } => (id, logs),
         Found::Unknown { list, named } => return unknown(session, args, &list, &named).await,
@@ -74,7 +69,7 @@ pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
         return Err(name_a_collector(&id, &logs));
     }
     let shown = first_of_each_actor(&logs);
-    let histories = read_histories(&reader, &chaincode, (&id, &shown)).await?;
+    let histories = read_histories(&reader, &chaincode, &shown).await?;
     if let (Some(path), [history]) = (&args.out, histories.as_slice()) {
         let pages = history
             .proof
@@ -91,26 +86,14 @@ pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
         ));
     }
     note_gaps(session, Some((id.as_str(), histories.as_slice()))).await;
-    match args.collector {
-        // Other actors were not asked for, so it does not matter whether they were read.
-        Some(_) => Ok(()),
-        None => read_limit::report(session, reader.budget()),
-    }
+    Ok(())
 }
 
-/// Reads histories and judges their Swarm claims. Actors that reach their read limit are left out.
-async fn read_histories(
-    reader: &Reader<'_>,
-    chaincode: &str,
-    (id, logs): (&str, &[&[u8]]),
-) -> CliResult<Vec<History>> {
+/// Reads histories and judges their Swarm claims.
+async fn read_histories(reader: &Reader<'_>, chaincode: &str, logs: &[&[u8]]) -> CliResult<Vec<History>> {
     let mut histories = Vec::with_capacity(logs.len());
     for log in logs {
-        histories.extend(reader.history(log).await?);
-    }
-    histories.retain(|history| reader.budget().admits(history.actor()));
-    if histories.is_empty() {
-        return Err(read_limit::only_left_out(reader.budget(), id));
+        histories.push(reader.history(log).await?);
     }
     let mut check = swarm_check(reader.session(), Some(chaincode), reader.verifies());
     for history in &mut histories {
@@ -215,9 +198,11 @@ async fn note_gaps(session: &Session, of: Option<(&str, &[History])>) {
         _ => true,
     };
     for status in reply.collectors.iter().filter(|one| matters(&one.member)) {
-        let said = Event::decode(&status.heartbeat).ok();
-        let attribute = |name: &str| said.as_ref()?.attributes.get(name)?.parse::<i64>().ok();
-        if let (Some(gaps @ 1..), Some(started)) = (attribute("gaps"), attribute("started_nano")) {
+        let said = Event::decode(&status.heartbeat)
+            .ok()
+            .and_then(|event| Heartbeat::of(&event))
+            .unwrap_or_default();
+        if let (Some(gaps @ 1..), Some(started)) = (said.gaps, said.started_nano) {
             session.note(&format!(
                 "gaps of {} since its start at {} UTC: {gaps}. Events of any container may be missing there. `e2l \
                  events --action gap --collector {}` lists them",

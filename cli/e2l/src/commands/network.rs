@@ -88,7 +88,7 @@ pub struct TermsArgs {
     /// Set a limit, as in actor_daily_bytes=2GiB; the names are those of `limits` in the genesis
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting)]
     pub limit: Vec<(String, u64)>,
-    /// A label's key by which containers are to be found: tariffs can select by what is agreed on from the beginning
+    /// A label that collectors record and tariffs can select by: a key, or a prefix followed by `*`
     #[arg(long, value_name = "KEY")]
     pub label: Vec<String>,
     /// A contract of the first block, in place of the two that e2l brings for events and billing

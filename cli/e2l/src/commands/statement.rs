@@ -15,7 +15,7 @@ pub use reconcile::{
 };
 pub use show::text as statement_text;
 
-use crate::commands::billing::{Whose, biller, corrected, say};
+use crate::commands::billing::{Whose, biller, say};
 use crate::commands::verify::VerifyArgs;
 use crate::error::{CliError, CliResult};
 use crate::output::sanitise;
@@ -325,7 +325,7 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     show::statement(session, &statement, Some(&record))?;
     warn_of_unexcluded(session, &record, &statement);
     warn_of_unconfirmed(session, &record, &statement).await?;
-    if let Some(later) = corrected(session, &biller, &record).await?.by.get(&name.number) {
+    if let Some(later) = biller.corrected(&record).await?.get(&name.number) {
         session.note(&format!("{name} is corrected by statement {later}"));
     }
     is_as_issued(name, &(record, statement))

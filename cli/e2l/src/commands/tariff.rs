@@ -1,10 +1,12 @@
 //! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
 
+mod coverage;
 mod exclusions;
 
-use crate::commands::billing::{
-    Wanted, Whose, biller, caller, exchange_of, say, sole, tariff_names, unagreed,
-};
+pub(super) use coverage::check_statement;
+
+use crate::commands::billing::{Wanted, Whose, biller, caller, exchange_of, say, sole, tariff_names};
+use crate::commands::usage::PeriodArgs;
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
 use crate::session::Session;
@@ -59,6 +61,8 @@ pub enum TariffCommand {
     List(Whose),
     /// See a tariff, as it is proven to be on the ledger
     Show(Wanted),
+    /// See which of your recorded usage no tariff bills, and which is billed twice
+    Coverage(PeriodArgs),
 }
 
 /// What is agreed to.
@@ -76,7 +80,9 @@ impl TariffCommand {
     /// The role in which the call is made.
     pub fn role(&self) -> Role {
         match self {
-            Self::List(_) | Self::Show(_) | Self::Exclude { dry_run: true, .. } => Role::Client,
+            Self::List(_) | Self::Show(_) | Self::Coverage(_) | Self::Exclude { dry_run: true, .. } => {
+                Role::Client
+            }
             _ => Role::Admin,
         }
     }
@@ -103,6 +109,7 @@ pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
         } => exclusions::exclude(session, events, *dry_run, !no_preview).await,
         TariffCommand::Include(events) => exclusions::include(session, events).await,
         TariffCommand::List(whose) => list(session, *whose).await,
+        TariffCommand::Coverage(period) => coverage::run(session, period).await,
         TariffCommand::Show(wanted) => show(session, wanted).await,
     }
 }
@@ -133,8 +140,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         name: terms.tariff.name.clone(),
     };
     biller(session)?.of(&name).can_bill(&terms)?;
-    warn_of_overlap(session, &name, &terms).await?;
-    warn_of_unprotected_labels(session, &terms.tariff);
+    coverage::check_version(session, &name, &terms).await?;
     warn_of_short_ids(session, &terms);
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
     let prices = prices(&terms);
@@ -149,22 +155,6 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
         "{customer} agrees with `e2l --actor {customer} tariff agree {name}{which}`"
     ));
     Ok(())
-}
-
-/// Collectors protect only the labels of the genesis when they shorten an event. A customer can push any other label out with labels of its own.
-fn warn_of_unprotected_labels(session: &Session, tariff: &Tariff) {
-    let genesis = session.anchor().config_at(0);
-    for filter in tariff
-        .lines
-        .iter()
-        .filter_map(|line| Filter::parse(line.of.as_deref()?).ok())
-    {
-        if let Key::Label(label) = &filter.key
-            && !genesis.labels.contains(label)
-        {
-            session.note(&format!("the label `{}` is not in the genesis: its line can miss containers whose labels were shortened", sanitise(label)));
-        }
-    }
 }
 
 /// Other commands take any start of an id, but a tariff takes a short one as a name.
@@ -221,7 +211,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         )
     })?;
     live.of(&name).can_bill(&terms)?;
-    warn_of_overlap(session, &name, &terms).await?;
+    coverage::check_version(session, &name, &terms).await?;
     let digest = record.exchange.proposed.clone();
     say(session, &name, Deed::Agree { version, digest }).await?;
     session.note(&format!(
@@ -262,34 +252,6 @@ fn prices(terms: &Terms) -> String {
         )
     });
     each.collect::<Vec<_>>().join(", ")
-}
-
-/// Says which other tariffs between the same two bill the same containers: each is a bill of its own.
-async fn warn_of_overlap(session: &Session, name: &TariffName, terms: &Terms) -> CliResult<()> {
-    let names = tariff_names(session, Whose { all: false }).await?;
-    for other in names
-        .iter()
-        .filter(|other| *other != name && other.issuer == name.issuer)
-    {
-        if unagreed(session, other).await?.is_some() {
-            continue;
-        }
-        let record = biller(session)?.of(other).record().await?;
-        // An agreed version may start in the future, so the earlier ones count too. A version that is only proposed does not.
-        let agreed = record.agreed(u32::MAX).unwrap_or_default();
-        let bills = |selector: &&Filter| {
-            agreed.iter().any(|known| {
-                known.tariff.customer == terms.tariff.customer && known.containers.contains(selector)
-            })
-        };
-        for both in terms.containers.iter().filter(bills) {
-            session.note(&format!(
-                "{other} bills `{}` as well, in an agreed version: while both apply, these containers are paid for twice",
-                sanitise(&both.to_string())
-            ));
-        }
-    }
-    Ok(())
 }
 
 /// The version that was proposed last.

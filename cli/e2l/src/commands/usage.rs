@@ -3,27 +3,28 @@
 mod period;
 mod show;
 
-pub(crate) use show::note_unconfirmed;
+pub(crate) use show::{clock, note_unconfirmed};
 
 use crate::collector_name::collector_name;
-use crate::commands::history::find::{Found, find};
 use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
+use crate::lookup::Wanted;
 use crate::output::{sanitise, stamp};
 use crate::progress;
-use crate::read_limit;
 use crate::session::Session;
 use crate::unix_now_nano;
+use e2l_ledger::event::Subject;
+use e2l_ledger::event::labels::is_always_recorded;
 use e2l_reader::{
-    EVENTS_CONTRACT, End, Filter, Gathered, Interval, Key, Question, Recorder, actor_of, line_object,
-    run_fields, run_object,
+    EVENTS_CONTRACT, End, Filter, Gathered, Interval, Key, MemoryUse, Question, Recorder, actor_of,
+    label_days, line_object, run_fields, run_object,
 };
-use period::{PeriodArgs, today};
+use period::today;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub use period::month;
+pub use period::{PeriodArgs, month};
 pub use show::reasons;
 
 /// Bytes of memory that a field of a JSON object takes, without its texts.
@@ -32,16 +33,9 @@ const JSON_FIELD: usize = 128;
 const NOTES_OF_ACTOR: usize = 20;
 
 /// Reads what is asked for, and shows how far it is.
-async fn gather(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
+pub(crate) async fn gather(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
     let (verifier, progress) = (reader.verifier()?, progress::reading());
     Ok(reader.gatherer(&verifier, &progress).gather(question).await?)
-}
-
-/// As [`gather`], for an answer that has no way to say that an actor is missing. An actor that reaches its read limit is an error.
-async fn gather_complete(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
-    let gathered = gather(reader, question).await?;
-    read_limit::check_complete(reader.budget())?;
-    Ok(gathered)
 }
 
 /// What is asked.
@@ -49,11 +43,11 @@ async fn gather_complete(reader: &Reader<'_>, question: Question<'_>) -> CliResu
 pub struct UsageArgs {
     #[command(flatten)]
     period: PeriodArgs,
-    /// One line for each: service (of a Swarm), image, container, host, project (of Compose), or label:KEY [default: the key of --of, else
+    /// One line for each: service, project (a Compose project or Swarm stack), image, container, host, or label:KEY [default: the key of --of, else
     /// service]
     #[arg(long, value_name = "KEY", value_parser = Key::parse)]
     by: Option<Key>,
-    /// Only containers of one of these, such as service=web, label:team=shop or container=NAME; KEY as for --by
+    /// Only containers of one of these, such as project=shop, service=shop/web, label:team=shop or container=NAME; KEY as for --by
     #[arg(long, value_name = "KEY=VALUE", value_parser = Filter::parse)]
     of: Option<Filter>,
     /// Whose recordings count [default: all; where they contradict each other there are a lowest and a highest number]
@@ -73,12 +67,11 @@ pub struct UsageArgs {
     no_verify: bool,
 }
 
-/// Checks the actors that `--recorded-by` and the read limit name.
+/// Checks the actor that `--recorded-by` names.
 ///
 /// # Errors
-/// The actor of `--recorded-by` was never in the network, or [`read_limit::check_actors`] fails.
+/// It was never in the network.
 pub fn check_recorded_by(session: &Session, recorded_by: Option<&str>) -> CliResult<()> {
-    read_limit::check_actors(session, recorded_by)?;
     let actor = recorded_by.map(actor_of);
     actor.map_or(Ok(()), |actor| session.check_actor("--recorded-by", actor))
 }
@@ -86,8 +79,7 @@ pub fn check_recorded_by(session: &Session, recorded_by: Option<&str>) -> CliRes
 /// Runs the command.
 ///
 /// # Errors
-/// The period makes no sense, no peer answers, or what it answers is not proven. If an actor reaches its read limit, the others' usage is
-/// written before the error is returned.
+/// The period makes no sense, no peer answers, or what it answers is not proven.
 pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
     let period = args.period.read(unix_now_nano())?;
     session.current_config().await?;
@@ -98,28 +90,25 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         (None, None) => &Key::Service,
     };
     let is_single = args.runs || args.events;
+    let (reader, recorded_by) = (
+        Reader::new(session, &args.chaincode, !args.no_verify),
+        args.recorded_by.as_deref(),
+    );
+    let of = resolved(&reader, args.of.as_ref(), recorded_by).await?;
     let question = Question {
         period,
-        of: args.of.as_ref(),
-        recorded_by: args.recorded_by.as_deref(),
+        of: of.as_ref(),
+        recorded_by,
         sum_by: (!is_single).then_some(by),
     };
-    let reader =
-        Reader::new(session, &args.chaincode, !args.no_verify).within(session.budget(question.recorded_by));
-    let budget = reader.budget();
-    let mut gathered = gather(&reader, question).await?;
-    if gathered.is_empty()
-        && let Some(whole) = with_whole_id(&reader, args).await?
-    {
-        let question = Question {
-            of: Some(&whole),
-            ..question
-        };
-        gathered = gather(&reader, question).await?;
-    }
-    if gathered.is_empty() {
-        read_limit::check_complete(budget)?;
-    }
+    let gathered = gather(&reader, question).await?;
+    let keys = BTreeSet::from_iter(
+        [Some(by), of.as_ref().map(|of| &of.key)]
+            .into_iter()
+            .flatten()
+            .filter_map(|key| label_note(session, key, period)),
+    );
+    keys.iter().for_each(|note| session.note(note));
     if let Some(name) = args
         .recorded_by
         .as_ref()
@@ -134,7 +123,7 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         ));
     }
     if let Some(filter) = args.of.as_ref().filter(|_| gathered.is_empty()) {
-        let by = read_limit::by_whom(question.recorded_by, budget.limit());
+        let by = recorded_by.map_or_else(String::new, |by| format!(" by {by}"));
         return Err(nothing((filter, &by), &gathered, args.no_verify));
     }
     let notes = notes(&gathered, args, period);
@@ -146,28 +135,56 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         show::lines(session, gathered.usage(by).lines(), by, period)?;
     }
     notes.iter().for_each(|note| session.note(note));
-    read_limit::report(session, budget)
+    Ok(())
 }
 
-/// The filter with a whole id, if it names a container by fewer digits than the ledger has lists for.
-async fn with_whole_id(reader: &Reader<'_>, args: &UsageArgs) -> CliResult<Option<Filter>> {
-    let is_prefix = |filter: &&Filter| {
-        filter.key == Key::Container
-            && filter.value.len() < 12
-            && filter.value.bytes().all(|digit| digit.is_ascii_hexdigit())
+/// The filter, with the whole id in place of the start of one.
+async fn resolved(
+    reader: &Reader<'_>,
+    of: Option<&Filter>,
+    recorded_by: Option<&str>,
+) -> CliResult<Option<Filter>> {
+    let is_whole_id =
+        |text: &str| Subject::of(text).is_some_and(|id| !id.is_of_containerd() && id.kind() == "container");
+    let Some(filter) = of.filter(|of| of.key == Key::Container && !is_whole_id(&of.value)) else {
+        return Ok(of.cloned());
     };
-    let Some(filter) = args.of.as_ref().filter(is_prefix) else {
-        return Ok(None);
+    let wanted = Wanted {
+        text: filter.value.trim_end_matches('…'),
+        kind: Some("container"),
+        recorded_by,
     };
-    Ok(
-        match find(reader, &filter.value, args.recorded_by.as_deref()).await? {
-            Found::Histories { id, .. } => Some(Filter {
-                key: Key::Container,
-                value: id,
-            }),
-            Found::Unknown { .. } => None,
-        },
-    )
+    let found = wanted.resolve(reader).await?;
+    let value = match found.is_listed_name() {
+        true => wanted.text.to_owned(),
+        false => found.newest(reader)?,
+    };
+    Ok(Some(Filter {
+        key: Key::Container,
+        value,
+    }))
+}
+
+/// Says if a key is a label that collectors have not recorded throughout the period.
+fn label_note(session: &Session, key: &Key, period: Interval) -> Option<String> {
+    let Key::Label(label) = key else { return None };
+    let days = label_days(session.anchor(), label, u64::MAX);
+    let unrecorded = period
+        .without(&days)
+        .into_iter()
+        .next()
+        .filter(|_| !is_always_recorded(label))?;
+    let label = sanitise(label);
+    Some(match days.is_empty() {
+        true => format!(
+            "the label `{label}` is NOT RECORDED until the actors agree on it: `e2l proposal create labels`"
+        ),
+        false => format!(
+            "the label `{label}` was not agreed from {} to {} UTC: containers of that time may lack it",
+            stamp(unrecorded.from),
+            stamp(unrecorded.to)
+        ),
+    })
 }
 
 /// Usage within a period as objects, verified: one for each group, or with `runs` one for each run.
@@ -176,22 +193,27 @@ async fn with_whole_id(reader: &Reader<'_>, args: &UsageArgs) -> CliResult<Optio
 /// As for [`run`].
 pub async fn objects(
     session: &Session,
-    period: Interval,
+    (period, recorded_by): (Interval, Option<&str>),
     (by, of, runs): (&Key, Option<&Filter>, bool),
 ) -> CliResult<Vec<Value>> {
     session.current_config().await?;
+    let reader = Reader::new(session, EVENTS_CONTRACT, true);
+    let of = resolved(&reader, of, recorded_by).await?;
     let question = Question {
         period,
-        of,
-        recorded_by: None,
+        of: of.as_ref(),
+        recorded_by,
         sum_by: (!runs).then_some(by),
     };
-    let reader = Reader::new(session, EVENTS_CONTRACT, true);
-    let gathered = gather_complete(&reader, question).await?;
+    let gathered = gather(&reader, question).await?;
     if !runs {
         return Ok(gathered.usage(by).lines().iter().map(line_object).collect());
     }
-    let (mut found, fields, budget) = (Vec::new(), run_fields().len(), reader.budget());
+    let (mut found, fields, memory) = (
+        Vec::new(),
+        run_fields().len(),
+        MemoryUse::within(session.read_limit()),
+    );
     for container in &gathered.containers {
         let watch = gathered.watch(container);
         let runs = gathered.life(container).runs.into_iter();
@@ -200,9 +222,7 @@ pub async fn objects(
             // Each object repeats all labels of its container, and the answer is made in memory.
             let labels = object["labels"].as_object().map_or(0, |labels| labels.len());
             let size = 2 * object.to_string().len() + JSON_FIELD * (fields + labels);
-            if budget.charge(&container.recorder.actor, size as u64).is_err() {
-                read_limit::check_complete(budget)?;
-            }
+            memory.charge(size as u64)?;
             found.push(object);
         }
     }
@@ -222,7 +242,7 @@ fn nothing((filter, by): (&Filter, &str), gathered: &Gathered, is_word: bool) ->
             stamp(gathered.time_nano),
             if is_word { "the peer's word" } else { "proven" }
         ),
-        "`e2l usage --by KEY` shows what there is; `service` means Swarm, and Compose has `label:com.docker.compose.service`",
+        "`e2l usage --by KEY` shows what there is",
     )
 }
 
@@ -240,7 +260,7 @@ pub(crate) async fn running(session: &Session) -> CliResult<Vec<(String, Duratio
         sum_by: None,
     };
     let reader = Reader::new(session, EVENTS_CONTRACT, true);
-    let gathered = gather_complete(&reader, question).await?;
+    let gathered = gather(&reader, question).await?;
     let mut running = Vec::new();
     for container in &gathered.containers {
         let life = container.life(gathered.watch(container));
@@ -267,10 +287,23 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         gathered.height,
         stamp(gathered.time_nano)
     )];
-    if !gathered.is_listed {
-        let scope = "all events and inventories of these days were read";
-        notes.push(scope.to_owned());
-    }
+    let unlisted = gathered.without_inventory.iter().map(|recorder| {
+        let note = format!(
+            "{recorder} has no inventory near this period: containers that have no event in it MAY BE MISSING"
+        );
+        (recorder, note)
+    });
+    notes.extend(a_few_of_each_actor(unlisted, "collectors without an inventory"));
+    let limited = gathered.watches().filter_map(|(recorder, watch)| {
+        Some((
+            recorder,
+            format!("{recorder} records only {}", sanitise(watch.selector()?)),
+        ))
+    });
+    notes.extend(a_few_of_each_actor(
+        limited,
+        "collectors that record only some containers",
+    ));
     if period.to > gathered.time_nano {
         let open = "running containers count up to their last report";
         notes.push(open.to_owned());
@@ -292,12 +325,12 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         began,
         "collectors that began within the period",
     ));
-    let gaps = gathered.gaps(period).map(|(recorder, time, reason)| {
+    let gaps = gathered.gaps(period).map(|(recorder, gap)| {
         let note = format!(
             "{recorder} may have missed containers that came and went from {} to {} UTC: {}",
-            stamp(time.from),
-            stamp(time.to),
-            sanitise(reason)
+            stamp(gap.time.from),
+            stamp(gap.time.to),
+            sanitise(&gap.reason)
         );
         (recorder, note)
     });

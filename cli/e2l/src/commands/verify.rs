@@ -172,7 +172,7 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
         let verdict = serde_json::json!({
             "valid": true, "kind": manifest.kind, "files": manifest.files.len(), "as_of": claim,
             "rows_proven": manifest.proofs, "chaincode": manifest.chaincode, "days": manifest.days(),
-            "recorded_by": manifest.recorded_by, "without": manifest.without,
+            "recorded_by": manifest.recorded_by,
         });
         writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
         return Ok(());
@@ -197,9 +197,6 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
     )?;
     if let Some(recorder) = &manifest.recorded_by {
         writeln!(out, "rows      ONLY what {} has recorded", quoted(recorder))?;
-    }
-    for actor in &manifest.without {
-        writeln!(out, "rows      WITHOUT what {} has recorded", quoted(actor))?;
     }
     writeln!(
         out,

@@ -181,7 +181,12 @@ impl Period {
             return Ok(Json(Vec::new()));
         }
         let period = Interval::new(since, until);
-        let found = usage::objects(console.session(), period, (&by, of.as_ref(), runs)).await;
+        let found = usage::objects(
+            console.session(),
+            (period, console.recorded_by()),
+            (&by, of.as_ref(), runs),
+        )
+        .await;
         found.map(Json).map_err(no_answer)
     }
 }

@@ -108,10 +108,16 @@ async fn genesis(State(console): State<Console>) -> Response {
     axum::Json(console.session().genesis_file()).into_response()
 }
 
-/// All that the page trusts: the genesis, the user's checkpoint as height and digest, and the user's read limit.
+/// All that the page trusts: the genesis, the user's checkpoint as height and digest, the read limit, and whose recordings count.
 async fn trusted(State(console): State<Console>) -> Result<Response, Response> {
     let session = console.session();
     let checkpoint = session.last_checkpoint().map_err(super::api::failed)?;
     let checkpoint = checkpoint.map(|known| (known.height, known.header));
-    Ok(axum::Json((session.genesis_file(), checkpoint, session.read_limit())).into_response())
+    Ok(axum::Json((
+        session.genesis_file(),
+        checkpoint,
+        session.read_limit(),
+        console.recorded_by(),
+    ))
+    .into_response())
 }

@@ -29,6 +29,8 @@ struct Shared {
     /// Secret that every request for data must carry: the page sends it in the path, scripts in the header `Authorization`.
     key: String,
     has_page: bool,
+    /// The actor or collector whose recordings count; all without.
+    recorded_by: Option<String>,
     today: today::TodayCache,
 }
 
@@ -37,7 +39,12 @@ impl Console {
     ///
     /// # Errors
     /// The listener has no address.
-    pub fn new(session: Session, listener: &TcpListener, has_page: bool) -> CliResult<Self> {
+    pub fn new(
+        session: Session,
+        listener: &TcpListener,
+        has_page: bool,
+        recorded_by: Option<String>,
+    ) -> CliResult<Self> {
         let address = listener.local_addr();
         let address = address
             .map_err(|error| CliError::usage(format!("the listener has no address: {error}"), "try again"))?;
@@ -47,8 +54,13 @@ impl Console {
             address,
             key: hex::encode(key),
             has_page,
+            recorded_by,
             today: today::TodayCache::default(),
         })))
+    }
+
+    fn recorded_by(&self) -> Option<&str> {
+        self.0.recorded_by.as_deref()
     }
 
     /// Where it is.

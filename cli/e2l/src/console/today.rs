@@ -6,7 +6,6 @@
 use super::Console;
 use super::api::{Asked, Problem, no_answer, question, wrong};
 use crate::error::CliResult;
-use crate::session::Session;
 use crate::shelf::CacheShelf;
 use crate::unix_now_nano;
 use axum::Json;
@@ -17,8 +16,7 @@ use e2l_reader::{
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use utoipa::{IntoParams, ToSchema};
 
@@ -48,8 +46,6 @@ pub(super) struct Today {
     lines: Vec<Value>,
     /// The sum of all groups.
     total: Value,
-    /// Actors whose recordings are missing, because of the read limit.
-    left_out: BTreeSet<String>,
 }
 
 /// The last reading of a day.
@@ -104,9 +100,9 @@ impl TodayCache {
             .filter(|today| today.since == rfc3339(start.until(now).from))
     }
 
-    async fn refresh(&self, session: &Session, start: DayStart) -> CliResult<Today> {
+    async fn refresh(&self, console: &Console, start: DayStart) -> CliResult<Today> {
         let read_nano = unix_now_nano();
-        let read = read(session, start.until(read_nano)).await;
+        let read = read(console, start.until(read_nano)).await;
         let today = read.as_ref().ok().cloned();
         *self.slot(start.offset == 0) = Some(Reading {
             start,
@@ -124,7 +120,7 @@ pub(super) async fn keep_fresh(console: Console) {
         let turn = cache.reading.lock().await;
         let (began, local) = (Instant::now(), cache.slot(false).as_ref().map(|last| last.start));
         for start in std::iter::once(DayStart::default()).chain(local) {
-            if let Err(error) = cache.refresh(console.session(), start).await {
+            if let Err(error) = cache.refresh(&console, start).await {
                 tracing::info!(%error, "today's usage cannot be read");
             }
         }
@@ -150,24 +146,21 @@ pub(super) async fn today(
     let _turn = cache.reading.lock().await;
     match cache.get(start) {
         Some(today) => Ok(Json(today)),
-        None => cache
-            .refresh(console.session(), start)
-            .await
-            .map(Json)
-            .map_err(no_answer),
+        None => cache.refresh(&console, start).await.map(Json).map_err(no_answer),
     }
 }
 
-async fn read(session: &Session, period: Interval) -> CliResult<Today> {
-    session.current_config().await?;
-    let today = read_by(session, period, &Key::Service).await?;
+async fn read(console: &Console, period: Interval) -> CliResult<Today> {
+    console.session().current_config().await?;
+    let today = read_by(console, period, &Key::Service).await?;
     match today.lines.as_slice() {
-        [only] if only["group"] == "-" => read_by(session, period, &Key::Image).await,
+        [only] if only["group"] == "-" => read_by(console, period, &Key::Image).await,
         _ => Ok(today),
     }
 }
 
-async fn read_by(session: &Session, period: Interval, by: &Key) -> CliResult<Today> {
+async fn read_by(console: &Console, period: Interval, by: &Key) -> CliResult<Today> {
+    let session = console.session();
     let (verifier, shelf) = (
         session.verifier()?,
         CacheShelf::new(&session.network(), EVENTS_CONTRACT),
@@ -175,12 +168,10 @@ async fn read_by(session: &Session, period: Interval, by: &Key) -> CliResult<Tod
     let question = Question {
         period,
         of: None,
-        recorded_by: None,
+        recorded_by: console.recorded_by(),
         sum_by: Some(by),
     };
-    let budget = session.budget(None);
     let gathered = Gatherer::new(&verifier, EVENTS_CONTRACT, Some(&shelf), &|_, _, _| {})
-        .within(Arc::clone(&budget))
         .gather(question)
         .await?;
     let (height, time) = (gathered.height, rfc3339(gathered.time_nano));
@@ -194,7 +185,6 @@ async fn read_by(session: &Session, period: Interval, by: &Key) -> CliResult<Tod
         by: by.to_string(),
         lines: lines.iter().take(LINES).map(line_object).collect(),
         total: measured_fields(&total).into(),
-        left_out: budget.left_out(),
     })
 }
 

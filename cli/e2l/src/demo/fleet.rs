@@ -121,7 +121,10 @@ impl Fleet {
     }
 
     /// Waits for the next thing that happens. May be dropped and called again.
-    pub async fn next(&mut self) -> FleetEvent {
+    ///
+    /// # Errors
+    /// A collector has ended with an error. It waits out all that waiting can mend, so another start would end the same way.
+    pub async fn next(&mut self) -> CliResult<FleetEvent> {
         let waits = self.slots.iter_mut().enumerate().map(|(i, slot)| {
             async move {
                 match &mut slot.state {
@@ -138,12 +141,20 @@ impl Fleet {
         let ((slot, ended), _, _) = select_all(waits).await;
         match ended {
             Some(status) => self.died(slot, status),
-            None => self.restart(slot),
+            None => Ok(self.restart(slot)),
         }
     }
 
-    fn died(&mut self, index: usize, status: std::io::Result<ExitStatus>) -> FleetEvent {
+    fn died(&mut self, index: usize, status: std::io::Result<ExitStatus>) -> CliResult<FleetEvent> {
         let slot = &mut self.slots[index];
+        if let State::Running(daemon) = &slot.state
+            && !slot.is_peer
+            && status.as_ref().is_ok_and(|status| status.code() == Some(1))
+            && let Some(error) = daemon.last_error()
+        {
+            slot.state = State::Abandoned;
+            return Err(error);
+        }
         let (pid, early) = match &slot.state {
             State::Running(daemon) => (daemon.pid(), daemon.age() < TOO_SOON),
             _ => (0, true),
@@ -155,12 +166,12 @@ impl Fleet {
         } else {
             State::Abandoned
         };
-        FleetEvent::Died {
+        Ok(FleetEvent::Died {
             slot: index,
             pid,
             how: status.map_or_else(|error| error.to_string(), describe),
             restart_in: again.then_some(RESTART_AFTER),
-        }
+        })
     }
 
     fn restart(&mut self, index: usize) -> FleetEvent {

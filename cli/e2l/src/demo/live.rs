@@ -77,7 +77,7 @@ impl StopSignal {
 /// Shows events and tells what happens, until it is time to stop.
 ///
 /// # Errors
-/// Standard output cannot be written.
+/// Standard output cannot be written, or a collector has a permanent error.
 pub async fn show(started: &mut Started, stop: &StopSignal) -> CliResult<()> {
     let session = &started.session;
     let terminal = Terminal::stdout();
@@ -95,7 +95,7 @@ pub async fn show(started: &mut Started, stop: &StopSignal) -> CliResult<()> {
             Some(records) = events.recv() => print(&mut sink, &records)?,
             Some(line) = running.recv() => say!("{line}"),
             happened = started.fleet.next() => {
-                say!("{}", narrator.process(&happened, &started.fleet));
+                say!("{}", narrator.process(&happened?, &started.fleet));
             }
             Ok(()) = sights.changed() => {
                 let sight = sights.borrow_and_update().clone();

@@ -85,8 +85,8 @@ pub async fn run(args: &DemoArgs, global: &Global) -> CliResult<()> {
     let shown = live::show(&mut started, &stop).await;
     say!("\nStopping the collector, then the peers...");
     let bad = started.stop().await;
-    say!("{}", goodbye(args));
     shown?;
+    say!("{}", goodbye(args));
     if bad.is_empty() {
         return Ok(());
     }
@@ -99,7 +99,7 @@ pub async fn run(args: &DemoArgs, global: &Global) -> CliResult<()> {
 /// Serves the console beside the demo, and returns its address. The demo goes on without it where no port is free.
 async fn open_console(session: &Session, stop: &StopSignal) -> Option<String> {
     let listener = listen(None).await.ok()?;
-    let console = Console::new(session.clone(), &listener, true).ok()?;
+    let console = Console::new(session.clone(), &listener, true, None).ok()?;
     let (entrance, stop) = (console.entrance(), stop.clone());
     tokio::spawn(serve(listener, console, async move { stop.wait().await }));
     Some(entrance)

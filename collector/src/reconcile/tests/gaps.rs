@@ -2,6 +2,10 @@
 
 use super::*;
 
+fn time_of(gap: &Event) -> Option<std::ops::Range<i64>> {
+    e2l_ledger::event::report::Gap::of(gap)?.time()
+}
+
 /// Like [`life`], with a gap of the whole collector after the events that were read.
 fn life_with_gap(actions: &[&str], read: usize) -> (Known, Model) {
     let (mut known, model) = life(actions, read);
@@ -18,7 +22,7 @@ fn hidden(known: &Known, model: &Model, is_inspected: bool) -> Option<Range<i64>
     let mut last = model.events.last().unwrap().clone();
     last.facts.take_if(|_| !is_inspected);
     let ended_runs = is_inspected.then(|| model.state.ended_runs());
-    let time = crate::gap::time_of(before(known, &last, ended_runs, CONTEXT.now_nano).first()?)?;
+    let time = time_of(before(known, &last, ended_runs, CONTEXT.now_nano).first()?)?;
     Some(time.start / SECOND..time.end / SECOND)
 }
 
@@ -65,7 +69,7 @@ fn a_clock_that_was_set_back_does_not_put_the_whole_past_in_doubt() {
     let from = |known: &Known, to: i64, now: i64| {
         let mut gap = crate::gap::unproven("a/collector/c", "lost", (100 * SECOND, to * SECOND));
         narrow_gap(known, &mut gap, now * SECOND);
-        crate::gap::time_of(&gap).unwrap().start / SECOND
+        time_of(&gap).unwrap().start / SECOND
     };
     let (mut known, model) = life(&["start"], 2);
     assert_eq!(from(&known, 900, 900), 300, "behind the last event");
@@ -101,7 +105,7 @@ fn an_event_of_the_new_run_does_not_empty_the_gap_before_that_run() {
     let (mut known, mut model) = life(&["start", "die", "start", "die", "start"], 3);
     model.log("exec_die", None);
     known.note(model.events.last().unwrap());
-    let gap = crate::gap::time_of(&missed_by(&known, &model)[0]);
+    let gap = time_of(&missed_by(&known, &model)[0]);
     assert_eq!(gap, Some(1014 * SECOND..1035 * SECOND));
     model.step("die");
     assert_eq!(hidden(&known, &model, true), Some(1014..1035));

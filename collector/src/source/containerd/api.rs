@@ -20,6 +20,11 @@ pub mod tasks {
     include!("../../generated/containerd.services.tasks.v1.rs");
 }
 
+/// Its blobs, among them the manifests and configurations of images.
+pub mod content {
+    include!("../../generated/containerd.services.content.v1.rs");
+}
+
 /// Its images.
 pub mod images {
     include!("../../generated/containerd.services.images.v1.rs");

@@ -2,6 +2,8 @@
 
 use super::api::containers::containers_client::ContainersClient;
 use super::api::containers::{Container, GetContainerRequest, ListContainersRequest};
+use super::api::content::ReadContentRequest;
+use super::api::content::content_client::ContentClient;
 use super::api::events::events_client::EventsClient;
 use super::api::events::{Envelope, SubscribeRequest};
 use super::api::images::GetImageRequest;
@@ -182,6 +184,32 @@ impl Client {
             Ok(answer) => Ok(answer.into_inner().process),
             Err(status) if is_gone(&status) => Ok(None),
             Err(status) => Err(refused("task")(status)),
+        }
+    }
+
+    /// A blob; `None` if there is none. Of a blob that is larger than a message only the beginning is returned.
+    ///
+    /// # Errors
+    /// It does not answer.
+    pub async fn blob(&self, namespace: &str, digest: String) -> Result<Option<Vec<u8>>, ContainerdError> {
+        let read = async {
+            let request = of_namespace(namespace, ReadContentRequest { digest });
+            let mut parts = ContentClient::new(self.channel.clone())
+                .read(request)
+                .await?
+                .into_inner();
+            let mut blob = Vec::new();
+            while blob.len() < MAX_MESSAGE
+                && let Some(part) = parts.message().await?
+            {
+                blob.extend(part.data);
+            }
+            Ok(blob)
+        };
+        match read.await {
+            Ok(blob) => Ok(Some(blob)),
+            Err(status) if is_gone(&status) => Ok(None),
+            Err(status) => Err(refused("content")(status)),
         }
     }
 

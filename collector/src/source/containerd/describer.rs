@@ -4,7 +4,8 @@ use super::api::containers::Container;
 use super::api::nano;
 use super::client::{Client, ContainerdError};
 use super::selection::split;
-use crate::source::engine_event::{LABEL, of_labels};
+use crate::labels::Labels;
+use crate::source::engine_event::of_labels;
 use e2l_ledger::event::{Event, Facts, Resources};
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
@@ -15,7 +16,7 @@ use tokio::time::timeout;
 const MOST: usize = 4096;
 /// Longest wait for an answer; the event is recorded without it then.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Attributes that containerd says itself. A label of such a name is marked as the label that it is.
+/// Attributes that containerd says itself. A label of such a name is dropped.
 const OWN: [&str; 7] = [
     "execID",
     "exitCode",
@@ -26,16 +27,17 @@ const OWN: [&str; 7] = [
     "runtime",
 ];
 
-/// Labels, and over them what containerd says.
-pub fn attributes(container: &Container) -> BTreeMap<String, String> {
-    let labels = container.labels.iter().map(|(name, value)| {
-        let name = match OWN.contains(&name.as_str()) {
-            true => format!("{LABEL}{name}"),
-            false => name.clone(),
-        };
-        (name, value.clone())
-    });
-    let mut attributes = of_labels(labels.collect(), 0);
+/// Labels as attributes, without those that would pass for what containerd says.
+pub fn labels(mut labels: Labels) -> Labels {
+    let count = labels.len();
+    labels.retain(|name, _| !OWN.contains(&name.as_str()));
+    let dropped = count - labels.len();
+    of_labels(labels, dropped as u64)
+}
+
+/// Labels, and beside them what containerd says.
+pub fn attributes(container: &Container) -> Labels {
+    let mut attributes = labels(container.labels.clone().into_iter().collect());
     attributes.insert("image".to_owned(), container.image.clone());
     if let Some(runtime) = &container.runtime {
         attributes.insert("runtime".to_owned(), runtime.name.clone());

@@ -1,7 +1,7 @@
 //! Events of a containerd, as they happen, and its state, to find out what did not come as an event.
 //!
-//! Three tasks: one does nothing but read into memory ([`reader`]); one asks for the state ([`inspector`]); the last adds to
-//! each event what its container is, and passes on, in order.
+//! Four tasks: one does nothing but read into memory ([`reader`]); one asks for the state ([`inspector`]); one adds to
+//! each event what its container is; the last drops the labels of images ([`ImageLabels`]).
 
 #[allow(
     dead_code,
@@ -15,6 +15,7 @@ mod api;
 mod client;
 mod describer;
 mod host;
+mod images;
 mod inspector;
 mod reader;
 mod resources;
@@ -26,6 +27,7 @@ mod wording;
 pub use selection::ContainerdOptions;
 
 use super::docker::EngineOptions;
+use super::image_labels::{ImageLabels, QUEUE};
 use super::intake::{Intake, Outlet};
 use super::unknown::{Unknown, feel_pulse};
 use super::{Given, Resume, Source, SourceError};
@@ -33,6 +35,7 @@ use crate::stats::SharedStats;
 use describer::Describer;
 use e2l_ledger::event::Observation;
 use futures::future::{BoxFuture, poll_fn};
+use images::ContainerdImages;
 use inspector::Inspector;
 use parking_lot::Mutex;
 use reader::Reader;
@@ -139,7 +142,9 @@ impl Source for ContainerdSource {
                 stats: self.stats,
             };
             let mut tasks = JoinSet::new();
-            tasks.spawn(pass_on(Describer::new(self.socket), outlet, events));
+            let (described, to_clean) = mpsc::channel(QUEUE);
+            tasks.spawn(ImageLabels::new(ContainerdImages(self.socket.clone())).run(to_clean, events));
+            tasks.spawn(pass_on(Describer::new(self.socket), outlet, described));
             tasks.spawn(reader.run());
             tasks.spawn(inspector.run());
             tasks.spawn(pulse);

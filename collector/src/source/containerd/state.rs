@@ -143,6 +143,7 @@ fn inspected(namespace: &str, container: &Container, task: Option<&Process>) -> 
         image: container.image.clone(),
         image_digest: None,
         labels,
+        health_command: None,
         created_nano: nano(container.created_at.as_ref())?,
         phase,
         mark: RunMark::Process(run),

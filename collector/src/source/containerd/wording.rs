@@ -73,7 +73,6 @@ pub fn event(envelope: &Envelope, roster: &mut Roster) -> Result<Option<EngineEv
         said: Said {
             attributes: said,
             facts: happened.facts,
-            ..Said::default()
         },
         ..EngineEvent::default()
     }))

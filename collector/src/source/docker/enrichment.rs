@@ -6,6 +6,7 @@ use super::conflict::conflict;
 use super::endpoint::Endpoint;
 use super::facts;
 use super::inspection_queue::InspectionQueue;
+use super::probes::Probes;
 use crate::clock::now_nano;
 use crate::reconcile::Inspected;
 use crate::source::intake::{Outlet, Waiting};
@@ -20,8 +21,15 @@ use tokio::time::{Instant, sleep_until};
 /// An inspection is late if it ends this long after its event was read, in nanoseconds.
 const LATE_INSPECTION: i64 = 1_000_000_000;
 
-/// Runs until nobody takes events any more. Dropping `outlet` then ends the source's other tasks.
-pub async fn run(engine: Endpoint, unknown: Unknown, mut outlet: Outlet, events: mpsc::Sender<Given>) {
+/// Runs until nobody takes events any more. Dropping `outlet` then ends the source's other tasks. Without `probes`, the
+/// events of health probes are passed on too.
+pub async fn run(
+    engine: Endpoint,
+    unknown: Unknown,
+    mut probes: Option<Probes>,
+    mut outlet: Outlet,
+    events: mpsc::Sender<Given>,
+) {
     let mut queue: InspectionQueue<Waiting> = InspectionQueue::default();
     let mut inspections = FuturesUnordered::new();
     loop {
@@ -37,15 +45,21 @@ pub async fn run(engine: Endpoint, unknown: Unknown, mut outlet: Outlet, events:
             .chain(next_pop.filter(|_| !can_pop))
             .min();
         tokio::select! {
-            Some(waiting) = outlet.take() => queue.push(to_inspect(&waiting.given), waiting, Instant::now()),
-            Some((id, seen)) = inspections.next() => queue.finish(&id, |waiting| {
-                if let (Given::Event(sourced), Some(seen)) = (&mut waiting.given, &seen) {
-                    add_facts(sourced, seen);
-                }
-            }),
+            Some(waiting) = outlet.take() => queue.push(to_inspect(&waiting.given, probes.as_ref()), waiting, Instant::now()),
+            Some((id, seen)) = inspections.next() => {
+                probes.iter_mut().for_each(|probes| probes.learn(&id, seen.as_ref()));
+                queue.finish(&id, |waiting| match (&mut waiting.given, &seen) {
+                    (Given::Event(sourced), Some(seen)) if facts::wanted(&sourced.event) => add_facts(sourced, seen),
+                    _ => {}
+                });
+            }
             Ok(room) = events.reserve(), if can_pop => {
                 if let Some(waiting) = queue.pop() {
-                    room.send(outlet.release(waiting));
+                    let given = outlet.release(waiting);
+                    room.send(match &mut probes {
+                        Some(probes) => probes.filter(given),
+                        None => given,
+                    });
                 }
             }
             () = sleep_until(wake.unwrap_or(now)), if wake.is_some() => {}
@@ -54,12 +68,13 @@ pub async fn run(engine: Endpoint, unknown: Unknown, mut outlet: Outlet, events:
     }
 }
 
-/// The id of the container whose facts an event needs.
-fn to_inspect(given: &Given) -> Option<String> {
-    match given {
-        Given::Event(sourced) if facts::wanted(&sourced.event) => Some(sourced.event.actor_id.clone()),
-        _ => None,
-    }
+/// The id of the container that must be inspected before an event goes on.
+fn to_inspect(given: &Given, probes: Option<&Probes>) -> Option<String> {
+    let Given::Event(Sourced { event, .. }) = given else {
+        return None;
+    };
+    let is_needed = facts::wanted(event) || probes.is_some_and(|probes| probes.needs_inspection(event));
+    is_needed.then(|| event.actor_id.clone())
 }
 
 /// Returns the id with the answer. There is no answer if the container is gone, or if the engine refuses or is too slow.

@@ -146,6 +146,28 @@ struct Inspection {
 struct Config {
     image: String,
     labels: Option<BTreeMap<String, String>>,
+    healthcheck: Option<Healthcheck>,
+    shell: Option<Vec<String>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+struct Healthcheck {
+    test: Option<Vec<String>>,
+}
+
+impl Config {
+    /// The health check's command line, as Docker writes it into the action of an `exec`.
+    fn health_command(&self) -> Option<String> {
+        let (form, arguments) = self.healthcheck.as_ref()?.test.as_ref()?.split_first()?;
+        let shell = match (form.as_str(), &self.shell) {
+            ("CMD", _) => String::new(),
+            ("CMD-SHELL", Some(shell)) if !shell.is_empty() => shell.join(" "),
+            ("CMD-SHELL", _) => "/bin/sh -c".to_owned(),
+            _ => return None,
+        };
+        Some(format!("{shell} {}", arguments.join(" ")).trim().to_owned())
+    }
 }
 
 /// What the container may use. The engine writes 0 and an empty text where nothing was asked for.
@@ -195,7 +217,7 @@ struct State {
 
 impl Inspection {
     fn into_seen(self, id: &str) -> Option<Inspected> {
-        let state = self.state;
+        let (state, health_command) = (self.state, self.config.health_command());
         let labels = self.config.labels.unwrap_or_default();
         Some(Inspected {
             id: id.to_owned(),
@@ -203,6 +225,7 @@ impl Inspection {
             image: self.config.image,
             image_digest: self.image,
             labels: of_labels(labels, self.left_out),
+            health_command,
             created_nano: nano(self.created.as_deref())?,
             phase: state.phase()?,
             mark: RunMark::Start,

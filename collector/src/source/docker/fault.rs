@@ -162,9 +162,13 @@ impl EngineError {
     /// Whether the engine says that there is no such container. A proxy that hides something says "not found", too, and must
     /// not make a container disappear.
     pub fn is_no_such_container(&self) -> bool {
-        matches!(self.fault, Fault::Namesake { is_listed: false })
-            || matches!(&self.fault, Fault::Status { status: StatusCode::NOT_FOUND, message }
-            if message.to_ascii_lowercase().contains("no such container"))
+        matches!(self.fault, Fault::Namesake { is_listed: false }) || self.is_no_such("container")
+    }
+
+    /// Whether the engine itself says that there is no such `image` or `container`.
+    pub fn is_no_such(&self, object: &str) -> bool {
+        matches!(&self.fault, Fault::Status { status: StatusCode::NOT_FOUND, message }
+            if message.to_ascii_lowercase().contains(&format!("no such {object}")))
     }
 }
 

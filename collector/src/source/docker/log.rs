@@ -8,7 +8,6 @@ use super::fault::{EngineError, Fault};
 use super::memory;
 use super::raw;
 use super::told::Told;
-use crate::shortening::size;
 use serde::Deserialize;
 use std::collections::VecDeque;
 use std::io;
@@ -30,7 +29,10 @@ const NO_LOG: &str =
 pub async fn read(endpoint: &Endpoint, since_nano: i64) -> Result<Vec<EngineEvent>, EngineError> {
     let path = format!("{}&stream=false", path(since_nano));
     let mut told = Told::open(endpoint, Dialect::Podman, &path).await?;
-    let size = |event: &EngineEvent| event.actor.attributes.as_ref().map_or(0, size);
+    let size = |event: &EngineEvent| -> usize {
+        let attributes = event.actor.attributes.iter().flatten();
+        attributes.map(|(name, value)| name.len() + value.len()).sum()
+    };
     let (mut events, mut bytes) = (VecDeque::new(), 0);
     while let Some(event) = told.next().await? {
         bytes += size(&event);

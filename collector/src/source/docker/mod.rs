@@ -1,9 +1,9 @@
 //! Events of an engine with Docker's interface, Docker itself or [Podman](dialect), as they happen, and its state, to find
 //! out what did not come as an event.
 //!
-//! A thread that does nothing but read into memory ([`following`]), because the engine skips a subscriber that does not, and four
-//! tasks: one subscribes and sees to that thread ([`reader`]); one asks for the engine's state ([`inspector`]), one for a Swarm's tasks ([`tasks`]); the last adds facts to
-//! the events, and passes them on in order ([`enrichment`]).
+//! A thread that does nothing but read into memory ([`following`]), because the engine skips a subscriber that does not, and five
+//! tasks: one subscribes and sees to that thread ([`reader`]); one asks for the engine's state ([`inspector`]), one for a Swarm's tasks ([`tasks`]); one adds facts to
+//! the events and counts health probes ([`enrichment`]); the last drops the labels of images ([`ImageLabels`]).
 
 mod behind;
 mod conflict;
@@ -17,6 +17,7 @@ mod fault;
 mod following;
 mod gathered;
 mod history;
+mod images;
 mod inspection_queue;
 mod inspector;
 mod lines;
@@ -24,6 +25,7 @@ mod list;
 mod log;
 mod memory;
 mod overlap;
+mod probes;
 mod pulse;
 mod raw;
 mod reader;
@@ -33,6 +35,7 @@ mod tls;
 mod told;
 mod trimmed;
 
+use super::image_labels::{ImageLabels, QUEUE};
 use super::intake::Intake;
 use super::unknown::{Unknown, feel_pulse};
 use super::{Given, Resume, Source, SourceError, SourceSpec};
@@ -40,7 +43,9 @@ use crate::stats::SharedStats;
 use endpoint::{Address, Endpoint};
 use futures::future::BoxFuture;
 use history::History;
+use images::DockerImages;
 use inspector::Inspector;
+use probes::Probes;
 use reader::Reader;
 use std::path::Path;
 use std::sync::Arc;
@@ -48,6 +53,8 @@ use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 
+pub(super) use dialect::Dialect;
+pub(super) use engine::nano;
 pub use tasks::TaskOptions;
 use tasks::TaskWatch;
 
@@ -69,6 +76,8 @@ pub struct EngineOptions {
     pub quiet: Duration,
     /// The engine is asked so often whether it is there, and has so long to answer.
     pub pulse: Duration,
+    /// Whether the events of health probes are recorded. Otherwise they are counted.
+    pub record_probes: bool,
 }
 
 impl Default for EngineOptions {
@@ -80,6 +89,7 @@ impl Default for EngineOptions {
             gather: Duration::ZERO,
             quiet: Duration::from_secs(300),
             pulse: Duration::from_secs(10),
+            record_probes: false,
         }
     }
 }
@@ -197,7 +207,14 @@ impl Source for DockerSource {
             };
             // The set ends all when this task is aborted.
             let mut tasks = JoinSet::new();
-            tasks.spawn(enrichment::run(engine, unknown, outlet, events));
+            let (enriched, to_clean) = mpsc::channel(QUEUE);
+            let images = DockerImages {
+                engine: engine.clone(),
+                unknown: unknown.clone(),
+            };
+            let probes = (!self.options.record_probes).then(|| Probes::new(self.stats.clone()));
+            tasks.spawn(ImageLabels::new(images).run(to_clean, events));
+            tasks.spawn(enrichment::run(engine, unknown, probes, outlet, enriched));
             tasks.spawn(reader.run());
             tasks.spawn(inspector.run());
             tasks.spawn(pulse);

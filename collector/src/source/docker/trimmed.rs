@@ -5,12 +5,12 @@
 //! labels do are left out, but for those that say whom an event is about and what became of it: they lie among the labels. What
 //! stays is JSON of the same form, and says how many members were left out.
 
-use crate::shortening::is_kept_first;
+use crate::labels::is_wanted;
 use bytes::BytesMut;
 
 /// Text that is kept as it comes, bytes.
 pub const KEPT: usize = 1 << 20;
-/// Longest string in a longer text, bytes: more than an event keeps of its attributes, so that it is shortened there, and says so.
+/// Longest string in a longer text, bytes.
 const LONGEST: usize = 512 << 10;
 /// Replaces [`LONGEST`] beyond [`KEPT`], for labels and in lists. There can be many such strings.
 const LONGEST_WHEN_FULL: usize = 1 << 10;
@@ -218,7 +218,7 @@ impl Trimmer {
         self.asks = false;
         let is_needed = |name| match self.keeps_only_ids {
             true => name == "Id",
-            false => is_kept_first(name) || OF_SWARM.contains(&name),
+            false => is_wanted(name) || OF_SWARM.contains(&name),
         };
         if std::str::from_utf8(name).is_ok_and(is_needed) {
             let comma: &[u8] = if self.is_empty { b"" } else { b"," };

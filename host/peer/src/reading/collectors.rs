@@ -3,6 +3,7 @@
 use crate::chain::{Chain, Executed};
 use e2l_ledger::event::Event;
 use e2l_ledger::event::logs::{MAX_HEARTBEAT, Recording, heartbeat_key};
+use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::{Canonical, InvalidName, Member, Role, SenderHead, StateKey};
 use e2l_store::{StoreError, View};
 use std::collections::BTreeMap;
@@ -14,8 +15,6 @@ pub const MOST_SENDERS: usize = 10_000;
 const STRIDE: usize = 1000;
 /// Most bytes of heartbeats that are read of one actor's collectors for an answer.
 const HEARTBEATS: usize = 8 << 20;
-/// Attribute with a heartbeat's interval in seconds.
-const INTERVAL: &str = "every_s";
 
 /// One collector.
 #[derive(Debug, Clone)]
@@ -171,7 +170,7 @@ fn statements(view: &View, chaincodes: &[String], member: &Member) -> Result<u64
 
 /// When the next heartbeat is promised; `None` where none is.
 pub fn interval(heartbeat: &Event) -> Option<Duration> {
-    let seconds: u64 = heartbeat.attributes.get(INTERVAL)?.parse().ok()?;
+    let seconds = Heartbeat::from_attributes(&heartbeat.attributes).every_s?;
     (seconds > 0).then(|| Duration::from_secs(seconds))
 }
 

@@ -6,7 +6,7 @@ use crate::error::BillingError;
 use crate::record::Record;
 use billing_terms::{Exchange, logs};
 use e2l_ledger::StateKey;
-use e2l_reader::{Budget, ReadLimit, Source};
+use e2l_reader::Source;
 
 impl<S: Source> Biller<'_, S> {
     /// All that was said about the tariff.
@@ -15,10 +15,8 @@ impl<S: Source> Biller<'_, S> {
     /// There is no answer, it is not proven, or there is no such tariff.
     pub async fn record(&self) -> Result<Record, BillingError<S::Error>> {
         let log = logs::exchange(&self.name.issuer, &self.name.name);
-        // A record without one side's messages would be false.
-        let unlimited = Budget::new(ReadLimit::NONE);
-        let read = self.verifier.cached_log(CHAINCODE, &log, &unlimited, self.shelf);
-        let (read, _) = read.await.map_err(BillingError::Source)?;
+        let read = self.verifier.cached_log(CHAINCODE, &log, self.shelf);
+        let read = read.await.map_err(BillingError::Source)?;
         let height = read.block.header.height;
         let record = Record::of(self.name.clone(), &read.entries, height);
         match record.said.is_empty() {

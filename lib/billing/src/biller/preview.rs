@@ -2,7 +2,7 @@
 
 use super::{Biller, View, decimals, recordings};
 use crate::error::BillingError;
-use crate::lines::{Book, amounts, parts, scopes};
+use crate::lines::{amounts, parts, scopes};
 use crate::money::{Exact, fixed};
 use crate::record::Record;
 use billing_terms::Exclusion;
@@ -51,7 +51,7 @@ impl<S: Source> Biller<'_, S> {
         let mut preview = Preview::default();
         for (case, view) in views.iter().enumerate() {
             let read = self.read(&versions, view).await?;
-            let book = Book::of(&versions, &read);
+            let book = self.book(&versions, &read, record.height);
             let total: Exact = amounts(&scopes, &book).iter().map(|amount| &amount.rounded).sum();
             preview.total[case] = fixed(&total, decimals(&versions));
             for recording in recordings(&read) {

@@ -5,13 +5,12 @@ use crate::error::BillingError;
 use crate::record::Record;
 use crate::terms::Terms;
 use billing_terms::Exclusion;
-use e2l_reader::{Budget, Excluded, Gathered, Gatherer, Interval, Question, Source, actor_of};
+use e2l_reader::{Excluded, Gathered, Gatherer, Interval, Question, Source, actor_of};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 /// Which events count.
 pub(super) struct View {
-    height: u64,
+    pub height: u64,
     pub excluded: BTreeSet<Exclusion>,
 }
 
@@ -44,13 +43,11 @@ impl<'a, S: Source> Biller<'a, S> {
         versions: &[Terms],
         view: &View,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
-        let gatherer = self
-            .gatherer(view.height, &view.excluded)
-            .within(Arc::new(Budget::new(self.budget.limit().clone())));
+        let gatherer = self.gatherer(view.height, &view.excluded);
         let mut read: Vec<Gathered> = Vec::new();
         let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
         for terms in versions {
-            self.can_bill_up_to(terms, view.height)?;
+            self.check_recorder(terms)?;
             let recorded_by = actor_of(&terms.tariff.recorded_by);
             for filter in &terms.containers {
                 if !asked.insert((recorded_by, filter.to_string())) {
@@ -64,13 +61,6 @@ impl<'a, S: Source> Biller<'a, S> {
                     sum_by: None,
                 };
                 read.push(gatherer.gather(question).await.map_err(BillingError::Source)?);
-                let budget = gatherer.budget();
-                // The gatherer's budget starts anew with each selector.
-                let bytes = match budget.admits(recorded_by) {
-                    true => budget.spent(recorded_by),
-                    false => u64::MAX,
-                };
-                self.spend(recorded_by, bytes)?;
             }
         }
         Ok(read)

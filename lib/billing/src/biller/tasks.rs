@@ -3,12 +3,12 @@
 use super::reading::events_of;
 use super::{Biller, View};
 use crate::error::BillingError;
-use crate::lines::{Book, parts, scopes};
+use crate::lines::{parts, scopes};
 use crate::record::Record;
 use crate::statement::Statement;
 use e2l_ledger::event::Subject;
+use e2l_ledger::event::labels::SWARM_SERVICE_ID;
 use e2l_ledger::event::logs::{Index, Recording};
-use e2l_ledger::swarm::SERVICE_ID;
 use e2l_reader::{Container, Excluded, Gathered, Interval, Key, Source};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,12 +35,13 @@ impl<S: Source> Biller<'_, S> {
             return Ok(BTreeMap::new());
         }
         let read = self.read(&versions, &View::new(record, statement.height)).await?;
-        let parts = parts(&scopes, &Book::of(&versions, &read));
+        let parts = parts(&scopes, &self.book(&versions, &read, statement.height));
         let billed = BTreeSet::from_iter(parts.iter().flatten().map(|part| &part.container));
         let mut claimants: BTreeMap<_, Vec<&Container>> = BTreeMap::new();
-        for (container, watch) in read.iter().flat_map(Gathered::recordings) {
-            if let Some(service) = Key::Service.value(container, watch)
-                && services.contains(service)
+        for (container, _) in read.iter().flat_map(Gathered::recordings) {
+            let placement = container.placement();
+            if let Some(service) = placement.swarm_service
+                && services.iter().any(|name| placement.is_service(name))
                 && billed.contains(&container.id)
             {
                 claimants
@@ -90,7 +91,7 @@ impl<S: Source> Biller<'_, S> {
         let claimed = claimants
             .iter()
             .filter(|_| !is_listed)
-            .filter_map(|container| container.attribute(SERVICE_ID));
+            .filter_map(|container| container.attribute(SWARM_SERVICE_ID));
         // The list also has containers of that name, and a label can hold any text.
         let ids = BTreeSet::from_iter(by_name.chain(claimed)).into_iter();
         let services = ids

@@ -47,7 +47,7 @@ impl<S: Source> Biller<'_, S> {
             return Ok(());
         };
         let (billed, extras) = self.as_issued(record, *number)?;
-        let height = self.billable_height(&self.versions(record, *number)?, said.height);
+        let height = said.height;
         let then = self
             .statement(record, *number, Billed { height, ..billed }, extras)
             .await?;
@@ -61,7 +61,7 @@ impl<S: Source> Biller<'_, S> {
     }
 
     /// Whether a collector that had not reached a statement's end has reported more up to `height`.
-    pub(super) async fn has_reported_since(
+    async fn has_reported_since(
         &self,
         statement: &Statement,
         height: u64,

@@ -69,7 +69,7 @@ pub enum Change {
     Engine(EngineProfile),
     /// Sets the executables that collectors may have, by BLAKE3; none: any.
     Executables(BTreeSet<Digest>),
-    /// Sets the keys of the labels by which containers are to be found.
+    /// Sets the labels that collectors record and tariffs can select by.
     Labels(BTreeSet<String>),
 }
 
@@ -331,10 +331,10 @@ impl fmt::Display for Change {
                     shown.join(", ")
                 )
             }
-            Self::Labels(labels) if labels.is_empty() => f.write_str("containers are found by no labels"),
+            Self::Labels(labels) if labels.is_empty() => f.write_str("collectors record no agreed labels"),
             Self::Labels(labels) => {
                 let shown: Vec<&str> = labels.iter().map(String::as_str).collect();
-                write!(f, "new containers are found by the labels {}", shown.join(", "))
+                write!(f, "collectors record the labels {}", shown.join(", "))
             }
         }
     }

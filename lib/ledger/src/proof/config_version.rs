@@ -34,6 +34,13 @@ impl ConfigVersion {
         }
     }
 
+    /// Time of the block that has brought it, nanoseconds since the Unix epoch. `None` for the genesis, and if it was learned without a proof.
+    pub fn agreed_nano(&self) -> Option<i64> {
+        self.certificate
+            .as_ref()
+            .map(|certificate| certificate.0.header.time_nano)
+    }
+
     /// Whether both have the same authorities and revoked keys, and so trust the same X.509 certificates.
     pub fn trusts_like(&self, other: &Self) -> bool {
         self.trust == other.trust

@@ -1,10 +1,6 @@
 //! What a container's labels claim.
 
-/// Labels that Swarm gives a task's container.
-const TASK: &str = "com.docker.swarm.task.id";
-/// The label in which a task names the id of its service.
-pub const SERVICE_ID: &str = "com.docker.swarm.service.id";
-const NODE: &str = "com.docker.swarm.node.id";
+use e2l_event::labels::{SWARM_NODE_ID, SWARM_SERVICE_ID, SWARM_TASK_ID};
 
 /// A container's claim to be a task.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,7 +20,11 @@ pub struct SwarmClaim {
 impl SwarmClaim {
     /// What an event of a container claims; `None` if it claims nothing of the kind.
     pub fn of<'a>(container: &str, actor: &str, attribute: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
-        let (task, service, node) = (attribute(TASK), attribute(SERVICE_ID), attribute(NODE));
+        let (task, service, node) = (
+            attribute(SWARM_TASK_ID),
+            attribute(SWARM_SERVICE_ID),
+            attribute(SWARM_NODE_ID),
+        );
         (task.is_some() || service.is_some()).then(|| Self {
             container: container.to_owned(),
             actor: actor.to_owned(),

@@ -8,6 +8,6 @@ mod claim;
 mod judge;
 mod task;
 
-pub use claim::{Life, SERVICE_ID, SwarmClaim};
+pub use claim::{Life, SwarmClaim};
 pub use judge::{Judgement, ServiceTasks, SwarmVerdict};
 pub use task::{SwarmTask, TASKS_ACTION, TASKS_PER_PART, TaskStatement};

@@ -4,11 +4,12 @@ use super::attributes::Attributes;
 use super::duplicates::Suspicion;
 use super::recorder::Recorder;
 use super::reused_ids::{Reuse, can_be_reused};
-use crate::budget::ENTRY;
+use crate::read_limit::ENTRY;
 use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
 use e2l_ledger::Digest;
-use e2l_ledger::attributes::REFUSED_AT;
+use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT};
+use e2l_ledger::event::labels::{Placement, RESERVED};
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
@@ -39,7 +40,7 @@ pub struct Container {
     /// The collector.
     pub recorder: Recorder,
     pub(super) told: LifeEvents,
-    /// Attributes of the first event that describes it.
+    /// Attributes of the first event that describes it, and the labels that the actors have agreed on since.
     described: Attributes,
     /// Its names, one after the other. Long names are shortened: a statement repeats the name for each run.
     names: Vec<String>,
@@ -112,6 +113,16 @@ impl Container {
         if self.described.is_empty() && event.attributes.contains_key("image") {
             self.described = Attributes::of(&event.attributes);
             self.size += self.described.size();
+        } else if event.attributes.contains_key(LABELS_FROM) {
+            // A label that is known keeps its value, also after the actors have dropped it: earlier days are billed by it.
+            let mut all = event.attributes.clone();
+            all.extend(
+                self.described
+                    .iter()
+                    .map(|(name, value)| (name.to_owned(), value.to_owned())),
+            );
+            let before = std::mem::replace(&mut self.described, Attributes::of(&all));
+            self.size += self.described.size() - before.size();
         }
         if let Some(name) = event.attributes.get("name").map(|name| shortened(name))
             && self.names.last().is_none_or(|last| *last != name)
@@ -182,6 +193,11 @@ impl Container {
         self.described.get(name)
     }
 
+    /// The project and the service that it belongs to.
+    pub fn placement(&self) -> Placement<'_> {
+        Placement::of(|key| self.attribute(key))
+    }
+
     /// Where its history is.
     pub fn recording(&self) -> Recording<'_> {
         self.recorder.recording(&self.id)
@@ -197,14 +213,17 @@ impl Container {
 
     /// Whether this is its id, in full or as engines print it, or a name that it has or had.
     pub fn is_called(&self, text: &str) -> bool {
-        let is_id = self.id == text || text.len() >= SHORT_ID && self.id.starts_with(text);
+        let is_id = self.id == text
+            || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text);
         let name = shortened(text);
         is_id || self.names.iter().any(|known| *known == name)
     }
 
     /// What describes it besides its name and image: its labels.
     pub fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.described.iter().filter(|(key, _)| !NO_LABELS.contains(key))
+        self.described
+            .iter()
+            .filter(|(key, _)| !NO_LABELS.contains(key) && !key.starts_with(RESERVED))
     }
 
     /// Its life, without a copy of the events: afterwards nothing is left of them.

@@ -1,12 +1,13 @@
-//! What the log of one day tells of containers.
+//! What the actors' logs of one day tell of containers.
 
 use super::dating::limit_probe;
 use super::recorder::Recorder;
 use super::told::Told;
-use crate::budget::{COLLECTOR, ENTRY};
-use crate::usage::{Interval, inventory};
+use crate::read_limit::ENTRY;
+use crate::usage::Interval;
 use crate::verify::{Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::event::report::{Heartbeat, Inventory};
 use e2l_ledger::event::{Day, Event, Subject};
 use e2l_ledger::proof::PageEntry;
 use e2l_ledger::{LogHead, Member};
@@ -29,14 +30,16 @@ pub fn time_of(day: Day) -> Interval {
 /// See the module. It grows with the day's log.
 #[derive(Debug, Clone, Default, BorshSerialize, BorshDeserialize)]
 pub struct DayRecord {
-    /// Head of the log after these events.
-    pub head: LogHead,
+    /// Each actor whose log was read, with the head of that log.
+    pub heads: Vec<(String, LogHead)>,
     /// The collectors that recorded something.
     pub recorders: Vec<Recorder>,
     /// The containers, in the order of their first events.
     pub told: Vec<Told>,
-    /// Containers that inventories name, each with the number of the collector.
+    /// Containers that inventories and heartbeats name, each with the number of the collector.
     pub present: BTreeSet<(u32, String)>,
+    /// The collectors that have recorded an inventory.
+    pub inventoried: BTreeSet<Recorder>,
     /// Where each recording is in `told`, by the number of its collector and the id of its container.
     #[borsh(skip)]
     places: HashMap<(u32, String), usize>,
@@ -51,15 +54,21 @@ pub struct DayRecord {
 impl Summary for DayRecord {
     const NAME: &str = "day-1";
 
-    fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
+    fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
         let event = limit_probe(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
         let collectors = self.recorders.len();
         let recorder = self.number_of(&entry.provenance.sender);
-        let mut grown = COLLECTOR * (self.recorders.len() - collectors) as u64;
-        for id in inventory(&event).filter(|id| is_container(id)) {
-            if self.present.insert((recorder, id.to_owned())) {
-                grown += ENTRY + id.len() as u64;
-            }
+        let mut grown = 2 * ENTRY * (self.recorders.len() - collectors) as u64;
+        // While a collector cannot read its engine it takes no inventory, and its heartbeats name what ran.
+        let unconfirmed = Heartbeat::of(&event).unwrap_or_default().unconfirmed;
+        let mut named = Vec::from_iter(unconfirmed.into_iter().map(|run| run.id));
+        if let Some(inventory) = Inventory::of(&event) {
+            self.inventoried.insert(Recorder::from(&*entry.provenance.sender));
+            named.extend(inventory.containers.into_iter().map(|one| one.id));
+        }
+        for id in named.into_iter().filter(|id| is_container(id)) {
+            let size = ENTRY + id.len() as u64;
+            grown += size * u64::from(self.present.insert((recorder, id)));
         }
         if is_container(&event.actor_id) {
             let begun = (entry.provenance.height, entry.provenance.index);
@@ -67,13 +76,28 @@ impl Summary for DayRecord {
         }
         Ok(grown)
     }
-
-    fn forget(&mut self, actor: &str) {
-        self.retain(|recorder| recorder.actor != actor);
-    }
 }
 
 impl DayRecord {
+    /// Adds another actor's record of the same day.
+    pub fn append(&mut self, other: Self) {
+        let offset = u32::try_from(self.recorders.len()).unwrap_or(u32::MAX);
+        self.heads.extend(other.heads);
+        self.recorders.extend(other.recorders);
+        self.inventoried.extend(other.inventoried);
+        self.present.extend(
+            other
+                .present
+                .into_iter()
+                .map(|(number, id)| (number + offset, id)),
+        );
+        self.told.extend(other.told.into_iter().map(|mut told| {
+            told.recorder += offset;
+            told
+        }));
+        (self.places, self.numbers) = Default::default();
+    }
+
     /// Keeps only some collectors, and what they have recorded.
     pub fn retain(&mut self, counts: impl Fn(&Recorder) -> bool) {
         let mut unused = 0..;

@@ -8,16 +8,12 @@ use super::container::Container;
 use super::day::DayRecord;
 use super::key::{Filter, Key};
 use super::told::Told;
-use crate::budget::{Costs, ENTRY};
 use crate::usage::{Interval, Life, Usage, Watch};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{Digest, Domain};
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::sync::Arc;
-
-/// Bytes of memory that the totals keep of a run.
-const RUN: u64 = 32;
 
 /// What containers are added up by.
 #[derive(Debug, Clone, Copy)]
@@ -66,8 +62,6 @@ pub struct FoldedDay {
     pub folded: Vec<u64>,
     /// How many of those that count had several recordings.
     pub doubled: u64,
-    /// What `folded` and the runs in `usage` take of each actor's budget.
-    pub costs: Costs,
     /// All others.
     pub rest: DayRecord,
 }
@@ -87,7 +81,6 @@ impl FoldedDay {
             usage: Usage::within(period),
             folded: Vec::new(),
             doubled: 0,
-            costs: Costs::default(),
             rest: record,
         }
     }
@@ -118,7 +111,6 @@ impl FoldedDay {
             usage: Usage::within(period),
             folded: Vec::new(),
             doubled: 0,
-            costs: Costs::default(),
             rest: record,
         };
         let mut recordings: HashMap<String, Vec<Told>> = HashMap::with_capacity(told.len());
@@ -173,16 +165,6 @@ impl FoldedDay {
         let Some(mut whole) = whole.collect::<Option<Vec<_>>>() else {
             return false;
         };
-        for (place, (container, life, _)) in whole.iter().enumerate() {
-            // A further recording may be named as contradicting the first.
-            let fixed = if place == 0 {
-                size_of::<u64>() as u64
-            } else {
-                ENTRY / 2
-            };
-            self.costs
-                .add(&container.recorder.actor, fixed + RUN * life.runs.len() as u64);
-        }
         whole.retain(|(container, _, watch)| sum.of.is_none_or(|filter| filter.holds(container, watch)));
         whole.sort_by_key(|(container, ..)| container.begun());
         self.doubled += u64::from(whole.len() > 1);

@@ -1,7 +1,7 @@
 //! Reads the histories of single containers.
 
 use super::{Container, EventRef, Gatherer, Recorder, dating, duplicates, refused, reused_ids};
-use crate::budget::decoded_size;
+use crate::read_limit::decoded_size;
 use crate::usage::{Interval, is_sign_of_life, merged};
 use crate::verify::{Source, Unproven};
 use e2l_ledger::LogEntry;
@@ -80,16 +80,12 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(containers)
     }
 
-    /// The containers that one collector has recorded under an id. They are charged to the budget.
+    /// The containers that one collector has recorded under an id.
     async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
         let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
             whole(recorder.clone(), id.clone(), entries, duplicates)
         };
-        let charged = |container: Container| {
-            self.budget
-                .charge(&recorder.actor, container.size)
-                .map(|()| container)
-        };
+        let charged = |container: Container| self.memory.charge(container.size).map(|()| container);
         let mut entries = self.entries(&recorder, &id, &[]).await?;
         let mut found = of(&entries, &BTreeSet::new())?;
         // The whole history decides which routine events are read.
@@ -144,11 +140,11 @@ impl<S: Source> Gatherer<'_, S> {
             let size = entry.value.len() as u64 + decoded_size(&entry.value);
             charged += size;
             entries.push(entry);
-            self.budget.charge(&recorder.actor, size)
+            self.memory.charge(size)
         };
         self.sparse_history(recorder, &recorder.recording(id).log(), needed, keep)
             .await?;
-        self.budget.refund(&recorder.actor, charged);
+        self.memory.refund(charged);
         Ok(entries)
     }
 }

@@ -3,7 +3,7 @@
 
 use super::day::{is_container, time_of};
 use super::{Gatherer, Question, Recorder};
-use crate::budget::ENTRY;
+use crate::read_limit::ENTRY;
 use crate::verify::Source;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::of_day;
@@ -13,15 +13,14 @@ use e2l_ledger::event::{Day, Event};
 const LATEST: i64 = 3_600_000_000_000;
 
 impl<S: Source> Gatherer<'_, S> {
-    /// The containers that started before the period's end, according to the log of the day after it.
-    ///
-    /// The reading ends by the time of blocks and not after a number of entries, because any actor can fill that log in advance.
+    /// The containers that started before the period's end, according to an actor's log of the day after it.
     pub(super) async fn started_before(
         &self,
+        actor: &str,
         day: Day,
         question: Question<'_>,
     ) -> Result<Vec<(Recorder, String)>, S::Error> {
-        let (log, latest) = (of_day(day), time_of(day).from.saturating_add(LATEST));
+        let (log, latest) = (of_day(actor, day), time_of(day).from.saturating_add(LATEST));
         let first = self.verifier.first_of_log(self.chaincode, &log, u64::MAX).await?;
         let (mut page, length) = (Vec::from_iter(first.proof.log_entries()), first.proof.head.length);
         let (mut started, mut read) = (Vec::new(), 0);
@@ -29,9 +28,8 @@ impl<S: Source> Gatherer<'_, S> {
             let found = page
                 .iter()
                 .filter_map(|entry| start_before(entry, question.period.to));
-            for (recorder, id) in found.filter(|(recorder, _)| self.counts(recorder, question)) {
-                self.budget
-                    .charge(&recorder.actor, 2 * (ENTRY + id.len() as u64))?;
+            for (recorder, id) in found {
+                self.memory.charge(2 * (ENTRY + id.len() as u64))?;
                 started.push((recorder, id));
             }
             read += page.len() as u64;

@@ -155,11 +155,11 @@ fn many_collectors_record_one_container_on_one_day() {
     };
     let mut record = DayRecord::default();
     for number in 0..MANY {
-        record.push(0, entry(number)).unwrap();
+        record.push(entry(number)).unwrap();
     }
     let mut record: DayRecord = borsh::from_slice(&borsh::to_vec(&record).unwrap()).unwrap();
     for number in (0..=MANY).rev() {
-        record.push(0, entry(number)).unwrap();
+        record.push(entry(number)).unwrap();
     }
     assert_eq!((record.recorders.len(), record.told.len()), (MANY + 1, MANY + 1));
     for (number, told) in record.told.iter().enumerate() {

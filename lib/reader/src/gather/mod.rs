@@ -1,6 +1,6 @@
 //! What collectors have recorded of the containers that somebody asks for, read from the ledger.
 //!
-//! Lists of the events contract lead to the containers of a service, project, name or label. For all others the logs of the period's days
+//! Lists of the events contract lead to the containers of a service, project, name or label. For all others the actors' logs of the period's days
 //! are read. What was verified once is kept on a [`Shelf`].
 
 mod attributes;
@@ -16,6 +16,7 @@ mod key;
 mod late_starts;
 #[cfg(test)]
 mod long_names;
+mod lookup;
 #[cfg(test)]
 mod many_collectors;
 mod period;
@@ -34,24 +35,23 @@ pub use compared::compared_life;
 pub use container::{Container, EventRef, SHORT_ID};
 pub use day::{DAY, time_of};
 pub use excluded::Excluded;
-pub use key::{Filter, Key};
+pub use key::{Filter, Key, label_days};
+pub use lookup::{Lookup, Match, Meaning};
 pub use recorder::Recorder;
 pub use running::{Running, RunningNow};
-pub use search::{Object, Objects};
 
-use crate::budget::{Budget, ReadLimit};
 use crate::member_name::actor_of;
-use crate::usage::{Interval, Life, Usage, Watch};
+use crate::read_limit::MemoryUse;
+use crate::usage::{HostGap, Interval, Life, Usage, Watch};
 use crate::verify::{Shelf, Source, Unproven, Verifier, actors_of};
 use day::is_container;
 use e2l_ledger::LogEntry;
-use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::Index;
 use e2l_ledger::proof::FinalHeader;
 use futures::future::try_join_all;
 use futures::lock::Mutex;
 use seen::Seen;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
 /// Version of the rules that turn events into usage and bills (docs/spec/billing.md). Statements and exports name it, and a release
@@ -76,6 +76,13 @@ pub struct Question<'a> {
     pub sum_by: Option<&'a Key>,
 }
 
+impl Question<'_> {
+    /// Whether this collector's recordings count.
+    fn counts(self, recorder: &Recorder) -> bool {
+        self.recorded_by.is_none_or(|wanted| recorder.is(wanted))
+    }
+}
+
 /// The answer.
 #[derive(Debug)]
 pub struct Gathered {
@@ -93,6 +100,8 @@ pub struct Gathered {
     pub time_nano: i64,
     /// Whether lists led to them: then these are all that there ever were, and not only those of the period.
     pub is_listed: bool,
+    /// The collectors that have no inventory near the period. Those of their containers that have no event in it may be missing.
+    pub without_inventory: Vec<Recorder>,
     watches: BTreeMap<Recorder, Arc<Watch>>,
 }
 
@@ -109,15 +118,12 @@ impl Gathered {
         self.watches.iter().map(|(recorder, watch)| (recorder, &**watch))
     }
 
-    /// The times that overlap a period and in which a collector may have missed whole containers, with the reasons. They are sorted by collector.
-    pub fn gaps(&self, period: Interval) -> impl Iterator<Item = (&Recorder, Interval, &str)> {
-        self.watches().flat_map(move |(recorder, watch)| {
-            let within = watch
-                .gaps()
-                .iter()
-                .filter(move |(time, _)| time.common(period).is_some());
-            within.map(move |(time, reason)| (recorder, *time, reason.as_str()))
-        })
+    /// The gaps that overlap a period, sorted by collector. Whole containers may be missing there.
+    pub fn gaps(&self, period: Interval) -> impl Iterator<Item = (&Recorder, &HostGap)> {
+        let all = self
+            .watches()
+            .flat_map(|(recorder, watch)| watch.gaps().iter().map(move |gap| (recorder, gap)));
+        all.filter(move |(_, gap)| gap.time.common(period).is_some())
     }
 
     /// Every recording of the containers that were not added up, with what its collector says of itself.
@@ -167,14 +173,14 @@ pub struct Gatherer<'a, S> {
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
     excluded: Vec<Excluded>,
-    budget: Arc<Budget>,
+    /// What the current question keeps.
+    memory: MemoryUse,
     /// Is told the unit, how many are read, and how many there are.
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
     /// Height and time of the oldest block that an answer was given for.
     as_of: std::sync::Mutex<Option<(u64, i64)>>,
-    /// These three are read once, however many questions are asked.
-    days: Mutex<Option<BTreeSet<Day>>>,
-    collectors: Mutex<Option<Vec<Recorder>>>,
+    /// These two are read once, however many questions are asked.
+    lists: Mutex<BTreeMap<Vec<u8>, Arc<[LogEntry]>>>,
     watches: Mutex<BTreeMap<Recorder, Arc<Watch>>>,
 }
 
@@ -193,11 +199,10 @@ impl<'a, S: Source> Gatherer<'a, S> {
             shelf,
             up_to: None,
             excluded: Vec::new(),
-            budget: Arc::new(Budget::new(ReadLimit::NONE)),
+            memory: verifier.memory(),
             progress,
             as_of: std::sync::Mutex::default(),
-            days: Mutex::default(),
-            collectors: Mutex::default(),
+            lists: Mutex::default(),
             watches: Mutex::default(),
         }
     }
@@ -215,53 +220,45 @@ impl<'a, S: Source> Gatherer<'a, S> {
         Self { excluded, ..self }
     }
 
-    /// Leaves out every actor whose recordings take more memory than the budget allows. The caller must tell its user who was
-    /// [left out](Budget::left_out). Without this there is no limit.
-    pub fn within(self, budget: Arc<Budget>) -> Self {
-        Self { budget, ..self }
-    }
-
-    /// Says which actors were left out.
-    pub fn budget(&self) -> &Budget {
-        &self.budget
-    }
-
     /// The verifier that it reads with.
     pub fn verifier(&self) -> &'a Verifier<S> {
         self.verifier
     }
 
-    /// Whether lists lead to all of a filter's containers.
-    pub fn has_lists(&self, filter: &Filter) -> bool {
-        filter.lists(|label| self.is_always_listed(label)).is_some()
+    /// The actors whose logs are read: all that there ever were, or the one of `ACTOR` or `ACTOR/NAME`.
+    fn actors(&self, recorded_by: Option<&str>) -> Vec<String> {
+        let all = actors_of(self.verifier.anchor()).into_iter();
+        all.filter(|actor| recorded_by.is_none_or(|wanted| actor_of(wanted) == actor))
+            .collect()
+    }
+
+    /// Whether lists are the way to a filter's containers. Otherwise the days of the period are read.
+    fn is_listed(&self, filter: &Filter, period: Interval) -> bool {
+        match &filter.key {
+            Key::Label(key) if self.up_to.is_none() => period
+                .without(&label_days(self.verifier.anchor(), key, u64::MAX))
+                .is_empty(),
+            _ => true,
+        }
     }
 
     /// Reads the containers that somebody asks for.
     ///
     /// # Errors
-    /// There is no answer, or what it says is not proven.
+    /// There is no answer, it is not proven, or it exceeds the read limit.
     pub async fn gather(&self, question: Question<'_>) -> Result<Gathered, S::Error> {
-        self.budget
-            .repeat_until_it_fits(|| self.gather_once(question))
-            .await
-    }
-
-    /// Whether this collector's recordings count.
-    fn counts(&self, recorder: &Recorder, question: Question<'_>) -> bool {
-        question.recorded_by.is_none_or(|wanted| recorder.is(wanted)) && self.budget.admits(&recorder.actor)
-    }
-
-    async fn gather_once(&self, question: Question<'_>) -> Result<Gathered, S::Error> {
+        self.memory.reset();
         let lists = question
             .of
-            .and_then(|filter| filter.lists(|label| self.is_always_listed(label)));
-        let mut seen = match &lists {
-            Some(lists) => self.listed(lists, question).await?,
+            .filter(|filter| self.is_listed(filter, question.period))
+            .and_then(Filter::lists);
+        let (mut seen, without_inventory) = match &lists {
+            Some(lists) => (self.listed(lists, question).await?, Vec::new()),
             None => self.of_period(question).await?,
         };
-        seen.retain(|recorder| self.counts(recorder, question));
+        seen.retain(|recorder| question.counts(recorder));
         let (mut containers, others) = seen.split(|one| one.is_whole() && !one.needs_history());
-        self.budget.charge_all(seen.costs())?;
+        self.memory.charge(seen.size())?;
         // Lists have only what was recorded. Inventories may name anything.
         let others = match &lists {
             Some(_) => others,
@@ -275,7 +272,10 @@ impl<'a, S: Source> Gatherer<'a, S> {
                 watch.is_some_and(|watch| filter.holds(container, watch))
             });
         }
-        self.charge_output(&containers, &watches, question)?;
+        if question.sum_by.is_none() {
+            self.memory
+                .charge(containers.iter().map(|one| ROW * one.run_count()).sum())?;
+        }
         let (containers, others) = compared::split(containers);
         let as_of = self.as_of();
         Ok(Gathered {
@@ -286,40 +286,9 @@ impl<'a, S: Source> Gatherer<'a, S> {
             height: as_of.0,
             time_nano: as_of.1,
             is_listed: lists.is_some(),
+            without_inventory,
             watches,
         })
-    }
-
-    /// Charges what showing the containers will take. Each may get a line of usage that repeats the reasons of its collector's gaps.
-    /// Without a sum, each run may get a row.
-    fn charge_output(
-        &self,
-        containers: &[Container],
-        watches: &BTreeMap<Recorder, Arc<Watch>>,
-        question: Question<'_>,
-    ) -> Result<(), Unproven> {
-        let reasons = BTreeMap::from_iter(
-            watches
-                .iter()
-                .map(|(recorder, watch)| (recorder, watch.reasons_size())),
-        );
-        containers.iter().try_for_each(|container| {
-            let size = match question.sum_by {
-                Some(_) => reasons.get(&container.recorder).copied().unwrap_or_default(),
-                None => ROW * container.run_count(),
-            };
-            self.budget.charge(&container.recorder.actor, size)
-        })
-    }
-
-    /// Whether the actors had agreed on a label's key at all heights that are read. Only then do its lists have all containers.
-    fn is_always_listed(&self, label: &str) -> bool {
-        let (anchor, last) = (self.verifier.anchor(), self.up_to.unwrap_or(u64::MAX));
-        let mut read = anchor
-            .versions()
-            .into_iter()
-            .filter(|version| version.from <= last);
-        read.all(|version| version.config.labels.contains(label))
     }
 
     /// Height and time of the oldest block that an answer was given for. All that was read is complete up to it.
@@ -336,16 +305,9 @@ impl<'a, S: Source> Gatherer<'a, S> {
         *as_of = Some(as_of.map_or(shown, |lowest| lowest.min(shown)));
     }
 
-    /// A log, without the entries of actors that are left out.
+    /// The entries of a log.
     async fn log(&self, log: &[u8]) -> Result<Vec<LogEntry>, S::Error> {
-        self.log_within(log, &self.budget).await
-    }
-
-    async fn log_within(&self, log: &[u8], budget: &Budget) -> Result<Vec<LogEntry>, S::Error> {
-        let (mut read, _) = self
-            .verifier
-            .cached_log(self.chaincode, log, budget, self.shelf)
-            .await?;
+        let mut read = self.verifier.cached_log(self.chaincode, log, self.shelf).await?;
         self.check_age(&read.block)?;
         if let Some(height) = self.up_to {
             read.entries.retain(|entry| entry.provenance.height <= height);
@@ -368,11 +330,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
     /// Those in lists that the contract keeps.
     async fn listed(&self, lists: &[Index<'_>], question: Question<'_>) -> Result<Seen, S::Error> {
         let mut seen = Seen::within(question.period);
-        let mut actors = actors_of(self.verifier.anchor());
-        actors.retain(|actor| self.budget.admits(actor));
-        if let Some(wanted) = question.recorded_by {
-            actors.retain(|actor| actor_of(wanted) == actor);
-        }
+        let actors = self.actors(question.recorded_by);
         let logs = lists
             .iter()
             .flat_map(|list| actors.iter().map(|actor| list.log(actor)));

@@ -3,12 +3,13 @@
 use super::day::is_container;
 use super::refused::{first_place, place};
 use super::{Gatherer, Recorder};
-use crate::budget::{COLLECTOR, ENTRY};
+use crate::read_limit::ENTRY;
 use crate::shortened::shortened;
-use crate::usage::{LedgerPlace, inventory_with_starts};
+use crate::usage::LedgerPlace;
 use crate::verify::{LogRead, Source, Unproven};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::of_day;
+use e2l_ledger::event::report::Inventory;
 use e2l_ledger::event::{Event, EventKind, Glance};
 use futures::future::{try_join, try_join_all};
 use futures::{StreamExt, TryStreamExt};
@@ -36,7 +37,7 @@ pub struct Running {
 }
 
 /// All containers that have a process.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RunningNow {
     /// The containers, the youngest first, once for each collector that records them.
     pub containers: Vec<Running>,
@@ -57,30 +58,18 @@ impl RunningNow {
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Reads what runs now, with the names of the `named` youngest containers.
+    /// Reads what runs now, with the names of the `named` youngest containers. `recorded_by` limits that to one actor.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
-    pub async fn running(&self, named: usize) -> Result<RunningNow, S::Error> {
-        self.budget
-            .repeat_until_it_fits(|| self.running_once(named))
-            .await
-    }
-
-    async fn running_once(&self, named: usize) -> Result<RunningNow, S::Error> {
-        let (days, collectors) = try_join(self.days_with_events(), self.collectors(|_| true)).await?;
-        let mut scan = Scan {
-            overdue: collectors.into_iter().collect(),
-            ..Scan::default()
-        };
-        let logs: Vec<_> = days.into_iter().rev().take(NEWEST_DAYS).map(of_day).collect();
-        let ends = logs
-            .iter()
-            .map(|log| self.verifier.newest_of_log(self.chaincode, log, 1));
-        for (log, end) in logs.iter().zip(try_join_all(ends).await?) {
-            self.scan_backwards(log, &end, &mut scan).await?;
+    /// There is no answer, it is not proven, or it exceeds the read limit.
+    pub async fn running(&self, named: usize, recorded_by: Option<&str>) -> Result<RunningNow, S::Error> {
+        self.memory.reset();
+        let (actors, mut now) = (self.actors(recorded_by), RunningNow::default());
+        for of_actor in try_join_all(actors.iter().map(|actor| self.running_of(actor))).await? {
+            now.containers.extend(of_actor.containers);
+            now.overdue.extend(of_actor.overdue);
         }
-        let mut now = scan.finish();
+        now.containers.sort_by_key(|one| std::cmp::Reverse(one.started));
         let names: Vec<_> = now
             .containers
             .iter_mut()
@@ -89,6 +78,27 @@ impl<S: Source> Gatherer<'_, S> {
             .collect();
         try_join_all(names).await?;
         Ok(now)
+    }
+
+    async fn running_of(&self, actor: &str) -> Result<RunningNow, S::Error> {
+        let (days, collectors) = try_join(self.days_of(actor), self.collectors(actor)).await?;
+        let mut scan = Scan {
+            overdue: collectors.into_iter().collect(),
+            ..Scan::default()
+        };
+        let logs = Vec::from_iter(
+            days.into_iter()
+                .rev()
+                .take(NEWEST_DAYS)
+                .map(|day| of_day(actor, day)),
+        );
+        let ends = logs
+            .iter()
+            .map(|log| self.verifier.newest_of_log(self.chaincode, log, 1));
+        for (log, end) in logs.iter().zip(try_join_all(ends).await?) {
+            self.scan_backwards(log, &end, &mut scan).await?;
+        }
+        Ok(scan.finish())
     }
 
     /// Reads a day's log from its last entry, which `end` has, as far back as is needed.
@@ -111,19 +121,13 @@ impl<S: Source> Gatherer<'_, S> {
                 if !is_needed(entry, scan) {
                     return Ok(());
                 }
-                if self.budget.admits(&entry.provenance.sender.actor) {
-                    let collectors = scan.overdue.len();
-                    scan.note(entry)?;
-                    if scan.overdue.len() > collectors {
-                        self.budget.charge(&entry.provenance.sender.actor, COLLECTOR)?;
-                    }
-                }
+                scan.note(entry)?;
             }
         }
         Ok(())
     }
 
-    /// The entries at these positions. Only those that say what runs keep their content, and are charged to the budget.
+    /// The entries at these positions. Only those that say what runs keep their content.
     async fn changes_at(&self, log: &[u8], mut positions: Range<u64>) -> Result<Vec<LogEntry>, S::Error> {
         let mut entries = Vec::new();
         while !positions.is_empty() {
@@ -133,12 +137,9 @@ impl<S: Source> Gatherer<'_, S> {
                 .await?
             {
                 positions.start += 1;
-                let actor = &entry.provenance.sender.actor;
-                match named_containers(&entry.value).filter(|_| self.budget.admits(actor)) {
-                    Some(count) => self
-                        .budget
-                        .charge(actor, 2 * ENTRY * count + entry.value.len() as u64)?,
-                    None => entry.value = Vec::new(),
+                match says_what_runs(&entry.value) {
+                    true => self.memory.charge(2 * (ENTRY + entry.value.len() as u64))?,
+                    false => entry.value = Vec::new(),
                 }
                 entries.push(entry);
             }
@@ -157,17 +158,13 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
-/// Of how many containers an event says whether they run; `None` for an event that [`Scan::note`] ignores.
-fn named_containers(encoded: &[u8]) -> Option<u64> {
-    let event = Glance::of(encoded)?.ok()?;
-    match (event.kind, event.action) {
-        (EventKind::Container, "start" | "die" | "destroy") => Some(1),
-        (EventKind::Collector, "inventory") => {
-            let named = event.attributes().filter(|(name, _)| *name == "containers");
-            Some(named.flat_map(|(_, ids)| ids.split(' ')).count() as u64)
-        }
-        _ => None,
-    }
+/// Whether [`Scan::note`] needs an event's content.
+fn says_what_runs(encoded: &[u8]) -> bool {
+    let event = Glance::of(encoded).and_then(Result::ok);
+    matches!(
+        event.map(|event| (event.kind, event.action)),
+        Some((EventKind::Container, "start" | "die" | "destroy") | (EventKind::Collector, Inventory::ACTION))
+    )
 }
 
 /// What an event says about a container.
@@ -215,23 +212,27 @@ impl Scan {
                 let state = State::Started(started.or(Some(glance.time_nano)));
                 self.set(glance.actor_id, recorder, (first_place(entry), state));
             }
-            (EventKind::Collector, "inventory") => {
-                self.inventory(recorder, first_place(entry), &Event::decode(&entry.value)?)
+            (EventKind::Collector, Inventory::ACTION) => {
+                let inventory = Inventory::from_attributes(&Event::decode(&entry.value)?.attributes);
+                self.inventory(recorder, first_place(entry), &inventory);
             }
             _ => {}
         }
         Ok(())
     }
 
-    fn inventory(&mut self, recorder: Recorder, place: LedgerPlace, event: &Event) {
-        for (id, started) in inventory_with_starts(event).filter(|(id, _)| is_container(id)) {
-            self.set(id, recorder.clone(), (place, State::Started(started)));
+    fn inventory(&mut self, recorder: Recorder, place: LedgerPlace, inventory: &Inventory) {
+        for one in inventory.containers.iter().filter(|one| is_container(&one.id)) {
+            self.set(
+                &one.id,
+                recorder.clone(),
+                (place, State::Started(one.started_nano)),
+            );
         }
-        let part = event.attributes.get("part");
-        if part == event.attributes.get("parts") {
+        if inventory.part == inventory.parts {
             self.in_inventory.insert(recorder.clone());
         }
-        if part.is_none_or(|part| part == "1") && self.in_inventory.remove(&recorder) {
+        if inventory.part.is_none_or(|part| part == 1) && self.in_inventory.remove(&recorder) {
             self.overdue.remove(&recorder);
             let newest = self.inventories.entry(recorder).or_default();
             *newest = place.max(*newest);
@@ -258,10 +259,8 @@ impl Scan {
                     name: None,
                 })
             });
-        let mut containers: Vec<Running> = running.collect();
-        containers.sort_by_key(|one| std::cmp::Reverse(one.started));
         RunningNow {
-            containers,
+            containers: running.collect(),
             overdue: self.overdue,
         }
     }

@@ -1,21 +1,22 @@
 //! Finds containers and services that no list leads to, and the events of known ids.
 
+use super::lookup::starts_id;
 use super::period::DAYS_AT_ONCE;
 use super::{Gatherer, Recorder};
-use crate::budget::{Budget, COLLECTOR, ENTRY};
 use crate::newest_gaps::NewestGaps;
+use crate::read_limit::{ENTRY, MemoryUse};
 use crate::shortened::{brief_gap, shortened};
-use crate::verify::{Bounded, LogRead, SHORT_LOGS_AT_ONCE, Selection, Source, Summary, Unproven};
+use crate::usage::LedgerPlace;
+use crate::verify::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::attributes::SHORTENED;
 use e2l_ledger::event::logs::{of_day, recorded};
 use e2l_ledger::event::{Event, EventKind, Glance, Observation};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{LogEntry, Member};
 use futures::{StreamExt, TryStreamExt};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-/// Whole histories that are read at the same time. Each may take as much memory as its actor's limit.
+/// Whole histories that are read at the same time.
 const HISTORIES_AT_ONCE: usize = 3;
 
 /// A container or service, as one collector has named it.
@@ -45,10 +46,8 @@ impl Object {
 /// The containers and services that events mention.
 #[derive(Debug, Default, BorshSerialize, BorshDeserialize)]
 pub struct Objects {
-    /// Each with the time of its last event.
-    pub found: BTreeMap<Object, i64>,
-    /// Objects whose name was lost when an event was shortened, each as its recording actor and its id.
-    pub nameless: BTreeSet<(String, String)>,
+    /// Each with the height, the index and the time of its last event.
+    pub found: BTreeMap<Object, (LedgerPlace, i64)>,
     /// Events that say that others may be missing, each as [`brief_gap`] leaves it.
     pub gaps: NewestGaps<PageEntry>,
 }
@@ -56,7 +55,7 @@ pub struct Objects {
 impl Summary for Objects {
     const NAME: &str = "objects-1";
 
-    fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
+    fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
         let (sender, mut grown) = (entry.provenance.sender.clone(), 0);
         let Some(Ok(event)) = Glance::of(&entry.value) else {
             return Ok(Event::decode(&entry.value).map(|_| 0)?);
@@ -67,14 +66,7 @@ impl Summary for Objects {
                 .find_map(|(key, value)| (key == wanted).then_some(value))
         };
         let (name, is_gap) = (attribute("name"), event.observation == Observation::Gap);
-        if name.is_none()
-            && attribute(SHORTENED).is_some()
-            && self
-                .nameless
-                .insert((sender.actor.clone(), event.actor_id.to_owned()))
-        {
-            grown += 2 * ENTRY;
-        }
+        let place = (entry.provenance.height, entry.provenance.index);
         // A gap may be all that is known of a container.
         if event.subject.local_id().is_some() && (event.kind != EventKind::Collector || is_gap) {
             let old_name = attribute("oldName").filter(|_| event.action == "rename");
@@ -89,41 +81,28 @@ impl Summary for Objects {
                     recorder: Recorder::from(&*sender),
                 };
                 let size = object.size();
-                if self.found.insert(object, event.time_nano).is_none() {
+                if self.found.insert(object, (place, event.time_nano)).is_none() {
                     grown += size;
                 }
             }
         }
         if is_gap {
             let value = brief_gap(&entry.value)?;
-            let place = (entry.provenance.height, entry.provenance.index);
             self.gaps.add(&sender.actor, place, PageEntry { value, ..entry });
         }
         Ok(grown)
     }
-
-    /// The actor's few gaps stay.
-    fn forget(&mut self, actor: &str) {
-        self.found.retain(|object, _| object.recorder.actor != actor);
-        self.nameless.retain(|(by, _)| by != actor);
-    }
 }
 
 impl Objects {
-    /// Adds a later day's objects that match the text, and charges them to the budget.
-    fn add_matches(&mut self, day: Self, text: &str, budget: &Budget) -> Result<(), Unproven> {
+    /// Adds a later day's objects that match the text.
+    fn add_matches(&mut self, day: Self, text: &str, memory: &MemoryUse) -> Result<(), Unproven> {
         let found = day.found.into_iter();
-        for (object, time) in found.filter(|(object, _)| object.id.starts_with(text) || object.is_named(text))
+        for (object, last) in found.filter(|(object, _)| starts_id(text, &object.id) || object.is_named(text))
         {
-            if !self.found.contains_key(&object) {
-                budget.charge(&object.recorder.actor, object.size())?;
-            }
-            self.found.insert(object, time);
-        }
-        for nameless in day.nameless {
-            if !self.nameless.contains(&nameless) {
-                budget.charge(&nameless.0, 2 * ENTRY)?;
-                self.nameless.insert(nameless);
+            let size = object.size();
+            if self.found.insert(object, last).is_none() {
+                memory.charge(size)?;
             }
         }
         self.gaps.append(day.gaps);
@@ -133,29 +112,26 @@ impl Objects {
 
 impl<S: Source> Gatherer<'_, S> {
     /// All objects whose id begins with the text, or that had it as their name. The first search reads every event. Later searches, for any
-    /// text, read only what the shelf lacks. `recorded_by` names an actor: other actors' events are then verified and dropped.
-    ///
-    /// # Errors
-    /// There is no answer, or it is not proven.
-    pub async fn search(&self, text: &str, recorded_by: Option<&str>) -> Result<Objects, S::Error> {
-        self.budget
-            .repeat_until_it_fits(|| self.search_once(text, recorded_by))
-            .await
-    }
-
-    async fn search_once(&self, text: &str, recorded_by: Option<&str>) -> Result<Objects, S::Error> {
-        let days = self.days_with_events().await?.into_iter();
-        let logs: Vec<_> = days.map(|day| of_day(day).to_vec()).collect();
+    /// text, read only what the shelf lacks. `recorded_by` limits it to one actor.
+    pub(super) async fn search(&self, text: &str, recorded_by: Option<&str>) -> Result<Objects, S::Error> {
+        let days = self.days_with_events(recorded_by).await?;
+        let logs = days
+            .iter()
+            .flat_map(|(day, actors)| actors.iter().map(|actor| of_day(actor, *day)));
+        let (logs, memory) = (Vec::from_iter(logs), self.verifier.memory());
         let (mut objects, mut done) = (Objects::default(), 0);
         // A collector can date one event on each day since 1970, so short days are read together.
         for some in logs.chunks(SHORT_LOGS_AT_ONCE) {
             let short = self.verifier.short_logs(self.chaincode, some).await?;
-            let days = futures::stream::iter(some.iter().zip(short))
-                .map(|(log, short)| self.objects_of_day(log, short, recorded_by));
+            let days = some
+                .iter()
+                .zip(short)
+                .map(|(log, short)| self.objects_of_day(log, short));
+            let days = futures::stream::iter(Vec::from_iter(days));
             let mut days = std::pin::pin!(days.buffered(DAYS_AT_ONCE));
             while let Some((day, block)) = days.try_next().await? {
                 self.check_age(&block)?;
-                objects.add_matches(day, text, &self.budget)?;
+                objects.add_matches(day, text, &memory)?;
                 done += 1;
                 (self.progress)("day", done, logs.len() as u64);
             }
@@ -168,27 +144,16 @@ impl<S: Source> Gatherer<'_, S> {
         &self,
         log: &[u8],
         whole: Option<LogRead>,
-        recorded_by: Option<&str>,
     ) -> Result<(Objects, FinalHeader), S::Error> {
-        let of = Selection {
-            sent_by: recorded_by,
-            limit: self.budget.limit(),
+        let Some(whole) = whole else {
+            let (objects, _, block) = self.verifier.summary(self.chaincode, log, self.shelf).await?;
+            return Ok((objects, block));
         };
-        let (mut objects, block) = match whole {
-            Some(whole) => {
-                let mut objects = Bounded::default();
-                for page in whole.proofs {
-                    objects.push(page.from, page.entries, of)?;
-                }
-                (objects, whole.block)
-            }
-            None => {
-                let (objects, _, block) = self.verifier.summary(self.chaincode, log, of, self.shelf).await?;
-                (objects, block)
-            }
-        };
-        objects.fit_into(&self.budget);
-        Ok((objects.summary, block))
+        let mut objects = Objects::default();
+        for entry in whole.proofs.into_iter().flat_map(|page| page.entries) {
+            objects.push(entry)?;
+        }
+        Ok((objects, whole.block))
     }
 
     /// All events of some containers, and the newest gaps of whole hosts that `matter`, in the order of the ledger. Only collectors that
@@ -202,21 +167,23 @@ impl<S: Source> Gatherer<'_, S> {
         counts: impl Fn(&Recorder) -> bool,
         matters: impl Fn(&Event, &Member) -> bool,
     ) -> Result<Vec<LogEntry>, S::Error> {
-        let read = || async {
-            let of_containers = futures::stream::iter(ids).map(|id| self.recordings_of(id, &counts));
-            let mut entries = of_containers.buffered(HISTORIES_AT_ONCE).try_concat().await?;
-            let collectors = futures::stream::iter(self.collectors(&counts).await?);
-            let of_hosts = collectors.map(|collector| self.gaps_of(collector, &matters));
-            let mut of_hosts = std::pin::pin!(of_hosts.buffered(S::SMALL_PAGES_AT_ONCE));
-            let mut gaps = NewestGaps::default();
-            while let Some(of_host) = of_hosts.try_next().await? {
-                gaps.append(of_host);
-            }
-            entries.extend(gaps.into_vec());
-            entries.sort_by_key(|entry| (entry.provenance.height, entry.provenance.index));
-            Ok(entries)
-        };
-        self.budget.repeat_until_it_fits(read).await
+        self.memory.reset();
+        let of_containers = futures::stream::iter(ids).map(|id| self.recordings_of(id, &counts));
+        let mut entries = of_containers.buffered(HISTORIES_AT_ONCE).try_concat().await?;
+        let mut collectors = Vec::new();
+        for actor in self.actors(None) {
+            collectors.extend(self.collectors(&actor).await?.into_iter().filter(&counts));
+        }
+        let collectors = futures::stream::iter(collectors);
+        let of_hosts = collectors.map(|collector| self.gaps_of(collector, &matters));
+        let mut of_hosts = std::pin::pin!(of_hosts.buffered(S::SMALL_PAGES_AT_ONCE));
+        let mut gaps = NewestGaps::default();
+        while let Some(of_host) = of_hosts.try_next().await? {
+            gaps.append(of_host);
+        }
+        entries.extend(gaps.into_vec());
+        entries.sort_by_key(|entry| (entry.provenance.height, entry.provenance.index));
+        Ok(entries)
     }
 
     /// What the collectors that count have recorded of one container.
@@ -231,7 +198,7 @@ impl<S: Source> Gatherer<'_, S> {
         for recorder in recorders.filter(counts) {
             let history = self.log(&recorder.recording(id).log()).await?;
             let size: u64 = history.iter().map(|entry| ENTRY + entry.value.len() as u64).sum();
-            self.budget.charge(&recorder.actor, COLLECTOR + size)?;
+            self.memory.charge(size)?;
             entries.extend(history);
         }
         Ok(entries)

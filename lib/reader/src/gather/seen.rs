@@ -4,14 +4,9 @@ use super::container::Container;
 use super::fold::{FoldedDay, number_of};
 use super::recorder::Recorder;
 use super::told::Told;
-use crate::budget::{Budget, COLLECTOR, Costs, ENTRY};
+use crate::read_limit::ENTRY;
 use crate::usage::{Interval, Usage};
-use crate::verify::Unproven;
-use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Bytes of memory that a line of usage takes, without its name.
-const GROUP: u64 = 8 * ENTRY;
 
 /// See the module.
 pub struct Seen {
@@ -25,8 +20,10 @@ pub struct Seen {
     folded: Vec<u64>,
     /// How many of them had several recordings.
     pub doubled: u64,
-    /// What all this takes of each actor's budget.
-    costs: Costs,
+    /// The collectors of which an inventory was read.
+    pub inventoried: BTreeSet<Recorder>,
+    /// Bytes of memory that `containers` takes.
+    size: u64,
 }
 
 impl Seen {
@@ -38,18 +35,19 @@ impl Seen {
             sum: Usage::within(period),
             folded: Vec::new(),
             doubled: 0,
-            costs: Costs::default(),
+            inventoried: BTreeSet::new(),
+            size: 0,
         }
     }
 
     /// A container of which nothing else is known.
     pub fn name(&mut self, recorder: Recorder, id: String) {
-        if let Entry::Vacant(place) = self.containers.entry((recorder, id)) {
-            let (Recorder { actor, name }, id) = place.key();
-            self.costs
-                .add(actor, ENTRY + (actor.len() + name.len() + id.len()) as u64);
-            place.insert(None);
-        }
+        self.containers
+            .entry((recorder, id))
+            .or_insert_with_key(|(_, id)| {
+                self.size += 2 * ENTRY + id.len() as u64;
+                None
+            });
     }
 
     /// A container whose whole history must be read, whatever the days have said about it.
@@ -58,24 +56,14 @@ impl Seen {
     }
 
     /// Takes the next day.
-    ///
-    /// # Errors
-    /// An actor has reached its limit.
-    pub fn note(&mut self, day: FoldedDay, budget: &Budget) -> Result<(), Unproven> {
-        for (group, actor) in day.usage.new_groups(&self.sum) {
-            self.costs.add(actor, GROUP + group.len() as u64);
-        }
+    pub fn note(&mut self, day: FoldedDay) {
         self.sum.append(day.usage);
         self.folded.extend(day.folded);
         self.doubled += day.doubled;
-        for (actor, bytes) in day.costs.iter() {
-            self.costs.add(actor, bytes);
-        }
         let mut rest = day.rest;
         for told in std::mem::take(&mut rest.told) {
             if let Some(recorder) = rest.recorder(told.recorder) {
-                let grown = self.note_events(recorder, &told);
-                budget.check(&recorder.actor, self.costs.add(&recorder.actor, grown))?;
+                self.size += self.note_events(recorder, &told);
             }
         }
         for (number, id) in std::mem::take(&mut rest.present) {
@@ -83,15 +71,8 @@ impl Seen {
                 self.name(recorder.clone(), id);
             }
         }
-        for recorder in rest.recorders {
-            if !self.recorders.contains(&recorder) {
-                self.costs.add(&recorder.actor, COLLECTOR);
-                self.recorders.insert(recorder);
-            }
-        }
-        self.costs
-            .iter()
-            .try_for_each(|(actor, bytes)| budget.check(actor, bytes))
+        self.recorders.extend(rest.recorders);
+        self.inventoried.extend(rest.inventoried);
     }
 
     /// Adds a day's events to their container. Returns by how many bytes it has grown.
@@ -107,9 +88,9 @@ impl Seen {
         size(known) - before
     }
 
-    /// What all this takes of each actor's budget.
-    pub fn costs(&self) -> &Costs {
-        &self.costs
+    /// Bytes of memory, estimated.
+    pub fn size(&self) -> u64 {
+        self.size + self.sum.size() + size_of_val(self.folded.as_slice()) as u64
     }
 
     /// Containers that were added up for one day although another day mentions them too, by the first 64 bits of their ids.
@@ -138,8 +119,7 @@ impl Seen {
             match container {
                 Some(container) if is_complete(&container) => whole.push(*container),
                 partial => {
-                    self.costs
-                        .subtract(&key.0.actor, partial.map_or(0, |container| container.size));
+                    self.size -= partial.map_or(0, |container| container.size);
                     others.insert(key);
                 }
             }

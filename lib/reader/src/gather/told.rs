@@ -3,7 +3,7 @@
 use super::container::Container;
 use super::recorder::Recorder;
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::attributes::REFUSED_AT;
+use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT};
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// The attributes in which a container's later events differ from the one that describes it.
@@ -77,7 +77,7 @@ impl Told {
     pub fn push(&mut self, mut event: Event) -> u64 {
         let (before, is_of_container) = (self.events.len(), event.kind == EventKind::Container);
         let is_probe = is_of_container && is_probe(&event.action);
-        if self.is_described && is_of_container {
+        if self.is_described && is_of_container && !event.attributes.contains_key(LABELS_FROM) {
             event
                 .attributes
                 .retain(|name, _| CHANGING.contains(&name.as_str()));

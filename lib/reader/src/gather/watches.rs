@@ -4,7 +4,7 @@ use super::histories::AT_ONCE;
 use super::refused::Overtaken;
 use super::watch_builder::WatchBuilder;
 use super::{Container, DAY, Gatherer, Recorder};
-use crate::budget::{COLLECTOR, ENTRY};
+use crate::read_limit::ENTRY;
 use crate::usage::{Interval, Watch, merged};
 use crate::verify::Source;
 use e2l_ledger::LogEntry;
@@ -19,7 +19,7 @@ struct OwnLog {
     /// Further times whose routine events are needed. The contract lists those no later than their blocks, so a backdated block can hide them.
     missed: Vec<Interval>,
     overtaken: Overtaken,
-    /// Bytes that were charged to the budget.
+    /// Bytes that were charged against the read limit.
     charged: u64,
 }
 
@@ -64,7 +64,7 @@ impl<S: Source> Gatherer<'_, S> {
         let builder = || WatchBuilder::new(&ids, height);
         let mut read = self.read_own_log(&recorder, builder(), &needed).await?;
         if !read.missed.is_empty() {
-            self.budget.refund(&recorder.actor, read.charged);
+            self.memory.refund(read.charged);
             needed = merged([needed, read.missed].concat());
             read = self.read_own_log(&recorder, builder(), &needed).await?;
         }
@@ -75,11 +75,11 @@ impl<S: Source> Gatherer<'_, S> {
             let note = read.overtaken.merge(|entry| {
                 let before = ordered.size();
                 ordered.note(entry)?;
-                self.budget.charge(&recorder.actor, ordered.size() - before)
+                self.memory.charge(ordered.size() - before)
             });
             self.sparse_history(&recorder, &recorder.own_log(), &needed, note)
                 .await?;
-            self.budget.refund(&recorder.actor, read.charged);
+            self.memory.refund(read.charged);
             read.watch = ordered.finish();
         }
         Ok((recorder, Arc::new(read.watch)))
@@ -113,7 +113,7 @@ impl<S: Source> Gatherer<'_, S> {
                 grown += 2 * ENTRY + entry.value.len() as u64;
             }
             read.charged += grown;
-            self.budget.charge(&recorder.actor, grown)
+            self.memory.charge(grown)
         };
         self.sparse_history(recorder, &recorder.own_log(), needed, note)
             .await?;
@@ -133,9 +133,6 @@ impl<S: Source> Gatherer<'_, S> {
                 .entry(container.recorder.clone())
                 .or_default()
                 .push(container);
-        }
-        for recorder in wanted.keys().filter(|one| !recorders.contains(one)) {
-            self.budget.charge(&recorder.actor, COLLECTOR)?;
         }
         let (height, _) = self.as_of();
         let read: Vec<_> = wanted

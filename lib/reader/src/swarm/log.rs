@@ -1,8 +1,8 @@
 //! What a Swarm check needs of a history: the managers' statements about tasks, and when a container was there.
 
-use crate::budget::{ENTRY, ReadLimit};
 use crate::gather::Excluded;
-use crate::verify::{LogRead, Selection, Shelf, Source, Summary, Unproven, Verifier};
+use crate::read_limit::ENTRY;
+use crate::verify::{LogRead, Shelf, Source, Summary, Unproven, Verifier};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Role;
 use e2l_ledger::event::{Event, EventKind, Glance};
@@ -21,7 +21,7 @@ pub struct SwarmLog {
     tasks: BTreeSet<String>,
     /// The container's first event after `create`, and its first `die` or `destroy`: action, the engine's time, and the time of the block.
     life: Vec<(String, i64, i64)>,
-    /// Bytes of memory that the statements take, estimated. This goes on counting statements that were dropped for the read limit.
+    /// Bytes of memory that the statements take, estimated.
     size: u64,
     has_events: bool,
 }
@@ -61,7 +61,7 @@ impl Summary for SwarmLog {
     // A short log comes with the one page that is needed in any case.
     const SHORTEST: u64 = 64;
 
-    fn push(&mut self, _: u64, entry: PageEntry) -> Result<u64, Unproven> {
+    fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
         self.has_events = true;
         let Some(Ok(event)) = Glance::of(&entry.value) else {
             return Ok(Event::decode(&entry.value).map(|_| 0)?);
@@ -101,11 +101,6 @@ impl Summary for SwarmLog {
         });
         Ok(size)
     }
-
-    /// One actor writes all of a history.
-    fn forget(&mut self, _: &str) {
-        (self.statements, self.tasks) = Default::default();
-    }
 }
 
 impl SwarmLog {
@@ -123,7 +118,7 @@ impl SwarmLog {
         entries
             .into_iter()
             .filter(counts)
-            .try_for_each(|entry| self.push(0, entry).map(drop))
+            .try_for_each(|entry| self.push(entry).map(drop))
     }
 
     /// Bytes of memory that it takes to remember this log. Empty logs are forgotten again, and count as nothing.
@@ -161,14 +156,12 @@ impl<S: Source> Verifier<S> {
         &self,
         chaincode: &str,
         log: &[u8],
-        limit: &ReadLimit,
         shelf: Option<&dyn Shelf>,
     ) -> Result<SwarmLog, S::Error> {
-        let of = Selection { sent_by: None, limit };
-        Ok(self.summary(chaincode, log, of, shelf).await?.0.summary)
+        Ok(self.summary(chaincode, log, shelf).await?.0)
     }
 
-    /// Reads several histories without the excluded events, and without a limit. Short histories share their requests.
+    /// Reads several histories without the excluded events. Short histories share their requests.
     ///
     /// # Errors
     /// As for [`swarm_log`](Self::swarm_log).
@@ -234,10 +227,8 @@ mod tests {
     #[test]
     fn a_task_that_is_named_again_costs_nothing() {
         let mut log = SwarmLog::default();
-        let [first, again] = [0, 1].map(|position| {
-            log.push(position, entry("provider/collector/one", TASKS_ACTION))
-                .unwrap()
-        });
+        let [first, again] =
+            [(); 2].map(|()| log.push(entry("provider/collector/one", TASKS_ACTION)).unwrap());
         assert!(again + TASK < first);
     }
 
@@ -245,7 +236,7 @@ mod tests {
     fn only_a_collectors_statements_about_tasks_are_kept() {
         let is_kept = |sender, action| {
             let mut log = SwarmLog::default();
-            log.push(0, entry(sender, action)).unwrap();
+            log.push(entry(sender, action)).unwrap();
             log.tasks("provider").has_statements()
         };
         assert!(is_kept("provider/collector/one", TASKS_ACTION));

@@ -1,10 +1,9 @@
 //! A collector's gaps, arranged so that no question about a container has to look at all of them.
 
 use super::interval::{Interval, merged};
-use std::collections::BTreeMap;
-
-/// How many different reasons of one collector's gaps a line of usage names. An honest collector has fewer than 20.
-pub(super) const NAMED_REASONS: usize = 32;
+use super::watch::HostGap;
+use e2l_ledger::event::report::GapKind;
+use std::collections::BTreeSet;
 
 /// Intervals that may overlap, ascending by start. Each end is raised to the latest end so far, so the ends ascend too.
 #[derive(Debug, Clone, Default)]
@@ -44,7 +43,7 @@ impl Reach {
 #[derive(Debug, Clone, Default)]
 pub struct Gaps {
     all: Reach,
-    by_reason: Vec<(String, Reach)>,
+    by_kind: Vec<(GapKind, Reach)>,
     /// The moments of all gaps, as intervals that ascend and do not overlap.
     times: Vec<Interval>,
     /// For each of these times, the length of all earlier ones, nanoseconds.
@@ -52,17 +51,26 @@ pub struct Gaps {
 }
 
 impl Gaps {
-    /// Takes the gaps in the order of the ledger. `collector` is named in place of its reasons if it has too many.
-    pub fn of(gaps: &[(Interval, String)], collector: &str) -> Self {
-        let gaps = || gaps.iter().filter(|(time, _)| time.length() > 0);
-        let all: Vec<Interval> = gaps().map(|(time, _)| *time).collect();
+    /// Arranges a collector's gaps.
+    pub fn of(gaps: &[HostGap]) -> Self {
+        let gaps = || gaps.iter().filter(|gap| gap.time.length() > 0);
+        let of_kind = |kind| {
+            Reach::of(
+                gaps()
+                    .filter(|gap| gap.kind == kind)
+                    .map(|gap| gap.time)
+                    .collect(),
+            )
+        };
+        let kinds = BTreeSet::from_iter(gaps().map(|gap| gap.kind));
+        let all: Vec<Interval> = gaps().map(|gap| gap.time).collect();
         let times = merged(all.clone());
         let before = times.iter().scan(0, |sum: &mut u64, time| {
             Some(std::mem::replace(sum, *sum + time.length()))
         });
         Self {
             all: Reach::of(all),
-            by_reason: by_reason(gaps(), collector),
+            by_kind: kinds.into_iter().map(|kind| (kind, of_kind(kind))).collect(),
             before: before.collect(),
             times,
         }
@@ -99,32 +107,11 @@ impl Gaps {
         self.times.get(first..end).unwrap_or_default()
     }
 
-    /// The reasons of the gaps that overlap both a period and one of the runs.
-    pub fn reasons<'a>(&'a self, runs: &'a [Interval], period: Interval) -> impl Iterator<Item = &'a str> {
-        let concerned = self.by_reason.iter().filter(move |(_, gaps)| {
+    /// The kinds of the gaps that overlap both a period and one of the runs.
+    pub fn kinds(&self, runs: &[Interval], period: Interval) -> impl Iterator<Item = GapKind> {
+        let concerned = self.by_kind.iter().filter(move |(_, gaps)| {
             period.length() > 0 && runs.iter().any(|run| gaps.overlaps(*run, period))
         });
-        concerned.map(|(reason, _)| reason.as_str())
+        concerned.map(|(kind, _)| *kind)
     }
-}
-
-/// The gaps of each of the first reasons. The gaps of all further reasons share one note.
-fn by_reason<'a>(
-    gaps: impl Iterator<Item = &'a (Interval, String)>,
-    collector: &str,
-) -> Vec<(String, Reach)> {
-    let (mut named, mut further) = (BTreeMap::<&str, Vec<Interval>>::new(), Vec::new());
-    for (time, reason) in gaps {
-        if named.len() < NAMED_REASONS || named.contains_key(reason.as_str()) {
-            named.entry(reason).or_default().push(*time);
-        } else {
-            further.push(*time);
-        }
-    }
-    let note = format!("{collector} has gaps for more than {NAMED_REASONS} different reasons");
-    let named = named
-        .into_iter()
-        .map(|(reason, times)| (reason.to_owned(), times));
-    let all = named.chain([(note, further)]);
-    all.map(|(reason, times)| (reason, Reach::of(times))).collect()
 }

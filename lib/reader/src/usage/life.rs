@@ -7,6 +7,7 @@ use super::limits::{Held, LimitsTold};
 use super::watch::Watch;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::Event;
+use e2l_ledger::event::report::GapKind;
 use std::fmt;
 
 /// A collector that reads its engine compares limits at least this often: ten minutes, in nanoseconds.
@@ -59,8 +60,8 @@ pub enum Why {
     Before,
     /// What it might use was changed before it was read.
     ReadLate,
-    /// The collector says that events may be missing, for this reason.
-    Gap(String),
+    /// The collector says that events may be missing.
+    Gap(GapKind),
     /// This other collector has recorded it otherwise.
     Contradicted(String),
     /// No event has the container's limits.
@@ -79,7 +80,7 @@ impl Why {
             Self::ReadLate => "limits read late".to_owned(),
             Self::LimitsNotRead => "limits not read".to_owned(),
             Self::Unconfirmed => "a collector cannot confirm a run".to_owned(),
-            Self::Gap(reason) => format!("gap: {reason}"),
+            Self::Gap(kind) => format!("gap: {kind}"),
             Self::Contradicted(collector) => format!("contradicted by {collector}"),
         }
     }
@@ -94,7 +95,13 @@ impl fmt::Display for Why {
             Self::ReadLate => f.write_str("limits were changed before they were read"),
             Self::LimitsNotRead => f.write_str("a container's limits could not be read"),
             Self::Unconfirmed => f.write_str("a collector cannot confirm that a container still runs"),
-            Self::Gap(reason) => f.write_str(reason),
+            Self::Gap(kind) => f.write_str(match kind {
+                GapKind::Unread => "a collector has missed events",
+                GapKind::Dropped => "a collector had no room for events",
+                GapKind::Reset => "a collector has lost its spool",
+                GapKind::Rejected => "the ledger has rejected an event",
+                GapKind::Delayed => "events were delayed",
+            }),
             Self::Contradicted(collector) => write!(f, "{collector} has recorded it otherwise"),
         }
     }

@@ -6,7 +6,7 @@ use super::life::{End, Life, Run, Unknown, Why};
 use super::limits::LimitsTold;
 use super::losses::LedgerPlace;
 use super::watch::Watch;
-use crate::shortened::shortened;
+use e2l_ledger::event::report;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe};
 use std::ops::RangeInclusive;
 
@@ -73,7 +73,7 @@ enum Doubt {
 #[derive(Debug, Clone)]
 struct Gap {
     time: Interval,
-    reason: String,
+    why: Why,
     doubt: Doubt,
 }
 
@@ -170,18 +170,19 @@ impl LifeEvents {
     }
 
     fn note_gap(&mut self, event: &Event) {
-        let attribute = |name: &str| event.attributes.get(name);
-        let number = |name: &str| attribute(name).and_then(|text| text.parse::<i64>().ok());
-        match attribute("event.action").map(String::as_str) {
+        let gap = report::Gap::from_attributes(&event.attributes);
+        match gap.action.as_deref() {
             Some("die") => self.lost_end = Some(event.time_nano),
             Some("start") => self.lost_end = None,
             _ => {}
         }
         // Of a single event that the ledger has not taken only the time is known.
-        let (from, to) = (number("from"), number("to"));
         self.gaps.push(Gap {
-            time: Interval::new(from.unwrap_or(event.time_nano), to.unwrap_or(event.time_nano)),
-            reason: shortened(attribute("reason").map_or("", String::as_str)).into_owned(),
+            time: Interval::new(
+                gap.from.unwrap_or(event.time_nano),
+                gap.to.unwrap_or(event.time_nano),
+            ),
+            why: Why::Gap(gap.kind()),
             doubt: Doubt::Run,
         });
         self.after_gap = true;
@@ -312,7 +313,7 @@ impl LifeEvents {
         }
         self.gaps.push(Gap {
             time: Interval::new(since.unwrap_or(ended.nano).min(ended.nano), ended.nano),
-            reason: String::new(),
+            why: Why::NotTold,
             doubt: Doubt::Run,
         });
         let run = Begun {
@@ -380,7 +381,7 @@ impl LifeEvents {
             life.runs.push(run);
         }
         self.settle_gaps(&mut life);
-        if let Some(since) = watch.unconfirmed.since(id) {
+        if let Some(since) = watch.unconfirmed_since(id) {
             life.doubt_open_run(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
         }
         life.doubt_pauses(watch);
@@ -527,13 +528,9 @@ impl LifeEvents {
         gaps.sort_by_key(|gap| gap.time);
         let mut covered = i64::MIN;
         for gap in gaps {
-            let why = match gap.reason.as_str() {
-                "" => Why::NotTold,
-                reason => Why::Gap(reason.to_owned()),
-            };
             let doubt = |time: Interval| Unknown {
                 time,
-                why: why.clone(),
+                why: gap.why.clone(),
             };
             match gap.doubt {
                 Doubt::Run => {}

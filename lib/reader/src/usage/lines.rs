@@ -4,6 +4,7 @@ use super::interval::Interval;
 use super::life::{Life, Why};
 use super::measure::Measured;
 use super::watch::Watch;
+use crate::read_limit::ENTRY;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,10 +73,8 @@ impl Usage {
         if life.has_unread_limits() && (measured.cpu.most > 0 || measured.memory.most > 0) {
             group.reasons.insert(Why::LimitsNotRead);
         }
-        let gaps = watch.index().gaps.reasons(&life.runs_with_gaps, self.period);
-        group
-            .reasons
-            .extend(gaps.map(|reason| Why::Gap(reason.to_owned())));
+        let gaps = watch.index().gaps.kinds(&life.runs_with_gaps, self.period);
+        group.reasons.extend(gaps.map(Why::Gap));
         let others = life.other_limits.iter().filter(|other| concerned(other.time));
         let others = others.map(|other| Why::Contradicted(other.recorder.clone()));
         group.reasons.extend(others);
@@ -117,18 +116,13 @@ impl Usage {
             .collect()
     }
 
-    /// The groups that `known` lacks, each once for every actor that has containers in it.
-    pub(crate) fn new_groups<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let new = self
+    /// Bytes of memory, estimated.
+    pub(crate) fn size(&self) -> u64 {
+        let each = self
             .groups
             .iter()
-            .filter(|(name, _)| !known.groups.contains_key(*name));
-        new.flat_map(|(name, group)| {
-            group
-                .recorded_by
-                .keys()
-                .map(|actor| (name.as_str(), actor.as_str()))
-        })
+            .map(|(name, group)| name.len() + size_of_val(group.changes.as_slice()));
+        each.map(|bytes| 8 * ENTRY + 2 * bytes as u64).sum()
     }
 
     /// Whether nothing ran.

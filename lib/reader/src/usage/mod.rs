@@ -15,7 +15,6 @@ mod losses;
 mod measure;
 mod meter;
 mod steps;
-mod unconfirmed;
 mod used;
 mod watch;
 
@@ -30,4 +29,4 @@ pub(crate) use losses::LedgerPlace;
 pub use measure::{Measured, Range, Share};
 pub use meter::{Meter, Reading};
 pub use used::Used;
-pub use watch::{Host, Watch, inventory, inventory_with_starts};
+pub use watch::{Host, HostGap, Watch};

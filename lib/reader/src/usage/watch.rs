@@ -2,23 +2,30 @@
 
 use super::capacity::{Capacity, elapsed};
 use super::fast_clock::{FastClock, Report};
-use super::gaps::{Gaps, NAMED_REASONS};
+use super::gaps::Gaps;
 use super::interval::{Interval, held_at};
-use super::life::Why;
 use super::losses::{LedgerPlace, Loss};
-use super::unconfirmed::Unconfirmed;
-use crate::budget::ENTRY;
-use crate::shortened::shortened;
+use crate::read_limit::ENTRY;
+use crate::shortened::{beginning, shortened};
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::event::report::{
+    EngineReport, Gap, GapKind, Heartbeat, Inventory, RunningContainer, UnconfirmedRun,
+};
 use e2l_ledger::event::{Day, Event, EventKind, Observation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 
-/// Action of an inventory.
-const INVENTORY: &str = "inventory";
-/// The reason of a gap in which all was read and waited in memory: only a crash would have lost it.
-const NOTHING_LOST: &str = "disk was full";
+/// A time in which a collector may have missed events of any container, also of one that came and went meanwhile.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HostGap {
+    /// When.
+    pub time: Interval,
+    /// What happened.
+    pub kind: GapKind,
+    /// The collector's sentence for people, cut after 512 bytes.
+    pub reason: String,
+}
 
 /// What an engine runs on, as far as it is told. Texts of more than 512 bytes are shortened.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -50,14 +57,16 @@ pub struct Watch {
     days: BTreeSet<Day>,
     alive: BTreeMap<String, BTreeSet<i64>>,
     paused: BTreeMap<String, BTreeSet<i64>>,
-    gaps: Vec<(Interval, String)>,
+    gaps: Vec<HostGap>,
     /// In the order of the ledger.
     losses: Vec<Loss>,
     fast_clock: FastClock,
-    /// From its last heartbeat or inventory.
-    pub(super) unconfirmed: Unconfirmed,
-    /// The collector, as its last gap names it.
-    id: String,
+    /// Since when each run is unconfirmed, from its last heartbeat or inventory.
+    unconfirmed: BTreeMap<String, i64>,
+    /// The time and the containers of its first inventory.
+    opening: Option<(i64, Vec<RunningContainer>)>,
+    /// The containers to which it was last limited.
+    selector: Option<String>,
     /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
     hosts: BTreeMap<(i64, usize), Host>,
     /// Bytes of memory that gaps, hosts and inventories take, estimated.
@@ -84,7 +93,7 @@ impl Index {
             .iter()
             .map(|((since, _), host)| (*since, host.clone()));
         let hosts: Vec<(i64, Host)> = hosts.collect();
-        let gaps = Gaps::of(&watch.gaps, &watch.id);
+        let gaps = Gaps::of(&watch.gaps);
         Self {
             always: Capacity::of(&hosts, elapsed),
             in_gaps: Capacity::of(&hosts, |moment| gaps.length_before(moment)),
@@ -111,12 +120,10 @@ impl Watch {
             return;
         }
         self.index.take();
-        let attribute = |name: &str| event.attributes.get(name).map(String::as_str);
         if event.observation == Observation::Gap {
-            let reason = attribute("reason").unwrap_or_default();
-            let bounds = number(attribute("from")).zip(number(attribute("to")));
-            if let Some((from, to)) = bounds.filter(|_| reason != NOTHING_LOST) {
-                self.note_gap(event, Interval::new(from, to), reason, block_time_nano);
+            let gap = Gap::from_attributes(&event.attributes);
+            if let Some(time) = gap.lost_time() {
+                self.note_gap(event, &gap, Interval::new(time.start, time.end), block_time_nano);
             }
             return;
         }
@@ -128,71 +135,107 @@ impl Watch {
         self.first.get_or_insert(event.time_nano);
         self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
         self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
-        if matches!(event.action.as_str(), "heartbeat" | INVENTORY) {
-            self.unconfirmed = Unconfirmed::parse(attribute("unconfirmed").unwrap_or_default(), &wanted);
-        }
-        match event.action.as_str() {
-            INVENTORY => {
-                // An inventory also names unconfirmed runs, so that readers find them. That does not show that they ran.
-                let wanted = |id: &str| wanted(id) && self.unconfirmed.since(id).is_none();
-                for id in inventory(event).filter(|id| wanted(id)) {
-                    self.size += 16;
-                    self.alive
-                        .entry(id.to_owned())
-                        .or_default()
-                        .insert(event.time_nano);
-                }
-                let paused = attribute("paused").unwrap_or_default().split(' ');
-                for id in paused.filter(|id| !id.is_empty() && wanted(id)) {
-                    self.size += 16;
-                    self.paused
-                        .entry(id.to_owned())
-                        .or_default()
-                        .insert(event.time_nano);
-                }
-            }
-            "engine" => {
-                let text = |name: &str| attribute(name).map(|text| shortened(text).into_owned());
-                let host = Host {
-                    name: text("host"),
-                    swarm_node: text("swarm_node"),
-                    cpus: number(attribute("cpus")).and_then(|cpus| u64::try_from(cpus).ok()),
-                    memory: number(attribute("memory")).and_then(|memory| u64::try_from(memory).ok()),
-                };
-                if self
-                    .hosts
-                    .last_key_value()
-                    .is_none_or(|(_, before)| *before != host)
-                {
-                    let texts = [&host.name, &host.swarm_node].into_iter().flatten();
-                    self.size += 2 * (2 * ENTRY + texts.map(String::len).sum::<usize>() as u64);
-                    self.hosts.insert((event.time_nano, self.hosts.len()), host);
-                }
-            }
-            _ => {}
+        if let Some(heartbeat) = Heartbeat::of(event) {
+            self.note_unconfirmed(heartbeat.unconfirmed, wanted);
+        } else if let Some(inventory) = Inventory::of(event) {
+            self.note_inventory(inventory, event.time_nano, wanted);
+        } else if let Some(engine) = EngineReport::of(event) {
+            self.note_engine(engine, event.time_nano);
         }
     }
 
-    fn note_gap(&mut self, event: &Event, time: Interval, reason: &str, block_time_nano: i64) {
+    fn note_unconfirmed(&mut self, runs: Vec<UnconfirmedRun>, wanted: impl Fn(&str) -> bool) {
+        let runs = runs
+            .into_iter()
+            .filter(|run| run.id == UnconfirmedRun::OTHERS || wanted(&run.id));
+        self.unconfirmed = runs.map(|run| (run.id, run.since_nano)).collect();
+    }
+
+    fn note_inventory(&mut self, inventory: Inventory, time_nano: i64, wanted: impl Fn(&str) -> bool) {
+        self.note_unconfirmed(inventory.unconfirmed, &wanted);
+        let alive = inventory.containers.iter().map(|one| (&one.id, false));
+        for (id, is_paused) in alive.chain(inventory.paused.iter().map(|id| (id, true))) {
+            // An inventory also names unconfirmed runs, so that readers find them. That does not show that they ran.
+            if wanted(id) && self.unconfirmed_since(id).is_none() {
+                let moments = if is_paused {
+                    &mut self.paused
+                } else {
+                    &mut self.alive
+                };
+                moments.entry(id.clone()).or_default().insert(time_nano);
+                self.size += 16;
+            }
+        }
+        // The parts of one inventory have the same time.
+        let (opened_nano, opening) = self.opening.get_or_insert((time_nano, Vec::new()));
+        if *opened_nano == time_nano {
+            self.size += ENTRY * inventory.containers.len() as u64;
+            opening.extend(inventory.containers);
+        }
+    }
+
+    fn note_engine(&mut self, engine: EngineReport, time_nano: i64) {
+        let short = |text: Option<String>| text.map(|text| shortened(&text).into_owned());
+        self.selector = short(engine.selector);
+        let host = Host {
+            name: short(engine.host),
+            swarm_node: short(engine.swarm_node),
+            cpus: engine.cpus,
+            memory: engine.memory,
+        };
+        if self
+            .hosts
+            .last_key_value()
+            .is_none_or(|(_, before)| *before != host)
+        {
+            let texts = [&host.name, &host.swarm_node].into_iter().flatten();
+            self.size += 2 * (2 * ENTRY + texts.map(String::len).sum::<usize>() as u64);
+            self.hosts.insert((time_nano, self.hosts.len()), host);
+        }
+    }
+
+    fn note_gap(&mut self, event: &Event, gap: &Gap, time: Interval, block_time_nano: i64) {
         self.fast_clock
             .note(event, Some(Report::Gap(self.gaps.len())), block_time_nano);
-        let reason = shortened(reason).into_owned();
+        let reason = beginning(gap.reason.as_deref().unwrap_or(gap.kind().as_str())).into_owned();
         // The index has each gap again.
-        self.size += 2 * (ENTRY + reason.len() as u64);
-        self.gaps.push((time, reason));
-        self.id.clone_from(&event.actor_id);
+        self.size += 2 * ENTRY + reason.len() as u64;
+        self.gaps.push(HostGap {
+            time,
+            kind: gap.kind(),
+            reason,
+        });
         self.index.take();
     }
 
     /// Adds the next event if it reports the loss of the collector's spool, and says whether it does.
     pub(crate) fn note_loss(&mut self, event: &Event, place: LedgerPlace, block_time_nano: i64) -> bool {
-        let Some(loss) = Loss::of(event, place, self.last) else {
+        let Some(gap) = Gap::of(event) else { return false };
+        let Some(loss) = Loss::of(&gap, event.time_nano, place, self.last) else {
             return false;
         };
-        self.note_gap(event, loss.time, loss.reason, block_time_nano);
+        self.note_gap(event, &gap, loss.time, block_time_nano);
         self.size += size_of::<Loss>() as u64;
         self.losses.push(loss);
         true
+    }
+
+    /// Since when a container's open run is unconfirmed, in nanoseconds since the Unix epoch; `None` if it is confirmed.
+    pub(super) fn unconfirmed_since(&self, id: &str) -> Option<i64> {
+        let since = self.unconfirmed.get(id);
+        since
+            .or_else(|| self.unconfirmed.get(UnconfirmedRun::OTHERS))
+            .copied()
+    }
+
+    /// The time and the containers of its first inventory.
+    pub(crate) fn opening_inventory(&self) -> Option<&(i64, Vec<RunningContainer>)> {
+        self.opening.as_ref()
+    }
+
+    /// The containers to which it says it is limited, such as `project=shop`; `None` if it records all.
+    pub fn selector(&self) -> Option<&str> {
+        self.selector.as_deref()
     }
 
     /// Moves the first report and the ends of gaps back, where the collector's clock was ahead. Call it after the last event.
@@ -202,7 +245,7 @@ impl Watch {
             match report {
                 Report::First => self.first = self.first.min(Some(latest)),
                 Report::Gap(at) => {
-                    if let Some((time, _)) = self.gaps.get_mut(at) {
+                    if let Some(HostGap { time, .. }) = self.gaps.get_mut(at) {
                         *time = Interval::new(time.from, time.to.min(latest));
                     }
                 }
@@ -225,17 +268,6 @@ impl Watch {
     /// Bytes of memory, estimated.
     pub(crate) fn size(&self) -> u64 {
         self.size
-    }
-
-    /// Most bytes that the reasons of its gaps add to one line of usage.
-    pub(crate) fn reasons_size(&self) -> u64 {
-        let reasons = BTreeSet::from_iter(self.gaps.iter().map(|(_, reason)| reason));
-        let longest = reasons
-            .iter()
-            .map(|reason| reason.len())
-            .max()
-            .unwrap_or_default();
-        (reasons.len().min(NAMED_REASONS) * (size_of::<Why>() + longest)) as u64
     }
 
     pub(super) fn index(&self) -> &Index {
@@ -283,9 +315,8 @@ impl Watch {
         self.index().gaps.overlapping(time)
     }
 
-    /// When events may be missing, and why: of any container of its engine, also of one that came and went meanwhile.
-    /// Reasons of more than 512 bytes are shortened.
-    pub fn gaps(&self) -> &[(Interval, String)] {
+    /// Its gaps, in the order of the ledger.
+    pub fn gaps(&self) -> &[HostGap] {
         &self.gaps
     }
 
@@ -304,24 +335,4 @@ fn moments(all: Option<&BTreeSet<i64>>, within: RangeInclusive<i64>) -> impl Ite
     // `range` panics if the start lies after the end.
     let all = all.filter(|_| !within.is_empty());
     all.map(|all| all.range(within)).into_iter().flatten().copied()
-}
-
-/// Ids of the containers that an inventory says have a process; none for another event.
-pub fn inventory(event: &Event) -> impl Iterator<Item = &str> {
-    inventory_with_starts(event).map(|(id, _)| id)
-}
-
-/// The containers of an inventory, each with the start of its process if that is known, nanoseconds since the Unix epoch.
-pub fn inventory_with_starts(event: &Event) -> impl Iterator<Item = (&str, Option<i64>)> {
-    let is_inventory = event.kind == EventKind::Collector && event.action == INVENTORY;
-    let named = event.attributes.get("containers").filter(|_| is_inventory);
-    // Each as `ID@STARTED`.
-    let ids = named.into_iter().flat_map(|named| named.split(' '));
-    ids.map(|named| named.split_once('@').unwrap_or((named, "")))
-        .filter(|(id, _)| !id.is_empty())
-        .map(|(id, started)| (id, started.parse().ok()))
-}
-
-fn number(text: Option<&str>) -> Option<i64> {
-    text?.parse().ok()
 }

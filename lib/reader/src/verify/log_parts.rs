@@ -4,7 +4,7 @@ use super::log_pages::Page;
 use super::source::Source;
 use super::unproven::Unproven;
 use super::verifier::{LogRead, Verifier};
-use crate::budget::decoded_size;
+use crate::read_limit::decoded_size;
 use e2l_ledger::LogEntry;
 use std::collections::VecDeque;
 use std::ops::Range;

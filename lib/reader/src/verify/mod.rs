@@ -20,6 +20,6 @@ pub use log_pages::{LogPages, Page};
 pub(crate) use short_logs::SHORT_LOGS_AT_ONCE;
 pub use source::{Heights, SentBlock, SentCode, SentHead, Source};
 pub use summary::Shelf;
-pub(crate) use summary::{Bounded, Selection, Summary, is_sender};
+pub(crate) use summary::{Summary, is_sender};
 pub use unproven::Unproven;
 pub use verifier::{LogRead, SenderPlace, Verifier};

@@ -30,9 +30,9 @@ pub enum Unproven {
         /// Height of the checkpoint.
         checkpoint: u64,
     },
-    /// An actor has reached its limit in the reader's [`Budget`](crate::Budget).
-    #[error("what {0} has recorded takes more memory than the read limit allows")]
-    TooLarge(String),
+    /// The reading needs more memory than the read limit, which has so many bytes.
+    #[error("the answer needs more than {} MiB of memory, which is the read limit", .0 >> 20)]
+    TooLarge(u64),
     /// What was kept has no answer to this.
     #[error("it does not hold {0}")]
     Missing(String),

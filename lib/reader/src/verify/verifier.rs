@@ -5,6 +5,7 @@ use super::configurations::{learn_changes, proven};
 use super::log_pages::LogPages;
 use super::source::Source;
 use super::unproven::Unproven;
+use crate::read_limit::MemoryUse;
 use crate::record::{Endorsers, EventRecord};
 use e2l_ledger::event::EventError;
 use e2l_ledger::proof::{
@@ -63,6 +64,8 @@ pub struct Verifier<S> {
     chain: Option<Arc<Chain>>,
     /// Whether logs are taken on the source's word.
     believes: bool,
+    /// Bytes of memory that one reading may keep.
+    read_limit: u64,
     /// See [`Self::oldest_answer`].
     oldest: Arc<Mutex<Option<FinalHeaderProof>>>,
 }
@@ -75,6 +78,7 @@ impl<S: Source> Verifier<S> {
             anchor,
             chain: None,
             believes: false,
+            read_limit: u64::MAX,
             oldest: Arc::default(),
         }
     }
@@ -94,6 +98,16 @@ impl<S: Source> Verifier<S> {
             believes: true,
             ..self
         }
+    }
+
+    /// The same, and a reading fails if it keeps more than `read_limit` bytes of memory. Without this there is no limit.
+    pub fn within(self, read_limit: u64) -> Self {
+        Self { read_limit, ..self }
+    }
+
+    /// A counter for the memory of one reading, with this verifier's read limit.
+    pub fn memory(&self) -> MemoryUse {
+        MemoryUse::within(self.read_limit)
     }
 
     /// Whether it takes the source's word for what logs hold.
@@ -134,6 +148,7 @@ impl<S: Source> Verifier<S> {
                 .as_ref()
                 .map(|chain| Arc::new(Chain::of(chain.checkpoint))),
             believes: self.believes,
+            read_limit: self.read_limit,
             oldest: Arc::default(),
         }
     }

@@ -31,7 +31,7 @@ fn day() -> Vec<Event> {
     events.push(said("heartbeat", 5, &[]));
     events.push(Event {
         observation: Observation::Gap,
-        ..said("gap", 6, &[("reason", "spool lost")])
+        ..said("gap", 6, &[("kind", "reset")])
     });
     events.extend(run(4, 7).into_iter().take(2));
     let unconfirmed = format!("{}:*", BEGINNING + 8 * 3600 * SECOND);

@@ -1,17 +1,16 @@
 //! Reads one container's events from its histories, which costs far less than reading every block.
 
 use super::EventsArgs;
-use crate::commands::history::search::choose;
 use crate::error::CliResult;
 use crate::history_read::Reader;
+use crate::lookup::Wanted;
 use crate::session::Session;
 use e2l_client::{log_events, says_gap, wire};
-use e2l_ledger::event::{Event, Subject};
+use e2l_ledger::event::Event;
 use e2l_ledger::{COLLECTOR, Member};
-use e2l_reader::{Budget, EVENTS_CONTRACT, Endorsers, ReadLimit, Recorder};
+use e2l_reader::{EVENTS_CONTRACT, Endorsers, Recorder};
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use std::sync::Arc;
 
 /// The height up to which histories can answer the question; `None` if blocks must be read. Ask before names are resolved, so that the
 /// ids are complete up to this height.
@@ -32,8 +31,7 @@ pub async fn height(session: &Session, args: &EventsArgs) -> CliResult<Option<u6
     Ok(Some(session.status().await?.final_height).filter(|height| *height > 0))
 }
 
-/// As [`Session::events`]. The events up to `height` come from histories, later ones from blocks. If the histories exceed the read limit,
-/// all events come from blocks: that is slower, and needs little memory.
+/// As [`Session::events`]. The events up to `height` come from histories, later ones from blocks.
 ///
 /// # Errors
 /// No peer answers, or an answer is not proven; the text is the start of several ids.
@@ -42,9 +40,7 @@ pub async fn events(
     request: wire::EventsRequest,
     height: u64,
 ) -> CliResult<BoxStream<'static, CliResult<wire::EventsReply>>> {
-    let Some(mut past) = past(session, &request.filter.clone().unwrap_or_default(), height).await? else {
-        return session.events(request, true).await;
-    };
+    let mut past = past(session, &request.filter.clone().unwrap_or_default(), height).await?;
     if let Ok(limit @ 1..) = usize::try_from(request.limit) {
         past.events.drain(..past.events.len().saturating_sub(limit));
     }
@@ -61,84 +57,34 @@ pub async fn events(
     Ok(past.chain(session.events(later, true).await?).boxed())
 }
 
-/// The events up to `height`; `None` if the read limit would leave an actor out.
-async fn past(
-    session: &Session,
-    filter: &wire::EventFilter,
-    height: u64,
-) -> CliResult<Option<wire::EventsReply>> {
+/// The events up to `height`.
+async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> CliResult<wire::EventsReply> {
     let verifier = session.verifier()?;
     verifier.may_be_newest(height)?;
     let (_, block) = verifier.block(height).await?;
-    let reader = Reader::new(session, EVENTS_CONTRACT, true).within(budget(session, &filter.collector));
-    let is_complete = || reader.budget().exceeded().is_empty();
+    let reader = Reader::new(session, EVENTS_CONTRACT, true);
     let (wanted, mut ids) = (filter.collector.as_str(), filter.container_ids.clone());
     let counts = |one: &Recorder| wanted.is_empty() || one.name == wanted || one.is(wanted);
     if ids.is_empty() {
-        ids = unlisted(&reader, filter, counts).await?;
+        let unlisted = Wanted {
+            text: &filter.container,
+            kind: Some("container"),
+            recorded_by: Some(wanted).filter(|name| name.contains('/')),
+        };
+        ids = unlisted.resolve(&reader).await?.all_ids()?;
     }
-    if !is_complete() {
-        return Ok(None);
-    }
+
     let matters = |gap: &Event, sender: &Member| says_gap(filter, gap, sender);
     let entries = reader
         .gather(async |gatherer| gatherer.up_to(height).events_of(&ids, counts, matters).await)
         .await?;
-    if !is_complete() {
-        return Ok(None);
-    }
+
     let found = log_events(entries, filter, session.anchor(), &Endorsers::from(&block));
-    Ok(Some(wire::EventsReply {
+    Ok(wire::EventsReply {
         events: found.events,
         gaps: found.gaps,
         as_of_height: height,
         as_of_time_nano: block.header.time_nano,
         caught_up: true,
-    }))
-}
-
-/// The budget for reading histories. `e2l events` leaves nobody out, so an excluded actor gets the default limit here.
-fn budget(session: &Session, collector: &str) -> Arc<Budget> {
-    let mut limit = session.read_limit();
-    for actor in session.read_limit().excluded() {
-        limit = limit.with(actor, ReadLimit::default().of(actor));
-    }
-    // A name alone may be that of any actor's collector.
-    if collector.contains('/') {
-        limit = limit.only(collector);
-    }
-    Arc::new(Budget::new(limit))
-}
-
-/// The containers that had a name which no list has, or else the one whose id begins with the text.
-async fn unlisted(
-    reader: &Reader<'_>,
-    filter: &wire::EventFilter,
-    counts: impl Fn(&Recorder) -> bool,
-) -> CliResult<Vec<String>> {
-    let text = filter.container.as_str();
-    let actor = filter.collector.split_once('/').map(|(actor, _)| actor);
-    let mut found = reader
-        .gather(async |gatherer| gatherer.search(text, actor).await)
-        .await?
-        .found;
-    found.retain(|one, _| {
-        counts(&one.recorder) && matches!(Subject::of(&one.id), Some(Subject::Container(_)))
-    });
-    let mut named: Vec<String> = found
-        .keys()
-        .filter(|one| one.is_named(text))
-        .map(|one| one.id.clone())
-        .collect();
-    named.dedup();
-    if named.is_empty() {
-        named.extend(choose(
-            text,
-            &found
-                .into_iter()
-                .map(|(one, time)| (one.id, (time, one.name)))
-                .collect(),
-        )?);
-    }
-    Ok(named)
+    })
 }

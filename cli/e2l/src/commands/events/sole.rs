@@ -1,7 +1,8 @@
-//! Of a text that names nothing, the one object whose id begins so.
+//! Checks that an id prefix which no list resolves stands for one object in a stream of events.
 
 use crate::error::{CliError, CliResult};
 use crate::output::sanitise;
+use e2l_ledger::event::labels::{SWARM_NODE_ID, SWARM_SERVICE, SWARM_SERVICE_ID};
 use e2l_reader::EventRecord;
 
 /// What a text may be the start of.
@@ -40,11 +41,10 @@ impl<'a> Sole<'a> {
     pub fn check(&mut self, event: &EventRecord) -> CliResult<()> {
         let attribute = |name: &str| event.attributes.get(name).map_or("", String::as_str);
         let (id, name) = match self.start {
-            Start::Node => (attribute("com.docker.swarm.node.id"), event.sender.as_str()),
-            Start::Service if event.r#type != "service" => (
-                attribute("com.docker.swarm.service.id"),
-                attribute("com.docker.swarm.service.name"),
-            ),
+            Start::Node => (attribute(SWARM_NODE_ID), event.sender.as_str()),
+            Start::Service if event.r#type != "service" => {
+                (attribute(SWARM_SERVICE_ID), attribute(SWARM_SERVICE))
+            }
             _ => (event.actor_id.as_str(), attribute("name")),
         };
         let is_start = name != self.text && id.starts_with(self.text);

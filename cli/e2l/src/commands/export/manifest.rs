@@ -11,8 +11,9 @@ use crate::replace_file::replace_file;
 use crate::strict_json;
 use e2l_ledger::Digest;
 use e2l_ledger::event::Day;
+use e2l_ledger::event::logs::of_day;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
-use e2l_reader::{RULES, ReadLimit, time_of};
+use e2l_reader::{RULES, actor_of, actors_of, time_of};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -51,9 +52,6 @@ pub struct Manifest {
     /// The only actor or collector whose recordings the rows have, as `ACTOR` or `ACTOR/NAME`. Without it they have everybody's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recorded_by: Option<String>,
-    /// The actors whose recordings the rows lack.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub without: BTreeSet<String>,
     /// One for each day, in order.
     pub files: Vec<DayFile>,
     /// The block as of which they are all that there was, with proof that it is final.
@@ -97,7 +95,6 @@ impl Manifest {
             format,
             proofs: false,
             recorded_by: None,
-            without: BTreeSet::new(),
             files: Vec::new(),
             as_of: None,
         }
@@ -140,16 +137,12 @@ impl Manifest {
         stretches.map(words).collect()
     }
 
-    /// Leaves out the same actors as the export did, and limits no other.
-    pub fn read_limit(&self) -> ReadLimit {
-        let limit = self
-            .without
-            .iter()
-            .fold(ReadLimit::NONE, |limit, actor| limit.with(actor, 0));
-        match &self.recorded_by {
-            Some(member) => limit.only(member),
-            None => limit,
-        }
+    /// The logs that have a day's events: one for each actor whose recordings the export has.
+    pub fn day_logs(&self, anchor: &Anchor, day: Day) -> Vec<Vec<u8>> {
+        let actors = actors_of(anchor).into_iter();
+        let exported =
+            actors.filter(|actor| self.recorded_by.as_deref().is_none_or(|by| actor_of(by) == actor));
+        exported.map(|actor| of_day(&actor, day)).collect()
     }
 
     /// Whether two are of the same rows in the same form.
@@ -163,7 +156,7 @@ impl Manifest {
             } = manifest;
             (*network, manifest.chaincode.clone(), *rows_of, *format)
         };
-        of(self) == of(other) && self.recorded_by == other.recorded_by && self.without == other.without
+        of(self) == of(other) && self.recorded_by == other.recorded_by
     }
 
     /// Reads the manifest of a directory; `None` if it has none.
@@ -236,9 +229,9 @@ impl Manifest {
         if self.network != *genesis.network() {
             return Err(refused("it is of another network than the genesis".to_owned()));
         }
-        if self.rows_of == What::Events && (self.recorded_by.is_some() || !self.without.is_empty()) {
+        if self.rows_of == What::Events && self.recorded_by.as_ref().is_some_and(|by| by.contains('/')) {
             return Err(refused(
-                "no export of events has `recorded_by` or `without`".to_owned(),
+                "no export of events is limited to one collector".to_owned(),
             ));
         }
         let as_of = self

@@ -10,10 +10,9 @@ use crate::output::quoted;
 use bytes::Bytes;
 use e2l_client::{LedgerClient, MAX_MESSAGE_BYTES};
 use e2l_ledger::event::Day;
-use e2l_ledger::event::logs::of_day;
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Canonical, Domain};
-use e2l_reader::{Budget, Gatherer, Heights, Source, Unproven, Verifier, learn_changes};
+use e2l_reader::{Gatherer, Heights, Source, Unproven, Verifier, learn_changes};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -178,13 +177,17 @@ pub async fn read_changes(export: &Path, genesis: &Anchor) -> CliResult<Anchor> 
 ///
 /// # Errors
 /// There is no answer, or it is not proven.
-pub async fn events_on(verifier: &Verifier<ExportSource>, chaincode: &str, day: Day) -> CliResult<u64> {
-    Ok(verifier
-        .first_of_log(chaincode, &of_day(day), 1)
-        .await?
-        .proof
-        .head
-        .length)
+pub async fn events_on(verifier: &Verifier<ExportSource>, manifest: &Manifest, day: Day) -> CliResult<u64> {
+    let mut count = 0;
+    for log in manifest.day_logs(verifier.anchor(), day) {
+        count += verifier
+            .first_of_log(&manifest.chaincode, &log, 1)
+            .await?
+            .proof
+            .head
+            .length;
+    }
+    Ok(count)
 }
 
 /// Checks that all answers so far were given as of `height` or later.
@@ -230,9 +233,8 @@ pub async fn verify_day(
     });
     let again = tempfile::NamedTempFile::new()?;
     let is_same = async {
-        let events = events_on(&head, &manifest.chaincode, day).await?;
+        let events = events_on(&head, manifest, day).await?;
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
-        let gatherer = gatherer.within(Arc::new(Budget::new(manifest.read_limit())));
         let count = write_day(&gatherer, manifest, day, again.reopen()?).await?;
         // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
         let is_events = manifest.rows_of == What::Events;

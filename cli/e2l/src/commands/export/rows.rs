@@ -5,9 +5,7 @@ use super::files::RowFile;
 use super::manifest::Manifest;
 use crate::commands::usage::reasons;
 use crate::error::{CliError, CliResult};
-use crate::read_limit;
 use e2l_ledger::event::Day;
-use e2l_ledger::event::logs::of_day;
 use e2l_reader::{
     Endorsers, EventRecord, Gathered, Gatherer, Key, Question, Source, Unproven, Usage, Verifier,
     container_fields, measured_fields, run_object, time_of,
@@ -18,7 +16,7 @@ use std::fs::File;
 /// Writes a day's rows in the manifest's format, and returns how many there are.
 ///
 /// # Errors
-/// An answer is missing or not proven, an actor has reached its read limit, or the file cannot be written.
+/// An answer is missing or not proven, it exceeds the read limit, or the file cannot be written.
 pub async fn write_day<S: Source<Error = CliError>>(
     gatherer: &Gatherer<'_, S>,
     manifest: &Manifest,
@@ -28,7 +26,11 @@ pub async fn write_day<S: Source<Error = CliError>>(
     let columns = manifest.rows_of.columns();
     let mut rows = RowFile::new(file, manifest.format, &columns)?;
     match manifest.rows_of {
-        What::Events => events(gatherer.verifier(), &manifest.chaincode, day, &mut rows).await?,
+        What::Events => {
+            for log in manifest.day_logs(gatherer.verifier().anchor(), day) {
+                events(gatherer.verifier(), &manifest.chaincode, &log, &mut rows).await?;
+            }
+        }
         What::Runs => runs(&containers(gatherer, manifest, day).await?, day, &mut rows)?,
         What::Usage => usage(&containers(gatherer, manifest, day).await?, day, &mut rows)?,
     }
@@ -37,7 +39,7 @@ pub async fn write_day<S: Source<Error = CliError>>(
     Ok(count)
 }
 
-/// The containers of a day. A file must not lack an actor unless the manifest says so.
+/// The containers of a day.
 async fn containers<S: Source<Error = CliError>>(
     gatherer: &Gatherer<'_, S>,
     manifest: &Manifest,
@@ -49,23 +51,16 @@ async fn containers<S: Source<Error = CliError>>(
         recorded_by: manifest.recorded_by.as_deref(),
         sum_by: None,
     };
-    let gathered = gatherer.gather(question).await?;
-    read_limit::check_complete(gatherer.budget()).map_err(|error| {
-        error
-            .within(&format!("{day} is not exported"))
-            .and_next("An export without an actor needs a directory of its own")
-    })?;
-    Ok(gathered)
+    gatherer.gather(question).await
 }
 
 async fn events<S: Source<Error = CliError>>(
     verifier: &Verifier<S>,
     chaincode: &str,
-    day: Day,
+    log: &[u8],
     rows: &mut RowFile<'_>,
 ) -> CliResult<()> {
-    let log = of_day(day);
-    let mut pages = verifier.log_pages(chaincode, &log);
+    let mut pages = verifier.log_pages(chaincode, log);
     while let Some(page) = pages.next().await? {
         for entry in page.proof.log_entries() {
             let limits = &verifier.anchor().config_at(entry.provenance.height).limits;

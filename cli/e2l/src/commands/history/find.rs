@@ -1,14 +1,14 @@
 //! Whose life a text stands for, and who has recorded it.
 
-use super::listed::{Leads, Listed, is_by, leads};
-use super::search::{absent, choose, search};
 use crate::error::{CliError, CliResult};
 use crate::history_read::{Reader, WholeLog};
+use crate::lookup::Wanted;
 use crate::output::sanitise;
-use crate::read_limit;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::Subject;
-use e2l_ledger::event::logs::{Recording, collectors, recorded};
+use e2l_ledger::event::logs::{Index, Recording, collectors, recorded};
+use e2l_reader::is_by;
+use std::collections::BTreeSet;
 
 /// Collectors that are named where none of them is the one that is wanted.
 const MAX_NAMED: usize = 10;
@@ -43,41 +43,31 @@ pub async fn find(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliR
     if let Some(found) = collector(reader, cut.unwrap_or(text), cut.is_some(), wanted).await? {
         return Ok(found);
     }
-    if let Some(start) = cut {
-        return searched(reader, start, wanted).await;
-    }
     if let Some(subject) = Subject::of(text) {
-        return of_whole_id(reader, text, subject, wanted).await;
-    }
-    let listed = match leads(reader, text, wanted, None).await? {
-        Leads::Id(id, list) => {
-            list.note(reader, text, &id);
-            Some(id)
+        match of_whole_id(reader, text, subject, wanted).await? {
+            // `NAMESPACE/START` looks like a whole id of containerd.
+            Found::Unknown { list, named } if subject.is_of_containerd() => {
+                return match any(text, wanted).resolve(reader).await?.id() {
+                    Some(id) => all_of(reader, id, wanted).await,
+                    None => Ok(Found::Unknown { list, named }),
+                };
+            }
+            found => return Ok(found),
         }
-        Leads::Name(names) => names.newest(reader, text)?,
-    };
-    if let Some(id) = listed {
-        return all_of(reader, &id, wanted).await;
     }
-    searched(reader, text, wanted).await
+    let id = any(cut.unwrap_or(text), wanted)
+        .resolve(reader)
+        .await?
+        .newest(reader)?;
+    all_of(reader, &id, wanted).await
 }
 
-/// Looks through all events.
-async fn searched(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliResult<Found> {
-    let search = search(reader, text, wanted).await?;
-    match choose(text, &search.found)? {
-        Some(id) => {
-            reader
-                .session()
-                .note(&format!("`{text}` is {id}, {}", search.scope()));
-            all_of(reader, &id, wanted).await
-        }
-        None => {
-            // An actor that is left out may have recorded it.
-            read_limit::check_complete(reader.budget())
-                .map_err(|error| error.within(&format!("`{}` was not found", sanitise(text))))?;
-            Err(absent(text, wanted, &search))
-        }
+/// A container or a service.
+fn any<'a>(text: &'a str, recorded_by: Option<&'a str>) -> Wanted<'a> {
+    Wanted {
+        text,
+        kind: None,
+        recorded_by,
     }
 }
 
@@ -95,7 +85,8 @@ async fn of_whole_id(
         ));
     }
     let recordings = Recordings::read(reader, id, subject).await?;
-    let named = Listed::named(reader, id, wanted, |_| true).await?.ids();
+    let lookup = reader.gather(async |gatherer| gatherer.newest_in(Index::Name(id), wanted).await);
+    let named = Vec::from_iter(BTreeSet::from_iter(lookup.await?.into_iter().map(|one| one.id)));
     if recordings.logs.is_empty() {
         return Ok(Found::Unknown {
             list: Box::new(recordings.list),
@@ -122,11 +113,7 @@ async fn collector(
     let Some(actor) = actor.filter(|actor| reader.session().actors().contains(*actor)) else {
         return Ok(None);
     };
-    let listed = reader.log(&collectors(actor)).await?;
-    if listed.is_cut {
-        return Err(read_limit::only_left_out(reader.budget(), &sanitise(text)));
-    }
-    let listed = listed.entries;
+    let listed = reader.log(&collectors(actor)).await?.entries;
     let all = listed.iter().map(|entry| Recording::Collector {
         actor,
         collector: &entry.provenance.sender.name,
@@ -153,33 +140,6 @@ async fn collector(
     }
 }
 
-/// What a text names among all containers, or all services.
-#[derive(Debug, Default)]
-pub struct Named {
-    /// Whole ids, sorted: the one of which it is the id, or the start of it, or all that have or had it as their name. Where there is
-    /// none it may be a start that is too short for a list.
-    pub ids: Vec<String>,
-    /// Whether it is an id or the start of one: then it is nobody's name.
-    pub is_id: bool,
-}
-
-/// Looks for it; only what the collector that is `wanted` has recorded counts, if one is.
-///
-/// # Errors
-/// It is the start of several ids, or of one and another's name; what a peer answers is not proven.
-pub async fn named(reader: &Reader<'_>, text: &str, kind: &str, wanted: Option<&str>) -> CliResult<Named> {
-    let (mut ids, is_id) = if Subject::of(text).is_some_and(|subject| subject.kind() == kind) {
-        (vec![text.to_owned()], true)
-    } else {
-        match leads(reader, text, wanted, Some(kind)).await? {
-            Leads::Id(id, _) => (vec![id], true),
-            Leads::Name(names) => (names.all_ids(text)?, false),
-        }
-    };
-    ids.sort_unstable();
-    Ok(Named { ids, is_id })
-}
-
 /// Those who have recorded an id that is known to be there.
 async fn all_of(reader: &Reader<'_>, id: &str, wanted: Option<&str>) -> CliResult<Found> {
     let subject = Subject::of(id).ok_or_else(|| {
@@ -201,9 +161,6 @@ struct Recordings {
 impl Recordings {
     async fn read(reader: &Reader<'_>, id: &str, subject: Subject<'_>) -> CliResult<Self> {
         let list = reader.log(&recorded(id)).await?;
-        if list.is_cut && list.entries.is_empty() {
-            return Err(read_limit::only_left_out(reader.budget(), id));
-        }
         let log = |entry: &LogEntry| {
             let sender = &entry.provenance.sender;
             Recording::by(&sender.actor, &sender.name, subject).log()

@@ -415,7 +415,7 @@ fn summary(genesis: &Genesis) -> Vec<String> {
         }
     };
     lines.push(format!(
-        "Labels for tariffs: {}",
+        "Recorded labels: {}",
         list(config.labels.iter().cloned().collect(), "none")
     ));
     lines.push(format!(

@@ -108,12 +108,12 @@ pub enum CreateCommand {
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Set the keys of the labels by which containers are found. The list replaces the present one
+    /// Set the labels that collectors record, and that tariffs can select by. The list replaces the present one
     ///
-    /// From then on the events contract files each new container under the values that it has of these labels, so that whoever
-    /// reads such a list can prove that none is missing. Containers that are there already are not filed.
+    /// A new label counts from the day of the agreement, also for containers that already run. Every actor can read its values, and
+    /// nobody can erase them.
     Labels {
-        /// Keys, such as `com.example.team`: all that hold from then on
+        /// Keys such as `customer`, or prefixes such as `'com.example.*'`: all that hold from then on
         #[arg(value_name = "KEY")]
         keys: Vec<String>,
         #[command(flatten)]

@@ -1,22 +1,21 @@
-//! Protects the labels by which tariffs can select containers.
-//!
-//! A label's lists are complete only if the label has been in force since the genesis. So dropping such a label cannot be undone.
+//! Guards against dropping a label by mistake. A proposal replaces the whole list, and what is not recorded can never be billed.
 
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
+use e2l_ledger::event::labels::is_agreed;
 use e2l_ledger::governance::Change;
 
 /// The caller's consent to the loss of labels.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct DroppedLabels {
-    /// A label of the genesis that may be dropped. Tariffs can never select by it again
+    /// A label that may be dropped. Tariffs that select by it then bill nothing
     #[arg(long, value_name = "KEY")]
     drop_label: Vec<String>,
 }
 
 impl DroppedLabels {
-    /// Checks that a change keeps all other labels by which tariffs can select.
+    /// Checks that a change keeps all other labels.
     ///
     /// # Errors
     /// It drops one, or no peer answers.
@@ -31,29 +30,25 @@ impl DroppedLabels {
             None => Ok(()),
             Some(key) => Err(CliError::refused(
                 format!(
-                    "this drops the label {}. Tariffs that select by it could bill no later usage, even if it comes back; nothing was approved",
+                    "this drops the label {}. Tariffs that select by it would bill nothing after today; nothing was approved",
                     quoted(key)
                 ),
-                "the proposal must list every label that stays. To drop this one, issue the last statements of its tariffs, replace \
-                 them by tariffs of other names, and add --drop-label",
+                "the proposal must list every label that stays. To drop this one, add --drop-label",
             )),
         }
     }
 }
 
-/// The labels that a change drops, and by which tariffs could select until now.
+/// The entries of the list of labels that a change drops, and that no prefix covers from then on.
 pub(super) fn lost_labels(session: &Session, change: &Change) -> Vec<String> {
     let Change::Labels(kept) = change else {
         return Vec::new();
     };
-    let (config, versions) = (session.config(), session.anchor().versions());
-    let dropped = config.labels.difference(kept);
-    dropped
-        .filter(|key| {
-            versions
-                .iter()
-                .all(|version| version.config.labels.contains(*key))
-        })
+    let config = session.config();
+    config
+        .labels
+        .difference(kept)
+        .filter(|entry| !is_agreed(kept, entry))
         .cloned()
         .collect()
 }

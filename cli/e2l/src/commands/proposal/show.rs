@@ -117,7 +117,7 @@ fn warnings(session: &Session, record: &ProposalRecord) -> Vec<String> {
     for proposed in &record.proposal.changes {
         for key in super::labels::lost_labels(session, &proposed.change) {
             warnings.push(format!(
-                "tariffs can never select by {key} again. To agree, add --drop-label {key}"
+                "tariffs that select by {key} would bill nothing any more. To agree, add --drop-label {key}"
             ));
         }
         if let Change::Chaincode(new) = &proposed.change

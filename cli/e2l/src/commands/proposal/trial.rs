@@ -8,6 +8,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
 use e2l_chaincode_tester::{Contract, TestCall, TestError, TestLedger, TestOutcome, on_deep_stack};
+use e2l_ledger::event::labels::{COMPOSE_PROJECT, COMPOSE_SERVICE};
 use e2l_ledger::event::logs::{Index, Recording, of_day};
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation};
 use e2l_ledger::{COLLECTOR, Member, RECORD, Role, ValidationCode};
@@ -152,7 +153,7 @@ fn missing_log(ledger: &TestLedger, actor: &str, event: &Event) -> Result<Option
         collector: RECORDER,
         id: &event.actor_id,
     };
-    let day = of_day(Day::of(event.time_nano)).to_vec();
+    let day = of_day(actor, Day::of(event.time_nano));
     for log in [
         history.log(),
         day,
@@ -190,8 +191,8 @@ fn ordinary_event(action: &str, sequence: u64, time_nano: i64) -> Event {
         attributes: [
             ("name", "web"),
             ("image", "nginx"),
-            ("com.docker.swarm.service.name", OWNER),
-            ("com.docker.compose.project", OWNER),
+            (COMPOSE_SERVICE, OWNER),
+            (COMPOSE_PROJECT, OWNER),
         ]
         .map(|(name, value)| (name.to_owned(), value.to_owned()))
         .into(),

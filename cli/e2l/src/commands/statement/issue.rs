@@ -7,6 +7,7 @@ use super::unexcluded::{check_excluded, warn_of_unexcluded};
 use super::{StatementName, show};
 use crate::commands::billing::{Wanted, caller, only, say};
 use crate::commands::events::moment;
+use crate::commands::tariff::check_statement;
 use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
 use crate::output::{csv_header, csv_row, stamp};
@@ -116,6 +117,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
         if !allow_unexcluded {
             check_excluded(session, &record, &statement)?;
         }
+        check_statement(session, &record, &statement).await?;
         // If the file cannot be written, nothing is issued.
         put(
             session,
@@ -163,6 +165,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
             (args.out.as_ref(), "draft, not issued"),
         )?;
         show::statement(session, &statement, None)?;
+        check_statement(session, &record, &statement).await?;
         warn_of_unexcluded(session, &record, &statement);
         warn_of_unconfirmed(session, &record, &statement).await.map(drop)
     }

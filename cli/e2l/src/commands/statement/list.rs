@@ -2,7 +2,7 @@
 
 use super::show;
 use super::state::{day_and_time, state_of};
-use crate::commands::billing::{Whose, biller, corrected, tariff_names, unagreed};
+use crate::commands::billing::{Whose, biller, tariff_names, unagreed};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::session::Session;
@@ -26,7 +26,7 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
         let live = biller(session)?;
         let biller = live.of(&name);
         let record = biller.record().await?;
-        let corrected = corrected(session, &biller, &record).await?;
+        let corrected = biller.corrected(&record).await?;
         for (number, state) in (1_u32..).zip(&record.exchange.statements) {
             let Some((issued, _)) = record.issued(number) else {
                 continue;
@@ -35,10 +35,8 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
                 last_said(&record, number),
                 state_of(&record, number).unwrap_or_default(),
             );
-            if corrected.by.contains_key(&number) {
+            if corrected.contains_key(&number) {
                 said += ", corrected";
-            } else if corrected.over_read_limit.is_some() {
-                said += ", corrections not known";
             }
             let style = match (state.is_accepted, state.disputed.is_empty()) {
                 (true, _) => Style::Good,

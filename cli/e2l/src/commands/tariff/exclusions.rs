@@ -7,7 +7,7 @@ use crate::output::{Cell, Column, Listing, Style, Table, short_id};
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::contract::{Deed, Exclusion};
-use e2l_billing::{Biller, BillingError, Preview, Record, TariffName, exact, shortened};
+use e2l_billing::{Biller, Preview, Record, TariffName, exact, shortened};
 use e2l_client::LedgerClient;
 use serde_json::json;
 
@@ -91,21 +91,7 @@ async fn preview(
     record: &Record,
     exclusion: &Exclusion,
 ) -> CliResult<()> {
-    // A thief of the caller's own collector may have recorded gigabytes.
-    let limited = biller.within(session.read_limit_for_all());
-    let preview = match limited.preview(record, exclusion, unix_now_nano()).await {
-        Err(BillingError::OverReadLimit(actor)) => {
-            return Err(CliError::not_proven(
-                format!(
-                    "what {actor} has recorded is over the read limit, so the cost cannot be shown; nothing was sent"
-                ),
-                format!(
-                    "allow more with `--read-limit {actor}=SIZE`, or exclude the events unseen with --no-preview"
-                ),
-            ));
-        }
-        other => other?,
-    };
+    let preview = biller.preview(record, exclusion, unix_now_nano()).await?;
     show(session, &preview)?;
     let ([with, without], currency) = (&preview.total, &record.exchange.currency);
     session.note(&format!(

@@ -87,7 +87,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     if lines.is_empty() {
         session.note("no container is known to have run");
     } else if lines.iter().all(|line| line.group == "-") {
-        session.note("no container has this key: try `--by container`, `--by project` or `--by label:com.docker.compose.service`");
+        session.note("no container has this key: try `--by container` or `--by image`");
     }
     failures(&lines).inspect(|text| session.note(text));
     explain(session, &lines);
@@ -264,11 +264,13 @@ pub async fn events(reader: &Reader<'_>, gathered: &Gathered, period: Interval) 
     let session = reader.session();
     let mut found = Vec::new();
     for container in &gathered.containers {
-        let history = reader.history(&container.recording().log()).await?;
-        let events = history.into_iter().flat_map(|history| history.events);
+        let events = reader
+            .history(&container.recording().log())
+            .await?
+            .events
+            .into_iter();
         found.extend(events.filter(|event| period.contains(event.time_nano)));
     }
-    found.retain(|event| reader.budget().admits(&event.actor));
     found.sort_by_key(|event| (event.height, event.index));
     let terminal = Terminal::stdout();
     let view = EventView::new(Lines::Ledger, session.voters(), terminal);
@@ -313,7 +315,7 @@ fn range(range: Range, show: impl Fn(u128) -> String) -> String {
 }
 
 /// Hours, minutes and seconds: 24 hours are `24:00:00`.
-fn clock(nano: u128) -> String {
+pub fn clock(nano: u128) -> String {
     let seconds = (nano + SECOND / 2) / SECOND;
     format!("{}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }

@@ -138,9 +138,10 @@ async fn keep(mut started: Started, mut asked: oneshot::Receiver<()>) -> Vec<Str
     loop {
         tokio::select! {
             _ = &mut asked => break,
-            happened = started.fleet.next() => {
-                say!("{}", narrator.process(&happened, &started.fleet));
-            }
+            happened = started.fleet.next() => match happened {
+                Ok(happened) => say!("{}", narrator.process(&happened, &started.fleet)),
+                Err(error) => say!("{error}"),
+            },
         }
     }
     started.stop().await

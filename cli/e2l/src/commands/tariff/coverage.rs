@@ -1,0 +1,167 @@
+//! `e2l tariff coverage`, and the warnings about what a tariff bills twice or not at all.
+
+use crate::commands::billing::{biller, caller, coverage};
+use crate::commands::usage::{PeriodArgs, clock, gather};
+use crate::error::CliResult;
+use crate::history_read::Reader;
+use crate::output::{Cell, Column, Listing, Style, Table, sanitise, stamp};
+use crate::session::Session;
+use crate::unix_now_nano;
+use e2l_billing::{Findings, Record, Statement, TariffName, Terms};
+use e2l_reader::{EVENTS_CONTRACT, Question};
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Containers that a warning names.
+const NAMED: usize = 3;
+
+/// The usage of one service, or of the containers of one name, that the same tariffs bill.
+#[derive(Default)]
+struct Group {
+    ids: BTreeSet<String>,
+    run_nano: u128,
+}
+
+/// Lists the caller's recorded usage that none of its tariffs bills, or that several do.
+pub async fn run(session: &Session, period: &PeriodArgs) -> CliResult<()> {
+    let (period, issuer) = (period.read(unix_now_nano())?, caller(session));
+    let coverage = coverage(session, &issuer, None).await?;
+    let question = Question {
+        period,
+        of: None,
+        recorded_by: Some(&issuer),
+        sum_by: None,
+    };
+    let gathered = gather(&Reader::new(session, EVENTS_CONTRACT, true), question).await?;
+    let (mut groups, mut billed_once) = (BTreeMap::<_, Group>::new(), 0);
+    for container in &gathered.containers {
+        let service = container.placement().qualified_service();
+        let selector = service.map_or_else(
+            || format!("container={}", container.name()),
+            |service| format!("service={service}"),
+        );
+        for (tariffs, nano) in coverage.run_time(
+            (container, gathered.watch(container)),
+            &gathered.life(container),
+            period,
+        ) {
+            if tariffs.len() == 1 {
+                billed_once += u128::from(nano);
+                continue;
+            }
+            let group = groups.entry((tariffs, selector.clone())).or_default();
+            group.ids.insert(container.id.clone());
+            group.run_nano += u128::from(nano);
+        }
+    }
+    let mut groups = Vec::from_iter(groups);
+    groups.sort_by_key(|((tariffs, _), group)| std::cmp::Reverse((!tariffs.is_empty(), group.run_nano)));
+    let mut table = Table::new([
+        Column::new("USAGE OF").shrink(16),
+        Column::new("CONTAINERS").right(),
+        Column::new("RUN TIME").right(),
+        Column::new("BILLED BY").shrink(16),
+    ]);
+    let mut items = Vec::new();
+    for ((tariffs, selector), group) in groups {
+        let tariffs = Vec::from_iter(tariffs.iter().map(TariffName::to_string));
+        table.push(vec![
+            Cell::new(&selector, Style::Bold),
+            group.ids.len().to_string().into(),
+            clock(group.run_nano).into(),
+            match tariffs.is_empty() {
+                true => Cell::new("no tariff", Style::Warn),
+                false => Cell::new(tariffs.join(", "), Style::Bad),
+            },
+        ]);
+        let run_seconds = e2l_reader::decimal(group.run_nano, 9);
+        items.push(json!({ "selector": selector, "containers": group.ids, "run_seconds": run_seconds, "tariffs": tariffs }));
+    }
+    let listing = Listing {
+        columns: &["selector", "containers", "run_seconds", "tariffs"],
+        items: &items,
+        table,
+    };
+    listing.print(session.format())?;
+    session.note(&format!(
+        "{} run time that {issuer} has recorded ({}) is billed by exactly one of its agreed tariffs",
+        if items.is_empty() { "all" } else { "all other" },
+        clock(billed_once)
+    ));
+    session.note(&format!(
+        "{} to {} UTC; as of height {}; verified",
+        stamp(period.from),
+        stamp(period.to),
+        gathered.height
+    ));
+    for recorder in &gathered.without_inventory {
+        session.note(&format!(
+            "{recorder} has no inventory near this period: quiet containers MAY BE MISSING"
+        ));
+    }
+    Ok(())
+}
+
+/// Warns about a version that is proposed or agreed to.
+pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) -> CliResult<()> {
+    let others = coverage(session, &name.issuer, Some(name)).await?;
+    let height = session.status().await?.final_height;
+    let findings = biller(session)?
+        .of(name)
+        .check_version(terms, height, &others)
+        .await?;
+    for (other, selector) in others.with_same_selector(terms) {
+        if !findings.overlaps.contains_key(other) {
+            session.warn(&format!(
+                "{other} selects `{}` as well: its containers will be paid for twice",
+                sanitise(&selector)
+            ));
+        }
+    }
+    warn(session, &findings, "so far");
+    Ok(())
+}
+
+/// Warns about a statement that is drafted or issued.
+pub async fn check_statement(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
+    let name = &record.name;
+    let others = coverage(session, &name.issuer, Some(name)).await?;
+    let findings = biller(session)?
+        .of(name)
+        .check_statement(record, statement, &others)
+        .await?;
+    warn(session, &findings, "in this period");
+    Ok(())
+}
+
+fn warn(session: &Session, findings: &Findings, when: &str) {
+    for line in &findings.unmatched_lines {
+        session.warn(&format!(
+            "the line `{}` matches no container {when}; `e2l tariff coverage` lists what is not billed",
+            sanitise(line)
+        ));
+    }
+    for (other, containers) in &findings.overlaps {
+        let mut names = Vec::from_iter(
+            containers
+                .values()
+                .take(NAMED)
+                .map(|name| sanitise(name).into_owned()),
+        );
+        names.extend((containers.len() > NAMED).then(|| format!("and {} more", containers.len() - NAMED)));
+        session.warn(&format!(
+            "{other} bills these containers as well, so they are paid for twice: {}",
+            names.join(", ")
+        ));
+    }
+    for (service, projects) in &findings.shared_services {
+        let (service, projects) = (
+            sanitise(service),
+            Vec::from_iter(projects.iter().map(|name| sanitise(name))),
+        );
+        session.warn(&format!(
+            "`service={service}` matches in the projects {}; `service=PROJECT/{service}` selects one",
+            projects.join(", ")
+        ));
+    }
+}

@@ -1,0 +1,262 @@
+//! Resolves a name or the start of an id by the reader's [`Lookup`], and words the result.
+
+use crate::error::{CliError, CliResult};
+use crate::gaps::Gaps;
+use crate::history_read::Reader;
+use crate::output::{sanitise, stamp};
+use e2l_ledger::event::Event;
+use e2l_reader::{Endorsers, EventRecord, Lookup, Match, Meaning, Place, SHORT_ID, actor_of};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Objects that are listed when a text stands for several.
+const MAX_CANDIDATES: usize = 10;
+/// What to do then.
+const NAME_ONE: &str = "give the whole id of the one you mean, or say whose recordings count";
+
+/// What is looked up.
+#[derive(Clone, Copy)]
+pub struct Wanted<'a> {
+    /// A name, an id or the start of one.
+    pub text: &'a str,
+    /// `container` or `service`; both without.
+    pub kind: Option<&'a str>,
+    /// Whose recordings count, as `ACTOR` or `ACTOR/NAME`; everybody's without.
+    pub recorded_by: Option<&'a str>,
+}
+
+/// What a text stands for: one id, a name, or nothing.
+pub struct Resolved<'a> {
+    wanted: Wanted<'a>,
+    lookup: Lookup,
+    /// As of which block that holds, and whether it is proven.
+    scope: String,
+}
+
+impl<'a> Wanted<'a> {
+    /// Resolves the text by the ledger's lists, or else by a search through all events.
+    ///
+    /// # Errors
+    /// It is the start of several ids, or of one and the name of another object; an answer is not proven.
+    pub async fn resolve(self, reader: &Reader<'_>) -> CliResult<Resolved<'a>> {
+        let Self {
+            text,
+            kind,
+            recorded_by,
+        } = self;
+        let read = reader
+            .gather(async |gatherer| Ok((gatherer.lookup(text, kind, recorded_by).await?, gatherer.as_of())));
+        self.checked(reader, read.await?)
+    }
+
+    /// Like [`resolve`](Self::resolve), without the search.
+    ///
+    /// # Errors
+    /// The same.
+    pub async fn resolve_by_lists(self, reader: &Reader<'_>) -> CliResult<Resolved<'a>> {
+        let Self {
+            text,
+            kind,
+            recorded_by,
+        } = self;
+        let read = reader.gather(async |gatherer| {
+            Ok((
+                gatherer.lookup_in_lists(text, kind, recorded_by).await?,
+                gatherer.as_of(),
+            ))
+        });
+        self.checked(reader, read.await?)
+    }
+
+    fn checked(
+        self,
+        reader: &Reader<'_>,
+        (lookup, (height, time_nano)): (Lookup, (u64, i64)),
+    ) -> CliResult<Resolved<'a>> {
+        let text = sanitise(self.text);
+        let is_short_start =
+            (4..SHORT_ID).contains(&text.len()) && text.bytes().all(|digit| digit.is_ascii_hexdigit());
+        match lookup.meaning() {
+            Meaning::Ambiguous => {
+                let ids = BTreeSet::from_iter(lookup.by_id.iter().chain(&lookup.by_name).map(|one| &one.id));
+                let lines = lines(&lookup.by_id) + &lines(&lookup.by_name);
+                return Err(CliError::refused(
+                    format!("`{text}` stands for {} objects:{lines}", ids.len()),
+                    NAME_ONE,
+                ));
+            }
+            Meaning::Name(_) if is_short_start && lookup.searched.is_none() => {
+                reader.session().note(&format!(
+                    "`{text}` is taken as a name. If you mean the start of an id, give {SHORT_ID} characters"
+                ))
+            }
+            _ => {}
+        }
+        let by = if reader.verifies() {
+            "proven"
+        } else {
+            "as the peer says"
+        };
+        Ok(Resolved {
+            wanted: self,
+            lookup,
+            scope: format!("as of height {height}, {} UTC, {by}", stamp(time_nano)),
+        })
+    }
+}
+
+impl Resolved<'_> {
+    /// Whether the ledger has a list of all objects with this name.
+    pub fn is_listed_name(&self) -> bool {
+        self.lookup.by_id.is_empty() && !self.lookup.by_name.is_empty() && self.lookup.searched.is_none()
+    }
+
+    /// The one id that begins with the text, if it is no name.
+    pub fn id(&self) -> Option<&str> {
+        self.lookup.by_id.first().map(|one| one.id.as_str())
+    }
+
+    /// The ids of what it stands for, the newest first. Very old bearers of a name may be missing.
+    pub fn ids(&self) -> Vec<String> {
+        match self.lookup.meaning() {
+            Meaning::Id(id) => vec![id],
+            Meaning::Name(ids) => ids,
+            Meaning::Nothing | Meaning::Ambiguous => Vec::new(),
+        }
+    }
+
+    /// The ids of all that it stands for, sorted.
+    ///
+    /// # Errors
+    /// There are too many.
+    pub fn all_ids(&self) -> CliResult<Vec<String>> {
+        if self.lookup.is_cut {
+            let what = format!(
+                "more than 1000 objects have or had the name `{}`",
+                sanitise(self.wanted.text)
+            );
+            return Err(CliError::refused(what, NAME_ONE));
+        }
+        Ok(BTreeSet::from_iter(self.ids()).into_iter().collect())
+    }
+
+    /// The newest object that it stands for. Tells the user which that is.
+    ///
+    /// # Errors
+    /// There is none. Or the actors disagree: whoever records a container of that name would decide what the others see.
+    pub fn newest(&self, reader: &Reader<'_>) -> CliResult<String> {
+        let (text, ids, named) = (sanitise(self.wanted.text), self.ids(), &self.lookup.by_name);
+        let id = ids.first().ok_or_else(|| self.absent(reader))?;
+        if newest_of_actors(named).values().any(|newest| newest.id != *id) {
+            return Err(CliError::refused(
+                format!(
+                    "`{text}` is the name of {} objects, and the collectors of different actors do not agree which is the newest:{}",
+                    ids.len(),
+                    lines(named)
+                ),
+                NAME_ONE,
+            ));
+        }
+        reader
+            .session()
+            .note(&format!("`{text}` is {id}, {}", self.scope));
+        if ids.len() > 1 {
+            reader.session().note(&format!(
+                "it is the newest of {} that had this name:{}",
+                ids.len(),
+                lines(named)
+            ));
+        }
+        Ok(id.clone())
+    }
+
+    /// The error for a text that a search has not found.
+    fn absent(&self, reader: &Reader<'_>) -> CliError {
+        let Wanted {
+            text,
+            kind,
+            recorded_by,
+        } = self.wanted;
+        let mut gaps = Gaps::default();
+        for entry in self.lookup.searched.iter().flatten() {
+            if let Ok(gap) = Event::decode(&entry.value) {
+                let place = Place::from(&entry.provenance);
+                gaps.note(&EventRecord::new(
+                    gap,
+                    &place,
+                    Default::default(),
+                    Endorsers::default(),
+                ));
+            }
+        }
+        let what = format!(
+            "no {}{} has `{}` as its id, the start of its id, or its name, {}{}{}",
+            kind.unwrap_or("container or service"),
+            recorded_by.map_or_else(String::new, |by| format!(" that was recorded by {by}")),
+            sanitise(text),
+            self.scope,
+            if reader.verifies() {
+                ": every event up to there was verified"
+            } else {
+                " (complete: unproven)"
+            },
+            gaps.sentence()
+                .map_or_else(String::new, |gaps| format!("; {gaps}")),
+        );
+        CliError::refused(
+            what,
+            "`e2l events` shows ids and names; an event may need a moment until it is final",
+        )
+    }
+}
+
+/// Each actor's first match.
+fn newest_of_actors(matches: &[Match]) -> BTreeMap<&str, &Match> {
+    matches
+        .iter()
+        .rev()
+        .map(|one| (actor_of(&one.recorder), one))
+        .collect()
+}
+
+/// The newest match of each actor, and then the others as far as there is room: nobody crowds out what others have recorded.
+fn lines(matches: &[Match]) -> String {
+    let mut seen = BTreeSet::new();
+    let all = newest_of_actors(matches).into_values().chain(matches);
+    let once = all.filter(|one| seen.insert((&one.id, &one.recorder)));
+    list(once.map(|one| format!("{}  recorded by {}", sanitise(&one.id), one.recorder)))
+}
+
+/// The first of some lines, one below the other.
+pub fn list(lines: impl Iterator<Item = String>) -> String {
+    let mut lines: Vec<String> = lines.collect();
+    if lines.len() > MAX_CANDIDATES {
+        let more = lines.drain(MAX_CANDIDATES..).count();
+        lines.push(format!("and {more} more"));
+    }
+    lines.iter().map(|line| format!("\n       {line}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_actors_newest_match_is_listed_whatever_others_record() {
+        let one = |id: String, recorder: &str| Match {
+            id,
+            recorder: recorder.to_owned(),
+            place: (0, 0),
+            time_nano: 0,
+        };
+        let mut matches = Vec::from_iter((0..47).map(|number| one(format!("evil-{number}"), "user/laptop")));
+        matches.extend([
+            one("new".to_owned(), "provider/c2"),
+            one("old".to_owned(), "provider/c1"),
+        ]);
+        let lines = lines(&matches);
+        assert!(
+            lines.contains("new  recorded by provider/c2") && lines.contains("and 39 more"),
+            "{lines}"
+        );
+    }
+}

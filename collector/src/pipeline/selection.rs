@@ -1,0 +1,53 @@
+//! Applies the collector's [`Selector`](crate::selector::Selector). Nothing of another container reaches the spool, so no later step can name it.
+
+use super::Pipeline;
+use crate::labels::Labels;
+use crate::source::{Given, LeftOut};
+use e2l_ledger::event::EventKind;
+use e2l_ledger::event::report::{EngineReport, Gap};
+
+impl Pipeline {
+    /// What is left of a source's output for this collector's containers.
+    pub(super) fn select(&self, mut given: Given) -> Given {
+        if !self.options.selector.is_limited() {
+            return given;
+        }
+        match &mut given {
+            Given::Event(sourced) => {
+                let event = &mut sourced.event;
+                let is_own_report =
+                    event.kind == EventKind::Collector && event.actor_id == self.spool.sender().to_string();
+                if is_own_report {
+                    if let Some(gap) = Gap::of(event) {
+                        // The source has counted the events of all containers.
+                        event.attributes = Gap { events: None, ..gap }.attributes();
+                    } else if let Some(engine) = EngineReport::of(event) {
+                        let selector = self.options.selector.statement();
+                        event.attributes = EngineReport { selector, ..engine }.attributes();
+                    }
+                // A Swarm service's events have no labels that would say whose it is.
+                } else if event.kind != EventKind::Container
+                    || !self.is_selected(&event.actor_id, Some(&event.attributes))
+                {
+                    // The fingerprint proves after a restart that no event was missed.
+                    return Given::LeftOut(LeftOut::of(sourced.print));
+                }
+            }
+            Given::Inventory(asked) => {
+                let inventory = &mut asked.inventory;
+                inventory.services = None;
+                inventory
+                    .containers
+                    .retain(|(id, seen)| self.is_selected(id, seen.as_ref().map(|seen| &seen.labels)));
+            }
+            Given::LeftOut(_) => {}
+        }
+        given
+    }
+
+    /// A container that is on the ledger stays selected until it is removed. Otherwise its run would never end.
+    fn is_selected(&self, id: &str, labels: Option<&Labels>) -> bool {
+        self.spool.recorded().container(id).is_some()
+            || labels.is_some_and(|labels| self.options.selector.selects(labels))
+    }
+}

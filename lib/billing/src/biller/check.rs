@@ -1,0 +1,137 @@
+//! Finds what an issuer probably does not intend: a line that matches nothing, and containers that another tariff bills too.
+
+use super::{Biller, View};
+use crate::coverage::Coverage;
+use crate::error::BillingError;
+use crate::lines::{Ran, Scope, scopes};
+use crate::record::{Record, TariffName};
+use crate::statement::Statement;
+use crate::terms::Terms;
+use e2l_reader::{End, Interval, Key, Source};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a check of a tariff has found.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Findings {
+    /// The names of the lines that match no container.
+    pub unmatched_lines: BTreeSet<String>,
+    /// Other tariffs that bill some of the same containers at the same time, with the ids and names of those containers.
+    pub overlaps: BTreeMap<TariffName, BTreeMap<String, String>>,
+    /// Services that the tariff selects without a project, each with the projects that have one, if these are several.
+    pub shared_services: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl<S: Source> Biller<'_, S> {
+    /// Checks a version that is not agreed yet against the containers that were recorded up to a height. `others` are the issuer's other tariffs.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn check_version(
+        &self,
+        terms: &Terms,
+        height: u64,
+        others: &Coverage,
+    ) -> Result<Findings, BillingError<S::Error>> {
+        let view = View {
+            height,
+            excluded: BTreeSet::new(),
+        };
+        self.findings(
+            std::slice::from_ref(terms),
+            Interval::new(terms.from, i64::MAX),
+            &view,
+            others,
+        )
+        .await
+    }
+
+    /// Checks the time that a statement bills. `others` are the issuer's other tariffs.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn check_statement(
+        &self,
+        record: &Record,
+        statement: &Statement,
+        others: &Coverage,
+    ) -> Result<Findings, BillingError<S::Error>> {
+        let (versions, view) = (
+            self.versions(record, statement.number)?,
+            View::new(record, statement.height),
+        );
+        self.findings(
+            &versions,
+            statement.time().unwrap_or(Interval::new(0, 0)),
+            &view,
+            others,
+        )
+        .await
+    }
+
+    async fn findings(
+        &self,
+        versions: &[Terms],
+        time: Interval,
+        view: &View,
+        others: &Coverage,
+    ) -> Result<Findings, BillingError<S::Error>> {
+        let read = self.read(versions, view).await?;
+        let (book, mut findings) = (self.book(versions, &read, view.height), Findings::default());
+        for scope in scopes(versions, time) {
+            for line in &scope.terms.lines {
+                let mut is_matched = false;
+                for ran in book.recorded_for(scope) {
+                    let billed = book.billed(ran, scope, line);
+                    // A new version is meant for containers to come, so earlier ones show that its line can match.
+                    is_matched |= !billed.is_empty() && time.to == i64::MAX;
+                    let runs = Vec::from_iter(running_within(ran, &billed, time));
+                    if !runs.is_empty() {
+                        is_matched = true;
+                        findings.note(ran, scope, &runs, others);
+                    }
+                }
+                findings
+                    .unmatched_lines
+                    .extend((!is_matched).then(|| line.rate.name.clone()));
+            }
+        }
+        findings.shared_services.retain(|_, projects| projects.len() > 1);
+        Ok(findings)
+    }
+}
+
+/// When a container ran within some times. If `checked` has no end, an open run goes on for ever.
+fn running_within(ran: &Ran<'_>, times: &[Interval], checked: Interval) -> impl Iterator<Item = Interval> {
+    let runs = ran
+        .life
+        .runs
+        .iter()
+        .map(move |run| match run.end == End::Open && checked.to == i64::MAX {
+            true => Interval::new(run.time.from, i64::MAX),
+            false => run.time,
+        });
+    runs.flat_map(|run| times.iter().filter_map(move |time| time.common(run)))
+}
+
+impl Findings {
+    /// Notes a container that a version bills for these runs.
+    fn note(&mut self, ran: &Ran<'_>, scope: Scope<'_>, runs: &[Interval], others: &Coverage) {
+        let container = ran.container;
+        for (other, times) in others.billing(container, ran.watch, scope.time) {
+            if runs.iter().any(|run| run.common_with(&times).next().is_some()) {
+                let both = self.overlaps.entry(other.clone()).or_default();
+                both.insert(container.id.clone(), container.name().to_owned());
+            }
+        }
+        let placement = container.placement();
+        let services = scope
+            .terms
+            .containers
+            .iter()
+            .filter(|filter| filter.key == Key::Service);
+        for filter in services.filter(|filter| placement.service == Some(&filter.value)) {
+            let projects = self.shared_services.entry(filter.value.clone()).or_default();
+            projects.insert(placement.project.unwrap_or("-").to_owned());
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! When a tariff's selectors match a container. A label selects only on the days on which the actors had agreed on it.
+
+use crate::terms::{Priced, Terms};
+use e2l_ledger::event::labels::is_always_recorded;
+use e2l_ledger::proof::Anchor;
+use e2l_reader::{Filter, Interval, Key, label_days, merged};
+use std::collections::BTreeMap;
+
+/// The days on which each label of some tariffs selects.
+pub struct LabelDays(BTreeMap<String, Vec<Interval>>);
+
+impl LabelDays {
+    /// For all labels of these versions, by the configurations up to a height.
+    pub fn of(versions: &[Terms], anchor: &Anchor, height: u64) -> Self {
+        let mut days = BTreeMap::new();
+        for terms in versions {
+            for filter in terms
+                .containers
+                .iter()
+                .chain(terms.lines.iter().flat_map(|line| &line.of))
+            {
+                if let Key::Label(key) = &filter.key {
+                    days.entry(key.clone())
+                        .or_insert_with(|| label_days(anchor, key, height));
+                }
+            }
+        }
+        Self(days)
+    }
+
+    /// The parts of `time` in which a line bills a container, ascending. `holds` says whether a selector matches it.
+    pub fn billed(
+        &self,
+        terms: &Terms,
+        line: &Priced,
+        time: Interval,
+        holds: impl Fn(&Filter) -> bool,
+    ) -> Vec<Interval> {
+        if line.of.as_ref().is_some_and(|filter| !holds(filter)) {
+            return Vec::new();
+        }
+        let matching = terms.containers.iter().filter(|filter| holds(filter));
+        let selected = merged(matching.flat_map(|filter| self.within(filter, time)).collect());
+        // A line only narrows, so it needs no list of containers: it can use a label that is recorded without an agreement.
+        let narrowing = line
+            .of
+            .as_ref()
+            .filter(|of| !matches!(&of.key, Key::Label(key) if is_always_recorded(key)));
+        match narrowing {
+            Some(of) => selected
+                .into_iter()
+                .flat_map(|part| self.within(of, part))
+                .collect(),
+            None => selected,
+        }
+    }
+
+    /// The parts of a time in which a selector counts.
+    fn within(&self, filter: &Filter, time: Interval) -> Vec<Interval> {
+        match &filter.key {
+            Key::Label(key) => self
+                .0
+                .get(key)
+                .into_iter()
+                .flatten()
+                .filter_map(|days| days.common(time))
+                .collect(),
+            _ => vec![time],
+        }
+    }
+}

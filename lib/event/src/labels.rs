@@ -1,0 +1,179 @@
+//! Which labels are recorded, and what they say about where a container belongs (docs/spec/event.md, "Labels").
+
+/// Prefix of the collector's own attributes. No label and no component can set them.
+pub const RESERVED: &str = "event2ledger.";
+/// Longest key of a recorded label, bytes.
+pub const MAX_KEY: usize = 128;
+/// Longest value of a recorded attribute, bytes.
+pub const MAX_VALUE: usize = 512;
+/// The inferred action that records a container's labels again, after the actors have agreed on other keys.
+pub const RELABEL_ACTION: &str = "labels";
+
+/// Name of a Compose project.
+pub const COMPOSE_PROJECT: &str = "com.docker.compose.project";
+/// Name of a Compose service.
+pub const COMPOSE_SERVICE: &str = "com.docker.compose.service";
+/// Name of a Swarm stack.
+pub const STACK: &str = "com.docker.stack.namespace";
+/// Name of a Swarm service: `STACK_SERVICE` within a stack.
+pub const SWARM_SERVICE: &str = "com.docker.swarm.service.name";
+/// Id of a Swarm service.
+pub const SWARM_SERVICE_ID: &str = "com.docker.swarm.service.id";
+/// Id of a Swarm task.
+pub const SWARM_TASK_ID: &str = "com.docker.swarm.task.id";
+/// Id of a Swarm node.
+pub const SWARM_NODE_ID: &str = "com.docker.swarm.node.id";
+
+/// The labels from which a [`Placement`] follows.
+pub const PLACEMENT: [&str; 4] = [COMPOSE_PROJECT, COMPOSE_SERVICE, STACK, SWARM_SERVICE];
+
+/// Further labels of orchestrators that every network records.
+const ORCHESTRATORS: [&str; 11] = [
+    "com.docker.compose.container-number",
+    "com.docker.compose.oneoff",
+    SWARM_NODE_ID,
+    SWARM_SERVICE_ID,
+    SWARM_TASK_ID,
+    "com.docker.swarm.task.name",
+    "io.cri-containerd.kind",
+    "io.kubernetes.container.name",
+    "io.kubernetes.pod.name",
+    "io.kubernetes.pod.namespace",
+    "io.kubernetes.pod.uid",
+];
+
+/// Attributes that container engines put beside a container's labels.
+const ENGINE_ATTRIBUTES: [&str; 12] = [
+    "name",
+    "image",
+    "containerExitCode",
+    "execDuration",
+    "execID",
+    "exitCode",
+    "namespace",
+    "oldName",
+    "pid",
+    "podId",
+    "runtime",
+    "signal",
+];
+
+/// Whether an attribute is a label, and not the container engine's or the collector's own.
+pub fn is_label(name: &str) -> bool {
+    !ENGINE_ATTRIBUTES.contains(&name) && !name.starts_with(RESERVED)
+}
+
+/// Whether every network records this attribute, whatever its actors have agreed on.
+pub fn is_always_recorded(name: &str) -> bool {
+    !is_label(name) || PLACEMENT.contains(&name) || ORCHESTRATORS.contains(&name)
+}
+
+/// Whether a network's list of labels covers an attribute. An entry is a key, or a prefix of labels followed by `*`.
+pub fn is_agreed<'a>(list: impl IntoIterator<Item = &'a String>, name: &str) -> bool {
+    list.into_iter().any(|entry| match entry.strip_suffix('*') {
+        Some(prefix) => name.starts_with(prefix) && name.len() <= MAX_KEY && is_label(name),
+        None => entry == name,
+    })
+}
+
+/// The project and the service that a container belongs to.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Placement<'a> {
+    /// Its Swarm stack or Compose project.
+    pub project: Option<&'a str>,
+    /// Its Swarm or Compose service, as the project's file names it: `db`.
+    pub service: Option<&'a str>,
+    /// The name of its service in the Swarm: `shop_db`.
+    pub swarm_service: Option<&'a str>,
+}
+
+impl<'a> Placement<'a> {
+    /// Reads a container's labels. A Swarm task belongs to its stack, whatever Compose's labels say.
+    pub fn of(label: impl Fn(&str) -> Option<&'a str>) -> Self {
+        let label = |key| label(key).filter(|value| !value.is_empty());
+        let Some(name) = label(SWARM_SERVICE) else {
+            return Self {
+                project: label(COMPOSE_PROJECT),
+                service: label(COMPOSE_SERVICE),
+                swarm_service: None,
+            };
+        };
+        let project = label(STACK);
+        let short = project.and_then(|stack| name.strip_prefix(stack)?.strip_prefix('_'));
+        Self {
+            project,
+            service: short.filter(|short| !short.is_empty()).or(Some(name)),
+            swarm_service: Some(name),
+        }
+    }
+
+    /// The service's name with its project, such as `shop/db`. Two projects may both have a `db`.
+    pub fn qualified_service(self) -> Option<String> {
+        let service = self.service?;
+        Some(
+            self.project
+                .map_or_else(|| service.to_owned(), |project| format!("{project}/{service}")),
+        )
+    }
+
+    /// Whether the container belongs to a service: `shop/db`, `db` in any project, or the Swarm's name `shop_db`.
+    pub fn is_service(self, name: &str) -> bool {
+        match name.rsplit_once('/') {
+            Some((project, service)) => (self.project, self.service) == (Some(project), Some(service)),
+            None => self.service == Some(name) || self.swarm_service == Some(name),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn placed(labels: &[(&str, &'static str)]) -> Placement<'static> {
+        Placement::of(|key| {
+            labels
+                .iter()
+                .find(|(name, _)| *name == key)
+                .map(|(_, value)| *value)
+        })
+    }
+
+    #[test]
+    fn a_compose_service_is_a_service_of_its_project() {
+        let db = placed(&[(COMPOSE_PROJECT, "shop"), (COMPOSE_SERVICE, "db")]);
+        assert_eq!(db.qualified_service().unwrap(), "shop/db");
+        assert!(db.is_service("db") && db.is_service("shop/db"));
+        assert!(!db.is_service("blog/db") && !db.is_service("shop_db"));
+    }
+
+    #[test]
+    fn a_swarm_task_belongs_to_its_stack_and_not_to_a_compose_project() {
+        let built_by = [(COMPOSE_PROJECT, "alpha"), (COMPOSE_SERVICE, "app")];
+        let task = placed(&[
+            built_by[0],
+            built_by[1],
+            (STACK, "beta"),
+            (SWARM_SERVICE, "beta_web"),
+        ]);
+        assert_eq!(task.qualified_service().unwrap(), "beta/web");
+        assert!(
+            ["web", "beta/web", "beta_web"]
+                .iter()
+                .all(|name| task.is_service(name))
+        );
+        assert!(!task.is_service("app"));
+        let alone = placed(&[built_by[0], built_by[1], (SWARM_SERVICE, "web")]);
+        assert_eq!(
+            (alone.project, alone.qualified_service().unwrap()),
+            (None, "web".to_owned())
+        );
+    }
+
+    #[test]
+    fn a_list_has_keys_and_prefixes() {
+        let list = ["customer".to_owned(), "com.example.*".to_owned()];
+        assert!(is_agreed(&list, "customer") && is_agreed(&list, "com.example.team"));
+        assert!(!is_agreed(&list, "customer.email") && !is_agreed(&list, "com.examples"));
+        assert!(!is_agreed(&["*".to_owned()], "exitCode"));
+    }
+}

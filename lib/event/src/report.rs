@@ -1,0 +1,343 @@
+//! What a collector reports about its own observation: gaps, heartbeats, inventories and its container engine.
+//!
+//! A report is an event of kind `collector`, with one attribute for each field (docs/spec/event.md, "Reports"). Collectors write these
+//! types and readers read them. An attribute that is missing or malformed reads as `None`, or as an empty list. Times are nanoseconds
+//! since the Unix epoch.
+
+use crate::event::{Event, EventKind};
+use borsh::{BorshDeserialize, BorshSerialize};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::Range;
+use std::str::FromStr;
+
+/// A field of a report, as the text of an attribute.
+trait Field {
+    fn read(text: Option<&str>) -> Self;
+    /// `None` if the attribute is omitted.
+    fn write(&self) -> Option<String>;
+}
+
+impl<T: FromStr + ToString> Field for Option<T> {
+    fn read(text: Option<&str>) -> Self {
+        text.filter(|text| !text.is_empty())?.parse().ok()
+    }
+
+    fn write(&self) -> Option<String> {
+        self.as_ref().map(T::to_string)
+    }
+}
+
+/// The items of a list are separated by spaces.
+impl<T: FromStr + ToString> Field for Vec<T> {
+    fn read(text: Option<&str>) -> Self {
+        let items = text.unwrap_or_default().split_ascii_whitespace();
+        items.filter_map(|item| item.parse().ok()).collect()
+    }
+
+    fn write(&self) -> Option<String> {
+        (!self.is_empty()).then(|| Vec::from_iter(self.iter().map(T::to_string)).join(" "))
+    }
+}
+
+/// Defines a report. Each field's name is that of its attribute.
+macro_rules! report {
+    ($(#[$doc:meta])* $name:ident = $action:literal { $($(#[$field_doc:meta])* $field:ident: $type:ty,)* }) => {
+        $(#[$doc])*
+        #[derive(Debug, Clone, Default, PartialEq, Eq)]
+        pub struct $name {
+            $($(#[$field_doc])* pub $field: $type,)*
+        }
+
+        impl $name {
+            /// The action of its events.
+            pub const ACTION: &str = $action;
+
+            /// Reads an event; `None` if it is of another kind or action.
+            pub fn of(event: &Event) -> Option<Self> {
+                let is_report = event.kind == EventKind::Collector && event.action == Self::ACTION;
+                is_report.then(|| Self::from_attributes(&event.attributes))
+            }
+
+            /// Reads the attributes of its event.
+            pub fn from_attributes(attributes: &BTreeMap<String, String>) -> Self {
+                Self {
+                    $($field: Field::read(attributes.get(stringify!($field)).map(String::as_str)),)*
+                }
+            }
+
+            /// The attributes of its event.
+            pub fn attributes(&self) -> BTreeMap<String, String> {
+                let fields = [$((stringify!($field), self.$field.write())),*];
+                fields.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))).collect()
+            }
+        }
+    };
+}
+
+report! {
+    /// Events may be missing: of the container or service that the event names, or else of all that the collector watches.
+    Gap = "gap" {
+        /// What happened. Usage and bills depend on it.
+        kind: Option<GapKind>,
+        /// A sentence for people. Nothing depends on it.
+        reason: Option<String>,
+        /// Start of the interval.
+        from: Option<i64>,
+        /// Its end.
+        to: Option<i64>,
+        /// How many events are affected.
+        events: Option<u64>,
+        /// The action of the one event that the gap replaces.
+        action: Option<String>,
+    }
+}
+
+impl Gap {
+    /// Its kind. An unknown one counts as [`GapKind::Unread`].
+    pub fn kind(&self) -> GapKind {
+        self.kind.unwrap_or(GapKind::Unread)
+    }
+
+    /// Its interval, if it has both ends.
+    pub fn time(&self) -> Option<Range<i64>> {
+        Some(self.from?..self.to?)
+    }
+
+    /// The interval in which events may be lost.
+    pub fn lost_time(&self) -> Option<Range<i64>> {
+        self.time().filter(|_| self.kind() != GapKind::Delayed)
+    }
+}
+
+/// Why a collector records a [`Gap`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
+pub enum GapKind {
+    /// The collector did not get events from its container engine.
+    Unread,
+    /// It read events, and had no room for them.
+    Dropped,
+    /// It has lost its spool, and no longer knows which containers ran.
+    Reset,
+    /// The ledger did not accept events.
+    Rejected,
+    /// Events were held up, and none was lost.
+    Delayed,
+}
+
+impl GapKind {
+    const ALL: [Self; 5] = [
+        Self::Unread,
+        Self::Dropped,
+        Self::Reset,
+        Self::Rejected,
+        Self::Delayed,
+    ];
+
+    /// The word on the ledger and in statements.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Unread => "unread",
+            Self::Dropped => "dropped",
+            Self::Reset => "reset",
+            Self::Rejected => "rejected",
+            Self::Delayed => "delayed",
+        }
+    }
+}
+
+impl fmt::Display for GapKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl FromStr for GapKind {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        Self::ALL.into_iter().find(|kind| kind.as_str() == text).ok_or(())
+    }
+}
+
+report! {
+    /// The collector is alive. Counts begin at its start.
+    Heartbeat = "heartbeat" {
+        /// Seconds until the next heartbeat; 0 if none is promised.
+        every_s: Option<u64>,
+        /// When the collector was started.
+        started_nano: Option<i64>,
+        /// Its release.
+        version: Option<String>,
+        /// Where it reads events.
+        source: Option<String>,
+        /// The containers to which it is limited, such as `project=shop`.
+        selector: Option<String>,
+        /// Digest of the component that it records by, or `built in`.
+        component: Option<String>,
+        /// BLAKE3 of its executable.
+        executable: Option<String>,
+        /// What keeps it from recording everything, for people.
+        troubles: Option<String>,
+        /// Events that are not final yet.
+        spooled: Option<u64>,
+        /// Age of the oldest of them, milliseconds.
+        lag_ms: Option<i64>,
+        /// How far the container engine's clock is ahead, milliseconds.
+        engine_ahead_ms: Option<i64>,
+        /// How far the leader's clock is ahead, milliseconds.
+        peers_ahead_ms: Option<i64>,
+        /// Gaps that it has recorded.
+        gaps: Option<u64>,
+        /// Events that it has inferred.
+        inferred: Option<u64>,
+        /// Up to when its record of every known container is complete, apart from gaps.
+        watched_nano: Option<i64>,
+        /// When its certificate ends, Unix seconds; only once renewal is due.
+        certificate_expires: Option<i64>,
+        /// The runs that it cannot confirm.
+        unconfirmed: Vec<UnconfirmedRun>,
+    }
+}
+
+report! {
+    /// One part of the list of the containers that have a process.
+    Inventory = "inventory" {
+        /// The containers of this part.
+        containers: Vec<RunningContainer>,
+        /// The ids of those that are paused, in the first inventory after the collector's start.
+        paused: Vec<String>,
+        /// The same in later inventories, which readers may skip.
+        still_paused: Vec<String>,
+        /// Number of this part, from 1.
+        part: Option<u64>,
+        /// How many parts there are.
+        parts: Option<u64>,
+        /// Containers in all parts.
+        alive: Option<u64>,
+        /// Containers that changed during the comparison.
+        unsettled: Option<u64>,
+        /// Seconds until the next inventory.
+        every_s: Option<u64>,
+        /// The runs that the collector cannot confirm.
+        unconfirmed: Vec<UnconfirmedRun>,
+    }
+}
+
+report! {
+    /// The container engine that a collector reads, as that engine describes itself.
+    EngineReport = "engine" {
+        /// `Docker Engine`, `Podman Engine` or `containerd`.
+        name: Option<String>,
+        /// Its version.
+        version: Option<String>,
+        /// The version of its API.
+        api: Option<String>,
+        /// Where the collector reaches it.
+        address: Option<String>,
+        /// Its own id.
+        engine_id: Option<String>,
+        /// Its host's name.
+        host: Option<String>,
+        /// Its id as a Swarm node.
+        swarm_node: Option<String>,
+        /// Its host's CPUs.
+        cpus: Option<u64>,
+        /// Its host's memory, bytes.
+        memory: Option<u64>,
+        /// The containers to which the collector is limited, such as `project=shop`.
+        selector: Option<String>,
+    }
+}
+
+/// A container in an [`Inventory`]. In text: `ID@STARTED`, or `ID`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RunningContainer {
+    /// Its id.
+    pub id: String,
+    /// When its process started, if that is known.
+    pub started_nano: Option<i64>,
+}
+
+impl fmt::Display for RunningContainer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.id)?;
+        self.started_nano.map_or(Ok(()), |nano| write!(f, "@{nano}"))
+    }
+}
+
+impl FromStr for RunningContainer {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let (id, started) = text.split_once('@').unwrap_or((text, ""));
+        Ok(Self {
+            id: id.to_owned(),
+            started_nano: started.parse().ok(),
+        })
+    }
+}
+
+/// An open run whose end the collector may have missed. In text: `SINCE:ID`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnconfirmedRun {
+    /// When the container was last known to run.
+    pub since_nano: i64,
+    /// Its id, or [`OTHERS`](Self::OTHERS).
+    pub id: String,
+}
+
+impl UnconfirmedRun {
+    /// The id that stands for all containers which the list does not name.
+    pub const OTHERS: &str = "*";
+}
+
+impl fmt::Display for UnconfirmedRun {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.since_nano, self.id)
+    }
+}
+
+impl FromStr for UnconfirmedRun {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let (since, id) = text.split_once(':').ok_or(())?;
+        Ok(Self {
+            since_nano: since.parse().map_err(drop)?,
+            id: id.to_owned(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn attributes(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
+        pairs
+            .iter()
+            .map(|(name, text)| ((*name).to_owned(), (*text).to_owned()))
+            .collect()
+    }
+
+    #[test]
+    fn an_inventory_is_written_as_it_is_read() {
+        let written = attributes(&[("containers", "a@5 b"), ("part", "1"), ("unconfirmed", "3:a 4:*")]);
+        let inventory = Inventory::from_attributes(&written);
+        assert_eq!(inventory.containers[0].started_nano, Some(5));
+        assert_eq!(inventory.unconfirmed[1].id, UnconfirmedRun::OTHERS);
+        assert_eq!(inventory.attributes(), written);
+    }
+
+    #[test]
+    fn the_kind_of_a_gap_decides_and_not_its_reason() {
+        let lost_time = |kind, reason| {
+            let written = attributes(&[("kind", kind), ("reason", reason), ("from", "1"), ("to", "2")]);
+            Gap::from_attributes(&written).lost_time()
+        };
+        assert_eq!(lost_time("delayed", "die Platte war voll"), None);
+        assert_eq!(lost_time("dropped", "disk was full"), Some(1..2));
+        assert_eq!(lost_time("of a later release", ""), Some(1..2));
+    }
+}
