@@ -49,13 +49,13 @@ impl TryFrom<Vec<String>> for Selector {
     type Error = String;
 
     fn try_from(texts: Vec<String>) -> Result<Self, String> {
-        // A container can be renamed, so its name cannot decide who may see it.
+        // A container can be renamed, so its name cannot decide who may see it. Other projects may have a service of the same name.
         let filter = |text: &String| {
             let filter = Filter::parse(text).ok();
             filter
-                .filter(|filter| matches!(filter.key, Key::Project | Key::Service | Key::Label(_)))
+                .filter(|filter| matches!(filter.key, Key::Project | Key::Label(_)) || filter.key == Key::Service && filter.value.contains('/'))
                 .ok_or_else(|| {
-                    format!("`{text}` is not a selector: write project=NAME, service=NAME or label:KEY=VALUE")
+                    format!("`{text}` is not a selector: write project=NAME, service=PROJECT/NAME or label:KEY=VALUE")
                 })
         };
         let selector = Self(texts.iter().map(filter).collect::<Result<_, _>>()?);
@@ -85,10 +85,12 @@ mod tests {
         let selects = |key: &str, value: &str| selector.selects(&[(key.to_owned(), value.to_owned())].into());
         assert!(selects("com.docker.compose.project", "shop") && selects("customer", "acme"));
         assert!(!selects("com.docker.compose.project", "shop2") && !selects("name", "shop"));
-        assert!(
-            Selector::try_from(vec!["container=web".to_owned()])
-                .unwrap_err()
-                .contains("project=NAME")
-        );
+        for text in ["container=web", "service=db"] {
+            assert!(
+                Selector::try_from(vec![text.to_owned()])
+                    .unwrap_err()
+                    .contains("project=NAME")
+            );
+        }
     }
 }

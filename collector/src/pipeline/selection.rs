@@ -3,6 +3,7 @@
 use super::Pipeline;
 use crate::labels::Labels;
 use crate::source::{Given, LeftOut};
+use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_ledger::event::EventKind;
 use e2l_ledger::event::report::{EngineReport, Gap};
 
@@ -46,8 +47,11 @@ impl Pipeline {
     }
 
     /// A container that is on the ledger stays selected until it is removed. Otherwise its run would never end.
+    /// Labels that may be an image's select nothing. A later comparison finds that container.
     fn is_selected(&self, id: &str, labels: Option<&Labels>) -> bool {
         self.spool.recorded().container(id).is_some()
-            || labels.is_some_and(|labels| self.options.selector.selects(labels))
+            || labels.is_some_and(|labels| {
+                !labels.contains_key(IMAGE_LABELS) && self.options.selector.selects(labels)
+            })
     }
 }

@@ -19,6 +19,7 @@ pub use inventory::{Inspected, InspectedService, Inventory, Phase, RunMark};
 pub use known::{Container, Known, Limits};
 pub use watched::narrow_gap;
 
+use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use known::is_of_containerd;
@@ -87,6 +88,8 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             .as_ref()
             .zip(entry)
             .filter(|(_, entry)| entry.labels_from != context.labels_from)
+            // Otherwise its image's labels would become its own.
+            .filter(|(seen, _)| !seen.labels.contains_key(IMAGE_LABELS))
         {
             let what = (RELABEL_ACTION, context.now_nano);
             plan.events.push(wording::of_container(

@@ -2,6 +2,7 @@
 
 use super::Given;
 use crate::labels::{Labels, remove_inherited};
+use crate::stats::SharedStats;
 use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_ledger::event::EventKind;
 use std::collections::HashMap;
@@ -16,6 +17,8 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const PAUSE_FACTOR: u32 = 10;
 /// Most containers whose images' labels are cached.
 const MOST_CACHED: usize = 16_384;
+/// The trouble while the last request has failed.
+const UNREAD: &str = "images' labels cannot be read";
 /// Events between the stage before and this one.
 pub const QUEUE: usize = 64;
 
@@ -46,12 +49,14 @@ pub struct ImageLabels<I> {
     of_container: HashMap<String, (String, Arc<Labels>)>,
     of_digest: HashMap<String, Arc<Labels>>,
     paused_until: Instant,
+    stats: SharedStats,
 }
 
 impl<I: Images> ImageLabels<I> {
     /// Nothing is cached yet.
-    pub fn new(images: I) -> Self {
+    pub fn new(images: I, stats: SharedStats) -> Self {
         Self {
+            stats,
             images,
             of_container: HashMap::new(),
             of_digest: HashMap::new(),
@@ -149,7 +154,9 @@ impl<I: Images> ImageLabels<I> {
             return None;
         }
         let answer = timeout(TIMEOUT, self.images.labels(image)).await;
-        match answer.unwrap_or_else(|late| Err(late.to_string())) {
+        let answer = answer.unwrap_or_else(|late| Err(late.to_string()));
+        self.stats.trouble(UNREAD, answer.is_err());
+        match answer {
             Ok(labels) => Some(labels),
             Err(error) => {
                 tracing::warn!(%error, "an image's labels cannot be read: they may be recorded as its container's own");

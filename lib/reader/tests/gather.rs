@@ -515,3 +515,31 @@ fn the_newest_entries_are_fetched_only_as_far_as_they_are_kept() {
     let asked = ledger.asked.lock().unwrap();
     assert!(asked[1..].iter().all(|(_, from)| *from >= 244), "{asked:?}");
 }
+
+#[test]
+fn labels_that_are_recorded_later_move_no_container_into_a_project() {
+    let mut life = minute(0, 0);
+    let mut later = Event {
+        action: "labels".to_owned(),
+        ..life[0].clone()
+    };
+    let added = [
+        ("event2ledger.labels_from", "5"),
+        ("com.docker.stack.namespace", "other"),
+        ("team", "red"),
+    ];
+    later
+        .attributes
+        .extend(added.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    life.insert(2, later);
+    let mut ledger = Ledger::default();
+    life.iter().for_each(|event| ledger.record("c1", event));
+    let verifier = verifier(&ledger);
+    let gatherer = Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {});
+    let gathered = futures::executor::block_on(gatherer.gather(asked(0, None))).unwrap();
+    let container = &gathered.containers[0];
+    assert_eq!(
+        (container.placement().project, container.attribute("team")),
+        (None, Some("red"))
+    );
+}

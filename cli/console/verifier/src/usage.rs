@@ -51,7 +51,8 @@ fn gaps(gathered: &Gathered, period: Interval) -> Value {
     let latest = latest.into_vec().into_iter();
     let latest = latest.map(|(recorder, time, why)| json!({ "collector": recorder.to_string(), "time": between(time), "why": why }));
     let unlisted = Vec::from_iter(gathered.without_inventory.iter().map(ToString::to_string));
-    json!({ "count": count, "latest": latest.collect::<Vec<_>>(), "without_inventory": unlisted })
+    let limited = gathered.watches().filter_map(|(recorder, watch)| Some((recorder.to_string(), watch.selector()?)));
+    json!({ "count": count, "latest": Vec::from_iter(latest), "without_inventory": unlisted, "limited": Vec::from_iter(limited) })
 }
 
 /// The last collector to begin recording, if that was after the period's beginning.

@@ -122,7 +122,12 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
             "`e2l collectors` shows the whole names of all collectors",
         ));
     }
-    if let Some(filter) = args.of.as_ref().filter(|_| gathered.is_empty()) {
+    // Nothing is proven while quiet containers may be missing.
+    if let Some(filter) = args
+        .of
+        .as_ref()
+        .filter(|_| gathered.is_empty() && gathered.without_inventory.is_empty())
+    {
         let by = recorded_by.map_or_else(String::new, |by| format!(" by {by}"));
         return Err(nothing((filter, &by), &gathered, args.no_verify));
     }

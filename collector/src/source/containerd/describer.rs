@@ -166,10 +166,7 @@ mod tests {
         };
         let expected = [
             ("image", "docker.io/library/x:1"),
-            ("label:event2ledger.run", "1"),
-            ("label:exitCode", "0"),
-            ("label:image", "fake"),
-            ("label:namespace", "other"),
+            ("event2ledger.labels_left_out", "4"),
             ("runtime", "io.containerd.runc.v2"),
             ("team", "a"),
         ];

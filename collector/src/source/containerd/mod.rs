@@ -139,11 +139,13 @@ impl Source for ContainerdSource {
                 read_nano: resume.read_nano.unwrap_or(resume.floor_nano),
                 identity: None,
                 epoch,
-                stats: self.stats,
+                stats: self.stats.clone(),
             };
             let mut tasks = JoinSet::new();
             let (described, to_clean) = mpsc::channel(QUEUE);
-            tasks.spawn(ImageLabels::new(ContainerdImages(self.socket.clone())).run(to_clean, events));
+            tasks.spawn(
+                ImageLabels::new(ContainerdImages(self.socket.clone()), self.stats).run(to_clean, events),
+            );
             tasks.spawn(pass_on(Describer::new(self.socket), outlet, described));
             tasks.spawn(reader.run());
             tasks.spawn(inspector.run());

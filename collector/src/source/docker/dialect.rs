@@ -102,7 +102,7 @@ mod tests {
             let event = Dialect::Podman.translate(event("container", action));
             let event = event.normalise(1).unwrap().unwrap();
             let own = event.attributes.get("event2ledger.action").cloned();
-            assert_eq!(event.attributes["label:event2ledger.action"], "x");
+            assert!(!event.attributes.values().any(|value| value == "x"));
             (event.action, own)
         };
         let translated = |word: &str, own: &str| (word.to_owned(), Some(own.to_owned()));

@@ -213,7 +213,7 @@ impl Source for DockerSource {
                 unknown: unknown.clone(),
             };
             let probes = (!self.options.record_probes).then(|| Probes::new(self.stats.clone()));
-            tasks.spawn(ImageLabels::new(images).run(to_clean, events));
+            tasks.spawn(ImageLabels::new(images, self.stats.clone()).run(to_clean, events));
             tasks.spawn(enrichment::run(engine, unknown, probes, outlet, enriched));
             tasks.spawn(reader.run());
             tasks.spawn(inspector.run());

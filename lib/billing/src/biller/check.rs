@@ -7,6 +7,7 @@ use crate::lines::{Ran, Scope, scopes};
 use crate::record::{Record, TariffName};
 use crate::statement::Statement;
 use crate::terms::Terms;
+use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_reader::{End, Interval, Key, Source};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,6 +18,8 @@ pub struct Findings {
     pub unmatched_lines: BTreeSet<String>,
     /// Other tariffs that bill some of the same containers at the same time, with the ids and names of those containers.
     pub overlaps: BTreeMap<TariffName, BTreeMap<String, String>>,
+    /// The names of billed containers whose labels may be their image's, because the collector could not read that image.
+    pub unread_images: BTreeSet<String>,
     /// Services that the tariff selects without a project, each with the projects that have one, if these are several.
     pub shared_services: BTreeMap<String, BTreeSet<String>>,
 }
@@ -123,6 +126,11 @@ impl Findings {
                 both.insert(container.id.clone(), container.name().to_owned());
             }
         }
+        self.unread_images.extend(
+            container
+                .attribute(IMAGE_LABELS)
+                .map(|_| container.name().to_owned()),
+        );
         let placement = container.placement();
         let services = scope
             .terms

@@ -44,7 +44,7 @@ impl<'a, S: Source> Biller<'a, S> {
         view: &View,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
         let gatherer = self.gatherer(view.height, &view.excluded);
-        let mut read: Vec<Gathered> = Vec::new();
+        let (mut read, memory) = (Vec::new(), self.verifier.memory());
         let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
         for terms in versions {
             self.check_recorder(terms)?;
@@ -60,7 +60,11 @@ impl<'a, S: Source> Biller<'a, S> {
                     recorded_by: Some(recorded_by),
                     sum_by: None,
                 };
-                read.push(gatherer.gather(question).await.map_err(BillingError::Source)?);
+                let gathered = gatherer.gather(question).await.map_err(BillingError::Source)?;
+                memory
+                    .charge(gathered.size())
+                    .map_err(|error| BillingError::Source(error.into()))?;
+                read.push(gathered);
             }
         }
         Ok(read)

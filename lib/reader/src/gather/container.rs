@@ -9,7 +9,7 @@ use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
 use e2l_ledger::Digest;
 use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT};
-use e2l_ledger::event::labels::{Placement, RESERVED};
+use e2l_ledger::event::labels::{Placement, RESERVED, is_always_recorded};
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
@@ -116,6 +116,7 @@ impl Container {
         } else if event.attributes.contains_key(LABELS_FROM) {
             // A label that is known keeps its value, also after the actors have dropped it: earlier days are billed by it.
             let mut all = event.attributes.clone();
+            all.retain(|name, _| !is_always_recorded(name));
             all.extend(
                 self.described
                     .iter()

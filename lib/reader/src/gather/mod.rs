@@ -150,6 +150,11 @@ impl Gathered {
         compared_life(&recordings.map(|one| (one, self.watch(one))).collect::<Vec<_>>())
     }
 
+    /// Bytes of memory that its containers take, estimated.
+    pub fn size(&self) -> u64 {
+        self.recordings().map(|(container, _)| container.size).sum()
+    }
+
     /// Whether there is nothing.
     pub fn is_empty(&self) -> bool {
         self.containers.is_empty() && self.sum.is_empty()

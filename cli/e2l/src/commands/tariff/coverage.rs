@@ -142,17 +142,13 @@ fn warn(session: &Session, findings: &Findings, when: &str) {
         ));
     }
     for (other, containers) in &findings.overlaps {
-        let mut names = Vec::from_iter(
-            containers
-                .values()
-                .take(NAMED)
-                .map(|name| sanitise(name).into_owned()),
-        );
-        names.extend((containers.len() > NAMED).then(|| format!("and {} more", containers.len() - NAMED)));
         session.warn(&format!(
             "{other} bills these containers as well, so they are paid for twice: {}",
-            names.join(", ")
+            some_of(containers.values())
         ));
+    }
+    if !findings.unread_images.is_empty() {
+        session.warn(&format!("the collector could not read the images of these containers, so an image's label may have selected them: {}", some_of(findings.unread_images.iter())));
     }
     for (service, projects) in &findings.shared_services {
         let (service, projects) = (
@@ -164,4 +160,12 @@ fn warn(session: &Session, findings: &Findings, when: &str) {
             projects.join(", ")
         ));
     }
+}
+
+/// The first few names, and how many follow.
+fn some_of<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
+    let more = names.len().saturating_sub(NAMED);
+    let mut shown = Vec::from_iter(names.take(NAMED).map(|name| sanitise(name).into_owned()));
+    shown.extend((more > 0).then(|| format!("and {more} more")));
+    shown.join(", ")
 }
