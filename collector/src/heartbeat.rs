@@ -69,7 +69,7 @@ impl Heartbeats {
             lag_ms: Some(stats.lag_nano(now_nano) / 1_000_000),
             peers_ahead_ms: Some(stats.peers_ahead_ms),
             spooled: Some(stats.spooled),
-            troubles: Some(self.troubles.say(now, is_regular)),
+            troubles: Some(self.troubles.say(now, is_regular)).filter(|said| !said.is_empty()),
             certificate_expires: due.then_some(stats.certificate_expires),
             ..self.constant.clone()
         }

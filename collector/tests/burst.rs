@@ -46,7 +46,7 @@ async fn take(events: &mut mpsc::Receiver<Given>, count: usize) -> Vec<Event> {
 }
 
 fn numbers(events: &[Event]) -> Vec<usize> {
-    let numbers = events.iter().filter_map(|event| event.attributes.get("number"));
+    let numbers = events.iter().filter_map(|event| event.attributes.get("execID"));
     numbers.map(|number| number.parse().unwrap()).collect()
 }
 

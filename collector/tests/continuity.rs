@@ -2,7 +2,6 @@
 
 use crate::support::engine::{Engine, now_nano};
 use e2l_collector::SharedStats;
-use e2l_collector::fingerprint;
 use e2l_collector::source::{DockerSource, EngineOptions, Given, Resume, Source, SourceSpec, Sourced};
 use e2l_ledger::event::Observation;
 use std::time::Duration;
@@ -73,7 +72,7 @@ async fn a_gap_is_recorded_unless_the_engine_remembers_what_was_read_last() {
     );
     assert!(bound("to") > floor_nano, "{gap:?}");
 
-    let last = fingerprint(&forgotten[1].event);
+    let last = forgotten[1].print.unwrap();
     let next = engine.docker(&["create", &engine.image, "/bin/true"]);
     let known = until_created(&mut read(resume(Some(last))), &next).await;
     assert_eq!(known.len(), 1, "nothing is missing: {known:?}");

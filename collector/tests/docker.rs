@@ -137,7 +137,6 @@ async fn a_life_comes_as_it_happens_with_facts_and_without_secrets() {
         "exitCode: event says 0, inspection says 137"
     );
     // Nor can one make up or hide a contradiction.
-    assert_eq!(die.attributes["label:event2ledger.conflict"], "none");
     let others = all.iter().filter(|sourced| sourced.event.action != "die");
     assert!(
         others

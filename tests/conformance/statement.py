@@ -92,7 +92,7 @@ def main(directory):
     for name, told in containers.items():
         labels = told[0]["attributes"]
         if labels.get("com.docker.compose.project") == "shop":
-            lives[name] = (labels.get("com.docker.swarm.service.name"), runs(told))
+            lives[name] = (labels.get("com.docker.compose.service"), runs(told))
     since, until = nano(statement["since"]), nano(statement["until"])
     starts = [nano(tariff["from"]) for tariff in tariffs] + [until]
     expected = []

@@ -240,7 +240,7 @@ fn a_peer_with_another_signing_key_than_the_configuration_names_does_not_start()
     let file = members.home("provider", "peer").join(SIGNING_KEY_FILE);
     let right = file.with_extension("right");
     // At its first start, and at a later one.
-    for label in ["team", "project"] {
+    for label in ["team", "team*"] {
         std::fs::rename(&file, &right).unwrap();
         create_signing_key(&file).unwrap();
         let said = refusal(&mut network);

@@ -7,17 +7,9 @@ mod recordings;
 mod selectors;
 
 use crate::billing::TARIFF;
-use e2l_tests::{Network, PATIENCE, free_addresses, said, wait_until};
+use e2l_tests::{Network, PATIENCE, said, wait_until};
 use serde_json::Value;
 use std::collections::BTreeMap;
-
-/// A running network with one collector, whose actors have agreed on these labels.
-fn network_with(labels: &[&str]) -> Network {
-    let arguments = Vec::from_iter(labels.iter().flat_map(|label| ["--label", *label]));
-    let mut network = Network::laid_out(&free_addresses(), 1, &arguments);
-    network.start_peers();
-    network
-}
 
 /// Waits for so many events with an action, and returns them.
 fn wait_for(network: &Network, action: &str, count: usize) -> Vec<Value> {

@@ -129,7 +129,7 @@ fn an_export_is_audited_from_the_format_documents_alone() {
     assert_eq!(code, Some(0), "{said}");
     assert!(
         said.contains(
-            "8 blocks, 24 transactions, 0 changes of the configuration, 16 logs; the state made anew at each"
+            "8 blocks, 24 transactions, 0 changes of the configuration, 18 logs; the state made anew at each"
         ),
         "{said}"
     );

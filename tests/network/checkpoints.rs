@@ -91,7 +91,7 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
     assert_eq!(reader.with(&export).0, Some(0));
     overview_says(&network, &checkpoint, "verified · block 8");
     let (code, said) = reader.with(&["history", "nobody"]);
-    assert!(code == Some(1) && said.contains("(proven: "), "{said}");
+    assert!(code == Some(1) && said.contains(" proven: "), "{said}");
     let (code, said) = reader.with(&["audit"]);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(height_of(&path), 8);

@@ -234,7 +234,8 @@ fn an_event_that_the_component_fails_on_is_recorded_bare_and_marked() {
         match mark {
             Some((_, mark)) => assert_eq!(
                 (attributes.len(), attributes["event2ledger.component"].as_str()),
-                (1, Some(*mark)),
+                // The other one says that the event is synthetic.
+                (2, Some(*mark)),
                 "{event}"
             ),
             None => assert!(!hides(event) && event["action"] == "create", "{event}"),

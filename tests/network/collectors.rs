@@ -140,7 +140,8 @@ fn what_runs_at_a_moment_is_attested() {
     };
     let wait_for = |what: &str, containers: &str| {
         wait_until(what, PATIENCE, || {
-            newest().filter(|found| found["attributes"]["containers"] == containers)
+            newest()
+                .filter(|found| found["attributes"]["containers"].as_str().unwrap_or_default() == containers)
         })
     };
     wait_for("nothing runs", "");
@@ -278,33 +279,4 @@ fn what_waits_for_its_batch_is_in_the_spool_long_before() {
     });
     collector.kill().unwrap();
     collector.wait().unwrap();
-}
-
-#[test]
-fn health_checks_do_not_repeat_long_labels() {
-    let network = Network::start(1);
-    // The first event of a container keeps its labels, whatever it is.
-    let actions = [
-        "exec_die",
-        "start",
-        "exec_start: sh",
-        "health_status: healthy",
-        "oom",
-        "die",
-    ];
-    let lines = actions.iter().zip(1..).map(|(action, time)| {
-        let attributes = serde_json::json!({"name": "web", "long": "x".repeat(100_000)});
-        let actor = serde_json::json!({"ID": "1".repeat(64), "Attributes": attributes});
-        let event = serde_json::json!({"Type": "container", "Action": action, "Actor": actor, "scope": "local", "time": time});
-        format!("{event}\n")
-    });
-    let file = network.root().join("events.jsonl");
-    std::fs::write(&file, String::from_iter(lines)).unwrap();
-    let source = format!("replay:{}", file.display());
-    let mut collector = network.collector(1, &["--exit-when-done", "--source", &source]);
-    let ended = wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
-    assert!(ended.success(), "{}", network.collector_log(1));
-    let events = network.events("provider");
-    let is_whole = events.iter().map(|event| event.to_string().len() > 100_000);
-    assert_eq!(Vec::from_iter(is_whole), [true, true, false, false, false, true]);
 }

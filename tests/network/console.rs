@@ -66,7 +66,7 @@ fn shop() -> Scene {
     let mut scene = Scene::set();
     let labels = |service| {
         [
-            ("com.docker.swarm.service.name", service),
+            ("com.docker.compose.service", service),
             ("com.docker.compose.project", "shop"),
         ]
     };

@@ -1,6 +1,6 @@
 //! A real engine: what it emits is on all three ledgers once, in its order, as an independent recording has it.
 
-use e2l_tests::{Docker, Network, free_addresses, skip, wait_until};
+use e2l_tests::{Docker, Network, skip, wait_until};
 use serde_json::Value;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -18,8 +18,7 @@ fn containers_handled_by_hand_are_on_every_ledger() {
             "no Docker engine answers",
         );
     };
-    let mut network = Network::laid_out(&free_addresses(), 1, &["--label", "weird", "--label", "long"]);
-    network.start_peers();
+    let network = Network::with_labels(1, &["weird", "long"]);
     let recording = network.root().join("recording.jsonl");
     let file = std::fs::File::create(&recording).unwrap();
     let mut reference = Command::new("docker")

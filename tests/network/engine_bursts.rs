@@ -34,7 +34,7 @@ async fn all_are_on_the_ledger(network: &Network) {
         let events = network.events("user");
         let numbers = events
             .iter()
-            .filter_map(|event| event["attributes"]["number"].as_str());
+            .filter_map(|event| event["attributes"]["execID"].as_str());
         let numbers: Vec<usize> = numbers.map(|number| number.parse().unwrap()).collect();
         numbers.contains(&(EVENTS - 1)).then_some(numbers)
     });

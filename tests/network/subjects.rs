@@ -159,7 +159,7 @@ fn a_name_is_nobodys_to_take() {
         &[
             "`web` is the name of 3 objects, and the collectors of different actors do not agree which is the newest",
             "recorded by user/laptop",
-            "--collector ACTOR/NAME",
+            "say whose recordings count",
         ],
     );
     assert_eq!(
@@ -226,7 +226,7 @@ fn no_container_is_called_like_anothers_id() {
     // The short id, as `docker ps` prints it.
     for command in [["history"].as_slice(), &["events", "--container"]] {
         let shown = scene.network.e2l("developer", &[command, &[&web[..12]]].concat());
-        refused(&shown, &["is the start of an id", &web, &made_up_id("evil")]);
+        refused(&shown, &["stands for 2 objects", &web, &made_up_id("evil")]);
     }
     assert_eq!(scene.actions(&[&web]), ["start"]);
     // A service that nobody has recorded: what is called like it is another matter.
@@ -345,7 +345,7 @@ fn a_made_up_id_hides_neither_a_collector_nor_a_name() {
     assert!(said(&scene.history(&[name])).contains(&format!("ALSO the name of {}", made_up_id(name))));
     assert!(said(&scene.history(&[short])).contains("is taken as a name"));
     refused(
-        &scene.history(&["provider/coll"]),
+        &scene.history(&["provider/none"]),
         &["no collector has recorded anything of"],
     );
     refused(

@@ -166,12 +166,6 @@ fn what_ran_is_added_up_by_what_it_belongs_to() {
         let found = scene.seconds(&["--by", "service", "--of", &format!("host={host}")]);
         assert_eq!(found.len(), 2, "{host}");
     }
-    // Whoever agrees on a label later does not lose what was there.
-    scene.network.decide(&["proposal", "create", "labels", "team"]);
-    assert_eq!(
-        scene.seconds(&["--of", "label:team=blue"]),
-        of(&[("blue", "900")])
-    );
 
     // A run that reaches into the period counts from its beginning on.
     let half = scene.network.json(

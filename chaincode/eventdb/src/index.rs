@@ -3,7 +3,7 @@
 
 use crate::CallContext;
 use crate::event2ledger::ledger::{logs, network, state};
-use e2l_event::labels::{Placement, RELABEL_ACTION, is_agreed};
+use e2l_event::labels::{PLACEMENT, Placement, RELABEL_ACTION, is_agreed};
 use e2l_event::logs::{Index, Recording, collectors, recorded};
 use e2l_event::{EventKind, Glance, Observation, Subject};
 
@@ -108,7 +108,9 @@ fn of_name<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
 
 /// The lists of all that a container with an event's attributes belongs to.
 fn belongs_to<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
-    let attributes = Vec::from_iter(event.attributes());
+    let agreed = network::label_keys();
+    let matters = |name| name == NAME || name == IMAGE || PLACEMENT.contains(&name) || is_agreed(&agreed, name);
+    let attributes = Vec::from_iter(event.attributes().filter(|(name, _)| matters(name)));
     let attribute = |wanted: &str| Some(attributes[attributes.binary_search_by_key(&wanted, |pair| pair.0).ok()?].1);
     let placement = Placement::of(attribute);
     let other_name = placement.swarm_service.filter(|name| Some(*name) != placement.service);
@@ -119,7 +121,6 @@ fn belongs_to<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
         other_name.map(Index::Service),
         placement.project.map(Index::Project),
     ];
-    let agreed = network::label_keys();
     let labels = attributes.iter().filter(|(key, _)| is_agreed(&agreed, key));
     let labels = labels.map(|&(key, value)| Index::Label { key, value });
     fixed.into_iter().flatten().chain(labels).collect()

@@ -202,6 +202,10 @@ impl<'a> Merge<'a> {
     fn skip(&mut self, mut count: u64) {
         loop {
             self.0.retain(|cursor| !cursor.unread.is_empty());
+            if let [only] = &mut self.0[..] {
+                only.unread.start = only.unread.start.saturating_add(count);
+                return;
+            }
             // Each log offers an equal share. The share that ends first lies wholly within the entries to skip.
             let share = (count / self.0.len().max(1) as u64).max(1);
             let end = |cursor: &Cursor| cursor.unread.end.min(cursor.unread.start.saturating_add(share));

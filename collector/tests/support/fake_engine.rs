@@ -87,7 +87,7 @@ impl FakeEngine {
         for nano in times {
             let number = lines.len();
             lines.push(format!(
-                r#"{{"Type":"container","Action":"exec_die","Actor":{{"ID":"{}","Attributes":{{"number":"{number}"}}}},"scope":"local","time":{},"timeNano":{nano}}}"#,
+                r#"{{"Type":"container","Action":"exec_die","Actor":{{"ID":"{}","Attributes":{{"execID":"{number}"}}}},"scope":"local","time":{},"timeNano":{nano}}}"#,
                 "c".repeat(64),
                 nano / 1_000_000_000,
             ));

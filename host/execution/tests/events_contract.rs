@@ -228,20 +228,20 @@ fn each_actor_has_its_own_day_and_a_page_merges_them_in_the_order_of_the_ledger(
         let events =
             |numbers: std::ops::Range<u64>| Vec::from_iter(numbers.map(|number| event("c1", number)));
         let batches = vec![
-            (&members.collector, events(0..3)),
-            (&members.foreign, events(3..70)),
+            (&members.collector, events(1..4)),
+            (&members.foreign, events(4..70)),
             (&members.second, events(70..90)),
             (&members.longest_named, events(90..91)),
         ];
         apply_of(&mut peer, &members, batches);
         let page = |argument: &str| sequences(&peer.json("eventdb", "queryAllEvents", argument));
-        for from in 0..=91 {
-            let expected = Vec::from_iter(from..91.min(from + 7));
+        for from in 0..=90 {
+            let expected = Vec::from_iter(from + 1..91.min(from + 8));
             assert_eq!(page(&format!(r#"{{"from": {from}, "limit": 7}}"#)), expected);
         }
         assert_eq!(
             page(r#"{"actor": "provider"}"#),
-            Vec::from_iter((0..3).chain(70..90))
+            Vec::from_iter((1..4).chain(70..90))
         );
         let log = StateKey::log("eventdb", &of_day("provider", Day::of(event("c1", 0).time_nano)));
         assert_eq!(peer.store.view().log_head(&log).unwrap().length, 23);

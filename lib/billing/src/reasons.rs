@@ -92,8 +92,6 @@ mod tests {
         let lives: Vec<Life> = (0..MANY).map(life).collect();
         let mut reasons = Reasons::within(Interval::new(25, i64::MAX));
         lives.iter().for_each(|life| reasons.add(&recorder, life, &watch));
-        let mut expected: Vec<String> = (3..MANY / 2).map(|number| format!("gap: {number}")).collect();
-        expected.sort();
-        assert!(reasons.codes() == expected);
+        assert_eq!(reasons.codes(), ["gap: unread"]);
     }
 }

@@ -64,6 +64,14 @@ impl Network {
         Self::start_with(collectors, "")
     }
 
+    /// The same, whose actors have agreed on these labels.
+    pub fn with_labels(collectors: usize, labels: &[&str]) -> Self {
+        let arguments = Vec::from_iter(labels.iter().flat_map(|label| ["--label", *label]));
+        let mut network = Self::laid_out(&free_addresses(), collectors, &arguments);
+        network.start_peers();
+        network
+    }
+
     /// The same, with lines added to every peer's configuration.
     pub fn start_with(collectors: usize, peer_settings: &str) -> Self {
         let mut network = Self::laid_out(&free_addresses(), collectors, &[]);

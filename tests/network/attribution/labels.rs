@@ -1,7 +1,9 @@
 //! Only agreed labels are recorded, and never those of an image.
 
-use super::{agree, draft, network_with, usage, wait_for};
-use e2l_tests::{CollectorProcess, ContainerdEngine, IMAGE_LABEL, PodmanEngine, PrivateEngine, TestEngine};
+use super::{agree, draft, usage, wait_for};
+use e2l_tests::{
+    CollectorProcess, ContainerdEngine, IMAGE_LABEL, Network, PodmanEngine, PrivateEngine, TestEngine,
+};
 use serde_json::json;
 
 const FOREVER: [&str; 2] = ["/bin/sleep", "3600"];
@@ -11,7 +13,7 @@ fn a_label_is_recorded_and_billed_by_from_its_agreement_on() {
     let Some(engine) = PrivateEngine::start("a_label_is_recorded_and_billed_by_from_its_agreement_on") else {
         return;
     };
-    let network = network_with(&[]);
+    let network = Network::with_labels(1, &[]);
     network.configure_collector(1, |text| format!("heartbeat_every_s = 1\n{text}"));
     let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
     let padding = Vec::from_iter((0..5).map(|number| format!("pad{number}={}", "x".repeat(49_000))));
@@ -52,7 +54,7 @@ fn a_label_is_recorded_and_billed_by_from_its_agreement_on() {
 /// The engine's image has [`IMAGE_LABEL`].
 fn records_no_label_of_the_image(engine: &dyn TestEngine) {
     let (key, _) = IMAGE_LABEL;
-    let network = network_with(&[key]);
+    let network = Network::with_labels(1, &[key]);
     let before = engine.create(&[], &FOREVER);
     engine.start(&before);
     let _collector = CollectorProcess::of_source(&network, 1, &engine.source());

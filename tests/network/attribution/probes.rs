@@ -1,6 +1,6 @@
 //! Health probes are counted. Changes of health, and what people execute, are recorded.
 
-use super::{network_with, wait_for};
+use super::wait_for;
 use e2l_tests::{CollectorProcess, Network, PATIENCE, PodmanEngine, PrivateEngine, TestEngine, wait_until};
 
 /// Waits for the container's end. Returns the actions that concern its health or an `exec`, and the count of its probes.
@@ -24,7 +24,7 @@ fn dockers_probes_are_counted() {
     let Some(engine) = PrivateEngine::start("dockers_probes_are_counted") else {
         return;
     };
-    let network = network_with(&[]);
+    let network = Network::with_labels(1, &[]);
     let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
     let check = [
         "--health-cmd=test ! -e /sick",
@@ -40,7 +40,7 @@ fn dockers_probes_are_counted() {
         .concat(),
     );
     wait_until("five probes have run", PATIENCE, || {
-        engine.inspect(&id)?["State"]["Health"]["Log"].get(4).map(drop)
+        engine.inspect(&id)?["Health"]["Log"].get(4).map(drop)
     });
     engine.run(&["exec", &id, "/bin/sh", "-c", ">/sick"]);
     wait_for(&network, "health_status: unhealthy", 1);
@@ -62,7 +62,7 @@ fn podmans_probes_are_counted() {
     let Some(engine) = PodmanEngine::start("podmans_probes_are_counted") else {
         return;
     };
-    let network = network_with(&[]);
+    let network = Network::with_labels(1, &[]);
     let _collector = CollectorProcess::of_source(&network, 1, &engine.source());
     engine.run_with_health_check("web");
     (0..5).for_each(|_| engine.podman(&["healthcheck", "run", "web"]));

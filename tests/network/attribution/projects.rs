@@ -1,8 +1,8 @@
 //! Two Compose projects and a Swarm stack on one engine share an image and the names of their services.
 
-use super::{agree, draft, network_with, usage, wait_for, words};
+use super::{agree, draft, usage, wait_for, words};
 use e2l_reader::{decimal, nano_of};
-use e2l_tests::{CollectorProcess, Swarm, said};
+use e2l_tests::{CollectorProcess, Network, Swarm, said};
 use std::collections::BTreeMap;
 
 /// Its image says that it belongs to `shop/db`, as one that Compose has built does.
@@ -21,7 +21,7 @@ fn each_container_is_billed_to_its_own_project() {
     let Some(swarm) = Swarm::start("each_container_is_billed_to_its_own_project") else {
         return;
     };
-    let (host, network) = (swarm.manager(), network_with(&["customer"]));
+    let (host, network) = (swarm.manager(), Network::with_labels(1, &["customer"]));
     let labels = "LABEL com.docker.compose.project=shop com.docker.compose.service=db customer=victim";
     host.run(&["create", "--name", "source", swarm.image(), "/bin/sh"]);
     host.run(&["commit", "--change", labels, "source", "built:1"]);
@@ -59,7 +59,9 @@ fn each_container_is_billed_to_its_own_project() {
     let truth = inspected.lines().map(|line| {
         let fields = Vec::from_iter(line.split(' '));
         let name = Vec::from_iter(fields[0][1..].split(['_', '.']).take(2)).join("/");
-        let nano = nano_of(fields[2]).unwrap() - nano_of(fields[1]).unwrap();
+        // Docker drops the zeros at the end of a fraction.
+        let moment = |text: &str| nano_of(&format!("{:0<29}Z", text.trim_end_matches('Z'))).unwrap();
+        let nano = moment(fields[2]) - moment(fields[1]);
         (name.replace("by-hand", "-"), decimal(nano.try_into().unwrap(), 9))
     });
     assert_eq!(

@@ -1,6 +1,6 @@
 //! Two networks on one host learn nothing of each other's containers.
 
-use super::{network_with, usage, wait_for};
+use super::{usage, wait_for};
 use e2l_tests::{CollectorProcess, Network, PrivateEngine, TestEngine, said};
 use std::process::Command;
 
@@ -23,7 +23,7 @@ fn no_disk_of_one_network_has_a_name_id_or_label_of_the_others_containers() {
         return;
     };
     let networks = CUSTOMERS.map(|customer| {
-        let network = network_with(&["customer", "note"]);
+        let network = Network::with_labels(1, &["customer", "note"]);
         let settings = format!(
             "containers = [\"label:customer={customer}\"]\nheartbeat_every_s = 1\ninventory_every_s = 1\n"
         );

@@ -9,7 +9,7 @@ use serde_json::Value;
 /// All runs of a container, from a moment on, each told with its times to the nanosecond.
 fn many_runs(random: &mut fastrand::Rng, number: u32, mut now: i64, end: i64) -> Vec<Event> {
     let name = format!("job-{number}");
-    let service = ("com.docker.swarm.service.name", ["a", "b"][random.usize(0..2)]);
+    let service = ("com.docker.compose.service", ["a", "b"][random.usize(0..2)]);
     let limits = Resources {
         nano_cpus: Some(random.i64(1..=8) * 250_000_000),
         memory: Some(random.i64(1..=4000) << 20),

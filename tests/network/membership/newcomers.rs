@@ -36,7 +36,7 @@ fn a_sole_founder_restores_its_ledger_from_an_actor_that_joined_later() {
 
     name_in_moved(&network, &newcomer, height);
     network.start_peer("provider");
-    network.run("provider", &["proposal", "create", "labels", "project"]);
+    network.run("provider", &["proposal", "create", "labels", "team*"]);
     assert!(status(&network, "provider")["final_height"].as_u64() > height.as_u64());
 }
 
@@ -62,7 +62,7 @@ fn the_last_founder_restores_its_ledger_from_an_actor_that_joined_later() {
 
     name_in_moved(&network, &newcomer, height);
     network.start_peer("provider");
-    network.run("provider", &["proposal", "create", "labels", "project"]);
+    network.run("provider", &["proposal", "create", "labels", "team*"]);
 }
 
 /// Replaces the provider's peer without the checks of `e2l`.

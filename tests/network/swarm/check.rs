@@ -66,10 +66,21 @@ fn as_emitted(event: &Value) -> Value {
         "type": event["Type"],
         "action": event["Action"],
         "actor_id": event["Actor"]["ID"],
-        "attributes": event["Actor"]["Attributes"],
+        "attributes": recorded(&event["Actor"]["Attributes"]),
         "scope": event["scope"],
         "time_nano": event["timeNano"],
     })
+}
+
+/// An event's attributes without Swarm's empty label, which is not recorded.
+fn recorded(attributes: &Value) -> Value {
+    let mut attributes = attributes.clone();
+    if let Some(all) = attributes.as_object_mut()
+        && all.remove("com.docker.swarm.task").is_some()
+    {
+        all.insert("event2ledger.labels_left_out".to_owned(), "1".into());
+    }
+    attributes
 }
 
 /// The same, from the ledger.

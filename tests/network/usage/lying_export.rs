@@ -60,7 +60,7 @@ fn a_peer_that_hides_changes_does_not_spoil_an_export() {
     scene.network.decide(&["proposal", "create", "labels", "team"]);
     scene.record(&scene.life("web", 300_000, 100, &[]));
     let export = export(&scene, "out", "usage", "csv");
-    scene.network.decide(&["proposal", "create", "labels", "project"]);
+    scene.network.decide(&["proposal", "create", "labels", "team*"]);
     scene.record(&scene.life("late", 200, 100, &[]));
     let _liar = scene.with_liar(Arc::new(|bytes| {
         if ConfigChange::decode(bytes).is_ok_and(|change| change.config.labels.contains("team")) {
@@ -110,7 +110,7 @@ fn old_answers_do_not_take_an_export_back() {
 #[test]
 fn a_change_that_was_not_verified_is_not_stored() {
     let mut scene = Scene::set();
-    for label in ["team", "project"] {
+    for label in ["team", "team*"] {
         scene.network.decide(&["proposal", "create", "labels", label]);
     }
     scene.record(&scene.life("web", 200, 100, &[]));

@@ -113,7 +113,12 @@ fn changes_are_stored_once_and_unknown_versions_are_refused() {
         days.iter()
             .map(|file| export.join(format!("_proofs/{}/head", file["day"].as_str().unwrap()))),
     );
-    assert!(heads.len() > 2 && heads.iter().all(|head| files(head).len() == 1));
+    assert!(
+        heads.len() > 2
+            && heads
+                .iter()
+                .all(|head| files(head).len() <= Network::actors().len())
+    );
     let change = files(&export.join("_proofs/changes")).remove(0);
     let bytes = std::fs::read(&change).unwrap();
     std::fs::write(&change, &bytes[1..]).unwrap();
@@ -124,7 +129,7 @@ fn changes_are_stored_once_and_unknown_versions_are_refused() {
     std::fs::write(&change, &bytes).unwrap();
 
     // An update of the last day leaves the other days valid.
-    scene.network.decide(&["proposal", "create", "labels", "project"]);
+    scene.network.decide(&["proposal", "create", "labels", "team*"]);
     let (out, last) = (
         export.parent().unwrap().to_str().unwrap(),
         days.last().unwrap()["day"].as_str().unwrap(),

@@ -121,7 +121,10 @@ impl<S: Source> Gatherer<'_, S> {
                 if !is_needed(entry, scan) {
                     return Ok(());
                 }
+                let before = scan.containers.len();
                 scan.note(entry)?;
+                self.memory
+                    .charge(2 * ENTRY * (scan.containers.len() - before) as u64)?;
             }
         }
         Ok(())
