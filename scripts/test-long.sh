@@ -78,11 +78,19 @@ E2L_CHANGES=100000 cargo test --workspace --locked --test billing
 # The FinOps Foundation's validator needs Python 3.12 or later: E2L_NEW_PYTHON names one. It does not run with newer versions of pyarrow.
 focus=$(realpath -m "${CARGO_TARGET_DIR:-target}/focus")
 if "${E2L_NEW_PYTHON:-python3}" -m venv "$focus" && "$focus/bin/pip" install --quiet focus-validator==2.2.1 'pyarrow<22'; then
-    E2L_FOCUS_PYTHON=$focus/bin/python cargo test --workspace --locked --test networks billing::a_bill -- --nocapture
+    E2L_FOCUS_PYTHON=$focus/bin/python cargo test --workspace --locked --test networks -- billing::a_bill billing::foreign::all_focus --nocapture
 else
     echo "test-long: SKIPPED the FOCUS validator: set E2L_NEW_PYTHON to a Python 3.12 or later" >&2
     rm -rf "$focus"
 fi
+# Spark reads an export. It needs Java 17 or later.
+spark=$(realpath -m "${CARGO_TARGET_DIR:-target}/spark")
+if command -v java >/dev/null && python3 -m venv "$spark" && "$spark/bin/pip" install --quiet 'pyspark>=4,<5'; then
+    E2L_SPARK_PYTHON=$spark/bin/python cargo test --workspace --locked --test networks usage::other_tools
+else
+    echo "test-long: SKIPPED Spark: install Java, such as default-jre-headless" >&2
+fi
+cargo bench --workspace --locked --profile dev --bench statements
 # What `make test` leaves out.
 cargo test --workspace --locked "${runner[@]}" --test reproducible --test cli --test execution --test networks -- --ignored
 cargo test --workspace --locked "${runner[@]}" --test networks adversary::

@@ -29,7 +29,7 @@ ENGINE_FAILURES = range(102, 109)
 PROPOSAL_BYTES = 65_536
 # Every call may return FREE_OUTPUT bytes. The actors share SHARED_OUTPUT more in each block.
 FREE_OUTPUT, SHARED_OUTPUT = 128, 8 << 20
-PEER, COLLECTOR, ADMIN = (formats.ROLES.index(role) for role in ("peer", "collector", "admin"))
+PEER, COLLECTOR, ADMIN, FINANCE = (formats.ROLES.index(role) for role in ("peer", "collector", "admin", "finance"))
 
 
 class Finding(Exception):
@@ -246,7 +246,7 @@ class Audit:
             name = actor["name"]
             members = [self.holders[key, name] for key in revoked if (key, name) in self.holders]
             if any(authority not in actor["authorities"] for authority in had.get(name, ())):
-                members += [(name, formats.ROLES.index(role), "") for role in ("peer", "collector", "admin")]
+                members += [(name, formats.ROLES.index(role), "") for role in ("peer", "collector", "admin", "finance")]
             for key, _ in map(self.quota_use, members):
                 if self.quotas.pop(key, None):
                     self.state.put(key, None)
@@ -484,6 +484,8 @@ class Audit:
         wanted = ADMIN if kind else COLLECTOR
         if kind and calls[0] == governance.NAME and calls[1] in ("ready", "can_execute"):
             wanted = PEER
+        if kind and calls[0] != governance.NAME and certificate.member[1] == FINANCE:
+            wanted = FINANCE
         if certificate.member[1] != wanted:
             return ROLE
         if certificate.network == self.config["network"] and certificate.is_revoked(self.config):
@@ -632,7 +634,7 @@ class Audit:
         identity, code, _, output = result
         name, function, argument = call
         actor, role, _ = sender[0]
-        if role == ADMIN:
+        if role in (ADMIN, FINANCE):
             self.admin_calls[actor] += 1
             if self.admin_calls[actor] > governance.CALLS_PER_BLOCK:
                 return hold(code == REJECTED, f"transaction {index}: the block executes too many calls of {actor}'s admins")

@@ -502,7 +502,7 @@ class Failure(Exception):
     """Why a proof does not hold: a name from the table in proofs.md."""
 
 
-ROLES = ("peer", "collector", "admin", "client", "auditor")
+ROLES = ("peer", "collector", "admin", "client", "auditor", "finance")
 SUFFRAGE = ("nonvoter", "voter", "staging")
 POLICIES = ("all", "majority", "at_least", "two_thirds")
 WINDOW = 64

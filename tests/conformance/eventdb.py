@@ -73,6 +73,11 @@ def note_routine(space, event, subject, history, position):
     space.written[name] = current.encode()
 
 
+def day_text(days):
+    """The day so many days after the Unix epoch."""
+    return (datetime.date(1970, 1, 1) + datetime.timedelta(days)).isoformat()
+
+
 class Events:
     """The contract that event.md describes."""
 
@@ -106,7 +111,7 @@ class Events:
         position = space.append(history.encode(), argument)
         note_routine(space, event, subject, history, position)
         days = min(event["time_nano"] // DAY, caller.time // DAY + 1)
-        day = (datetime.date(1970, 1, 1) + datetime.timedelta(days)).isoformat()
+        day = day_text(days)
         if space.append(f"day/{caller.actor}/{day}".encode(), argument) == 0:
             if space.append(f"days/{caller.actor}".encode(), day.encode()) == 0:
                 space.append(b"actors", caller.actor.encode())
@@ -131,14 +136,17 @@ class Events:
                  *(("label", f"{key}=", value) for key, value in attributes.items() if is_agreed(space.label_keys, key))]
         found = [f"of/{what}/{caller.actor}/{begin}".encode() + value.encode()[:256] for what, begin, value in known if value is not None]
         names = found[:1] if "name" in attributes else []
-        unfiled = f"unfiled/{caller.actor}/{caller.name}/{of}".encode()
         if event["kind"] == 0:
-            was_unfiled = position.bit_count() == 1 and space.get(unfiled) is not None
-            if is_first and "image" not in attributes:
-                space.written[unfiled] = b""
-            elif was_unfiled and "image" in attributes:
-                space.written[unfiled] = None
-            if is_first or was_unfiled or cls.is_described_anew(event):
+            is_due = is_first or cls.is_described_anew(event)
+            if "image" in attributes and event["action"].partition(":")[0] not in PROBES:
+                key, today = f"filed/{caller.actor}/{caller.name}/{of}".encode(), day_text(caller.time // DAY).encode()
+                is_filed = not is_first and space.get(key) == today
+                is_due |= not is_filed
+                if event["action"] == "destroy":
+                    space.written[key] = None
+                elif not is_filed:
+                    space.written[key] = today
+            if is_due:
                 yield from found
             elif event["action"] == "rename":
                 yield from names
@@ -147,8 +155,6 @@ class Events:
             if names and space.get(named) is None:
                 space.written[named] = b""
                 yield from names
-        elif is_first and subject == "container":
-            space.written[unfiled] = b""
 
     @staticmethod
     def is_described_anew(event):

@@ -22,10 +22,10 @@ def check_row(row):
     for period in ("BillingPeriod", "ChargePeriod"):
         start, end = row[period + "Start"], row[period + "End"]
         assert all(re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", moment) for moment in (start, end)) and start <= end, row
+    assert not any(re.fullmatch(r"-?\d+/\d+", cell) for cell in row.values()), row
     assert row["ServiceCategory"] == "Compute" and row["ChargeClass"] in ("", "Correction"), row
     if row["ChargeCategory"] == "Usage" and not row["ChargeClass"]:
         assert Fraction(row["PricingQuantity"]) * Fraction(row["ListUnitPrice"]) == Fraction(row["ListCost"]), row
-        assert Fraction(row["x_ExactQuantity"]) * Fraction(row["ListUnitPrice"]) == Fraction(row["x_ExactCost"]), row
 
 
 def validate(python, path):

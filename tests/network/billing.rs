@@ -14,8 +14,10 @@ mod reused_ids;
 mod routine;
 mod silent_collectors;
 mod stolen_keys;
+mod terms;
 mod unchecked;
 mod unconfirmed;
+mod validity;
 
 use crate::usage::Scene;
 use e2l_event::Event;
@@ -93,6 +95,7 @@ currency = "EUR"
 from = "2026-01-01"
 recorded_by = "provider"
 containers = ["project=shop"]
+late_days = 36500
 
 [[lines]]
 name = "Run time"
@@ -144,7 +147,7 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     let verify = ["verify", out, "--genesis", genesis.to_str().unwrap()];
     let verified = office.does("user", &verify);
     assert!(
-        verified.contains("provider/admin/admin has issued it"),
+        verified.contains("issued      by provider/admin/admin"),
         "{verified}"
     );
     if std::env::var_os("E2L_BLESS").is_some() {
@@ -225,6 +228,14 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     office.does("provider", &["statement", "issue", "--tariff", "provider/shop"]);
     let listed = office.0.network.json("user", &["statement", "list"]);
     assert_eq!(listed[0]["state"], "accepted, corrected", "{listed}");
+    let corrected = office
+        .0
+        .network
+        .json("user", &["statement", "show", "provider/shop/2", "--line", "3"]);
+    assert_eq!(
+        (&corrected[0]["name"], &corrected[0]["quantity"]),
+        (&"shop-3".into(), &"100".into())
+    );
     for (actor, number, total) in [
         ("provider", 1, "17.81"),
         ("provider", 2, "1.11"),

@@ -106,7 +106,7 @@ fn shop() -> Scene {
     );
     network.run("provider", &["tariff", "propose", tariff]);
     network.run("user", &["tariff", "agree", "provider/demo"]);
-    network.run("provider", &["statement", "issue", "--add", "VAT=19%"]);
+    network.run("provider", &["statement", "issue", "--add", "Support=5.00"]);
     network.run(
         "user",
         &[

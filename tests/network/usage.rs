@@ -303,7 +303,7 @@ fn other_tools_get_the_same_totals_from_an_export() {
     assert!(!out.join("usage/year=1971").exists());
 
     let (manifest, genesis) = (
-        out.join("usage/manifest.json"),
+        out.join("usage/_manifest.json"),
         scene.network.root().join("genesis.json"),
     );
     let verify = || {

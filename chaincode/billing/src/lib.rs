@@ -1,4 +1,4 @@
-//! The contract `billing`: tariffs, statements, and what issuer and customer say of them. It keeps what administrators say, in order, and
+//! The contract `billing`: tariffs, statements, and what issuer and customer say of them. It keeps what they say, in order, and
 //! refuses what they may not say. The rules are in the crate `terms`, which readers of the ledger apply as well.
 //!
 //! To write a contract of your own for something that actors settle among themselves, copy this directory and change `terms`.
@@ -27,9 +27,9 @@ fn reject(message: impl Into<String>) -> Rejection {
 
 /// Applies a message to what was said before, and keeps both.
 fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
-    if context.role != "admin" {
+    if !billing_terms::ROLES.contains(&context.role.as_str()) {
         return Err(reject(format!(
-            "`say` is for administrators; {} of {} has the role `{}`",
+            "`say` is for the roles admin and finance; {} of {} has the role `{}`",
             context.sender, context.actor, context.role
         )));
     }

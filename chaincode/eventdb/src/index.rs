@@ -1,18 +1,17 @@
-//! Lists of the containers that have a name, an image, a project and the like. The contract adds a container when its collector first says
-//! something about it, so whoever reads a list knows that none is missing.
+//! Lists of the containers that have a name, an image, a project and the like. The contract adds a container on each day on which its
+//! collector describes it. So the end of a list has all containers of a recent period.
 
 use crate::CallContext;
 use crate::event2ledger::ledger::{logs, network, state};
 use e2l_event::labels::{PLACEMENT, Placement, RELABEL_ACTION, is_agreed};
 use e2l_event::logs::{Index, Recording, collectors, recorded};
-use e2l_event::{EventKind, Glance, Observation, Subject};
+use e2l_event::{Day, EventKind, Glance, Observation, Subject, is_probe};
 
 /// Attribute with a container's or service's name.
 const NAME: &str = "name";
 /// Attribute with a container's image.
 const IMAGE: &str = "image";
-/// Files the id of whom an event is about where the event says something new of it. `position` is that of the event in its history. An
-/// event that says nothing new costs no look at the state, which would be a quarter of all that it costs.
+/// Files the id of whom an event is about. `position` is that of the event in its history.
 pub fn note(context: &CallContext, event: &Glance, position: u64) {
     let is_first = position == 0;
     let (from, length) = event.place_of_id();
@@ -38,11 +37,7 @@ pub fn note(context: &CallContext, event: &Glance, position: u64) {
     let belongs_to = match event.kind {
         EventKind::Container => of_container(context, event, position),
         EventKind::Service => of_service(context, event),
-        EventKind::Collector if is_first && matches!(event.subject, Subject::Container(_)) => {
-            state::put(&unfiled(context, event), &[]);
-            Vec::new()
-        }
-        _ => Vec::new(),
+        EventKind::Collector => Vec::new(),
     };
     for index in belongs_to {
         file_under(index);
@@ -51,18 +46,23 @@ pub fn note(context: &CallContext, event: &Glance, position: u64) {
 
 /// The lists to which a container's id is to be added because of this event.
 fn of_container<'a>(context: &CallContext, event: &Glance<'a>, position: u64) -> Vec<Index<'a>> {
-    // Every engine names an image. What the history began with may have said little of the container, such as a gap.
-    let is_described = || event.attributes().any(|(name, _)| name == IMAGE);
-    if position == 0 && !is_described() {
-        state::put(&unfiled(context, event), &[]);
-    }
-    // Only at some positions: a look at the state with each event would be a quarter of all that the event costs.
-    let is_unfiled = position.is_power_of_two() && state::get(&unfiled(context, event)).is_some();
-    if is_unfiled && is_described() {
-        state::delete(&unfiled(context, event));
+    // Every engine names an image. An event without one says little of the container.
+    let describes = !is_probe(event.action) && event.attributes().any(|(name, _)| name == IMAGE);
+    let mut is_due = position == 0 || is_described_anew(event);
+    if describes {
+        // The day of the block that last filed it. The key goes with the container.
+        let key = ["filed", &context.actor, &context.sender, event.actor_id].join("/").into_bytes();
+        let today = Day::of(context.block_time_nano).text();
+        let is_filed = position > 0 && state::get(&key).is_some_and(|day| day == today);
+        is_due |= !is_filed;
+        match event.action {
+            "destroy" => state::delete(&key),
+            _ if !is_filed => state::put(&key, &today),
+            _ => {}
+        }
     }
     match event.action {
-        _ if position == 0 || is_unfiled || is_described_anew(event) => belongs_to(event),
+        _ if is_due => belongs_to(event),
         "rename" => of_name(event),
         _ => Vec::new(),
     }
@@ -81,10 +81,6 @@ fn is_described_anew(event: &Glance) -> bool {
     }
 }
 
-/// Key that is there while the entries of a history say too little of its container.
-fn unfiled(context: &CallContext, event: &Glance) -> Vec<u8> {
-    format!("unfiled/{}/{}/{}", context.actor, context.sender, event.actor_id).into_bytes()
-}
 
 /// The list to which a service's id is to be added: with the first event of each actor that has its name. What managers say of its tasks
 /// comes before, and has none.

@@ -12,6 +12,7 @@ const DEEDS = {
   agree: ({ version }) => `agreed to version ${version}`,
   decline: ({ version }) => `declined version ${version}`,
   retract: ({ version }) => `retracted version ${version}`,
+  end: ({ until_nano }) => `ended the tariff from ${stamp(until_nano / 1e6)} on`,
   exclude: (exclusion) => ["asked to exclude ", events(exclusion)],
   include: (exclusion) => ["took back the exclusion of ", events(exclusion)],
   issue: ({ number }) => `issued statement ${number}`,
@@ -21,12 +22,6 @@ const DEEDS = {
   answer: ({ statement, line, text }) => [`answered on line ${line} of statement ${statement}: `, quote(text)],
   withdraw: ({ statement, line }) => `withdrew the objection to line ${line} of statement ${statement}`,
 };
-
-// An exact number, which may be a fraction such as `1/3`, with at most six decimals.
-function shortened(exact) {
-  const [above, below = 1] = exact.split("/");
-  return h("span", { title: exact }, (above / below).toLocaleString("en", { maximumFractionDigits: 6 }));
-}
 
 function state({ accepted, disputed, cancelled }) {
   if (cancelled) return h("span", { class: "warn" }, "cancelled");
@@ -42,16 +37,18 @@ const exchange = (said) => table([
 ], said);
 
 const prices = (terms, isAgreed) => [
-  note(`Version ${terms.version}, ${isAgreed ? "agreed" : "not agreed yet"}, from ${terms.from} UTC, for `,
-    terms.containers.map((selector, place) => [place ? ", " : "", quote(selector)]), " as recorded by ", name(terms.recorded_by)),
+  note(`Version ${terms.version}, ${isAgreed ? "agreed" : "not agreed yet"}, from ${terms.from} `, name(terms.time_zone ?? "UTC"), ", for ",
+    terms.containers.map((selector, place) => [place ? ", " : "", quote(selector)]), " as recorded by ", name(terms.recorded_by), ` within ${terms.late_days} days`,
+    terms.witnesses?.map((witness) => [", witnessed by ", name(witness)])),
   table([
     ["Line", (line) => [name(line.name), line.of && [" for ", name(line.of)]]],
-    ["Price", (line) => `${line.price} ${terms.currency} per ${line.per}`],
+    ["Price", (line) => [`${line.price} ${terms.currency} per ${line.per}`, line.free && `, ${line.free} free a month`,
+      line.tiers?.map((tier) => `, ${tier.price} above ${tier.above}`)], "wraps"],
     ["Paused time counts", (line) => `× ${line.paused}`],
     ["Minimum per run", (line) => (line.minimum_seconds ? `${line.minimum_seconds} s` : "none")],
   ], terms.lines),
   note(`Where the record gives a range, the ${terms.bills} quantity is billed. `,
-    `Each line is rounded ${terms.rounding} to ${terms.decimals} decimals.`),
+    `Each line is rounded ${terms.rounding}.`, terms.taxes?.map((tax) => [` Plus ${tax.percent}% `, name(tax.name), "."])),
 ];
 
 const parties = (one) => h("h3", {}, name(one.tariff), `: ${one.issuer} bills `, one.customer ? name(one.customer) : "no other actor");
@@ -74,6 +71,7 @@ function tariff(one) {
     ], one.statements, "No statement was issued yet."),
     versions.map((terms) => prices(terms, terms.version === one.agreed)),
     one.open && command(`e2l tariff agree ${one.tariff} --version ${one.open}`),
+    one.until && note(`It bills nothing from ${stamp(one.until)} ${zone()} on.`),
     one.excluded.map(excluded),
     one.requested.map(([exclusion, awaited]) => h("p", { class: "warn" }, name(awaited), " is asked to exclude ", events(exclusion), ".")),
     folded("Everything that was said", () => exchange(one.said)));
@@ -90,28 +88,17 @@ const runsOf = (runs) => [
     ["Container", (run) => containerLink(run.container, run.name)],
     [`From (${zone()})`, (run) => stamp(run.since) || "not known"],
     ["Until", (run) => stamp(run.until)],
+    ["Limits", (run) => run.limits.map(([since, words], place) => (place ? `; from ${stamp(since)} ${words}` : words)), "wraps"],
     ["Quantity", (run) => run.quantity, "right"],
   ], runs.slice(0, RUNS_SHOWN), "No run adds to this line."),
   runs.length > RUNS_SHOWN && note(`These are the first ${RUNS_SHOWN}. \`e2l statement show --line\` lists all.`),
 ];
 
-function amounts({ lines, corrections, extras, rounding, currency }) {
-  const rows = [
-    ...lines,
-    ...corrections.map((one) => ({ amount: one.amount, name: one.name, remark: `corrects line ${one.line} of statement ${one.statement}` })),
-    ...extras.map((one) => ({ amount: one.amount, name: one.text, remark: "not computed from the ledger" })),
-  ];
-  return [
-    table([
-      ["Line", (row) => [`${rows.indexOf(row) + 1}. `, name(row.name)]],
-      [`Amount (${currency})`, (row) => row.amount, "right"],
-      ["Quantity × price", (row) => row.remark ?? [shortened(row.quantity), ` × ${row.price} per ${row.per}`]],
-    ], rows),
-    rounding !== "0" && note("Rounding, included above: ", shortened(rounding)),
-    lines.filter((line) => line.lowest !== line.highest).map((line) =>
-      h("p", { class: "warn" }, `Line ${line.number} may be ${line.lowest} to ${line.highest}: `, quote(line.reasons.join("; ")))),
-  ];
-}
+const amounts = (rows, { currency }) => table([
+  ["Line", (row) => [row.number && `${row.number}. `, name(row.text)]],
+  [`Amount (${currency})`, (row) => row.amount, "right"],
+  ["Quantity × price", (row) => [row.quantity, row.price && ` × ${row.price}`, row.per && (row.price ? ` per ${row.per}` : ` ${row.per}s`)]],
+], rows);
 
 const answers = (id, { issuer, customer }, { disputed }) => [
   h("h3", {}, `To answer as ${customer}`),
@@ -121,19 +108,17 @@ const answers = (id, { issuer, customer }, { disputed }) => [
   disputed.map((line) => command(`e2l statement answer ${id} --actor ${issuer} --line ${line} --text "..."`)),
 ];
 
-function statement({ statement: one, state: standing, runs, events, said }) {
+function statement({ statement: one, state: standing, runs, rows, notes, said }) {
   const isAbout = ({ deed }) => Object.values(deed).some((fields) => (fields.statement ?? fields.number) === one.number);
   return [
     numbers([[`${one.total} ${one.currency}`, `${one.issuer} bills ${one.customer}`], [state(standing), "state"]]),
     facts([
       ["Period", `${stamp(Date.parse(one.since))} to ${stamp(Date.parse(one.until))} ${zone()}`],
-      ["Basis", `Block ${one.height}, ${events}`],
+      ["Basis", `Block ${one.height}`],
     ]),
-    one.reporting.filter(({ until }) => !until || until < one.until).map(({ collector }) =>
-      h("p", { class: "warn" }, `${collector} had not reported up to the end. A later statement may correct this one.`)),
-    amounts(one),
-    one.excluded?.map(excluded),
-    one.lines.map((line, index) => runs[index].length > 0 && folded(`${count(line.runs, "run")} behind line ${line.number}`, () => runsOf(runs[index]))),
+    amounts(rows, one),
+    notes.map(({ is_warning, text }) => (is_warning ? h("p", { class: "warn" }, quote(text)) : note(quote(text)))),
+    runs.map((parts, index) => parts.length > 0 && folded(`${count(parts.length, "run")} behind line ${index + 1}`, () => runsOf(parts))),
     h("h3", {}, "What was said"),
     exchange(said.filter(isAbout)),
     !standing.cancelled && !standing.accepted && answers(`${one.issuer}/${one.tariff}/${one.number}`, one, standing),

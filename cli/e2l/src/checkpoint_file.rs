@@ -49,6 +49,19 @@ pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     }))
 }
 
+/// Like [`read`], for a file that must be there.
+///
+/// # Errors
+/// As [`read`]; there is no such file.
+pub fn require(path: &Path, anchor: &Anchor) -> CliResult<Checkpoint> {
+    read(path, anchor)?.ok_or_else(|| {
+        CliError::usage(
+            format!("there is no checkpoint {}", path.display()),
+            "make one with `e2l audit --checkpoint FILE`",
+        )
+    })
+}
+
 /// Writes a checkpoint, in the place of an older one, whole or not at all.
 ///
 /// # Errors

@@ -169,7 +169,7 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         }
         Command::Audit(args) => with_session(settings()?, Role::Client, async |s| audit::run(s, args).await),
         Command::Verify(args) | Command::Statement(statement::StatementCommand::Verify(args)) => {
-            verify::run(args, &cli.global, cli.global.format(&around)?)
+            block_on(verify::run(args, &cli.global, &around))
         }
         Command::Tariff(command) => {
             let role = command.role();

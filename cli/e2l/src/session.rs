@@ -167,16 +167,10 @@ impl Session {
     /// # Errors
     /// It is not there, or not of this network.
     pub fn last_checkpoint(&self) -> CliResult<Option<e2l_reader::Checkpoint>> {
-        let Some(path) = &self.checkpoint else {
-            return Ok(None);
-        };
-        let checkpoint = checkpoint_file::read(path, &self.anchor)?.ok_or_else(|| {
-            CliError::usage(
-                format!("there is no checkpoint {}", path.display()),
-                "make one with `e2l audit --checkpoint FILE`",
-            )
-        })?;
-        Ok(Some(checkpoint))
+        self.checkpoint
+            .as_ref()
+            .map(|path| checkpoint_file::require(path, &self.anchor))
+            .transpose()
     }
 
     /// Bytes of memory that one answer may take.
@@ -367,6 +361,8 @@ impl Material {
         let material = match &settings.place {
             Place::Network(network) => {
                 let actor = network.actor(settings.actor.as_deref())?;
+                // A network's directory has no finance key, and its admins may do the same.
+                let role = if role == Role::Finance { Role::Admin } else { role };
                 let (certificate, key) = network.identity_files(actor, role);
                 Self {
                     genesis: Arc::clone(network.genesis()),
@@ -433,14 +429,17 @@ fn remind_of_expiry(certificate: &Certificate) {
     }
 }
 
-/// A client may not sign; everyone else may read.
+/// Admins may do everything, and everybody may try to read.
 fn check_role(identity: &Identity, wanted: Role) -> CliResult<()> {
     let member = identity.certificate().member();
-    if wanted != Role::Admin || member.role == Role::Admin {
-        return Ok(());
-    }
+    let who = match wanted {
+        _ if [wanted, Role::Admin].contains(&member.role) => return Ok(()),
+        Role::Admin => "admins",
+        Role::Finance => "admins and finance",
+        _ => return Ok(()),
+    };
     Err(CliError::usage(
-        format!("{member} may not sign requests: only admins may"),
+        format!("{member} may not sign this: only {who} may"),
         "use an admin's profile (admin/profile.toml of your actor)",
     ))
 }

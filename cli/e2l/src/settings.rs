@@ -27,7 +27,7 @@ pub struct Global {
     /// Profile: identity and peers, in place of --network [env: E2L_PROFILE]
     #[arg(long, global = true, value_name = "FILE")]
     pub profile: Option<PathBuf>,
-    /// Last checkpoint: believe nothing that is older or of another chain; not for `verify` [env: E2L_CHECKPOINT]
+    /// Last checkpoint: believe nothing that is older or of another chain [env: E2L_CHECKPOINT]
     #[arg(long, global = true, value_name = "FILE")]
     pub checkpoint: Option<PathBuf>,
     /// Output format [env: E2L_OUTPUT; default: table]
@@ -115,7 +115,8 @@ impl Global {
             || around.directory.join(DEMO_DIR).exists()
     }
 
-    fn checkpoint(&self, around: &Surroundings<'_>, profile: Option<&Profile>) -> Option<PathBuf> {
+    /// The checkpoint that the flag, the environment or the profile names.
+    pub fn checkpoint(&self, around: &Surroundings<'_>, profile: Option<&Profile>) -> Option<PathBuf> {
         let named = self.checkpoint.clone();
         let named = named.or_else(|| set(around, "E2L_CHECKPOINT").map(PathBuf::from));
         named.or_else(|| profile.and_then(|profile| profile.checkpoint.clone()))

@@ -67,6 +67,8 @@ pub struct Container {
     pub inferred: bool,
     /// By which list of labels it was last described: see [`LABELS_FROM`].
     pub labels_from: u64,
+    /// When the collector last received or inferred an event that describes it, nanoseconds since the Unix epoch.
+    pub described_nano: i64,
     /// Engine's time of its last comparison in this run of the collector; 0 for none.
     #[borsh(skip)]
     compared_nano: i64,
@@ -379,6 +381,7 @@ impl Known {
             RELABEL_ACTION => {
                 if let Some(container) = self.containers.get_mut(id) {
                     container.labels_from = labels_from(event);
+                    container.described_nano = event.received_nano;
                 }
                 return;
             }
@@ -390,10 +393,14 @@ impl Known {
             }
         }
         if let Some(container) = self.containers.get_mut(id) {
+            if event.action == "start" {
+                container.described_nano = event.received_nano;
+            }
             return container.note(event, inferred);
         }
         self.make_room();
         let mut container = Container::new(inferred && event.action == "create", labels_from(event));
+        container.described_nano = event.received_nano;
         container.note(event, inferred);
         self.containers.insert(id.clone(), container);
     }
@@ -496,6 +503,7 @@ impl Container {
     fn new(inferred: bool, labels_from: u64) -> Self {
         Self {
             labels_from,
+            described_nano: 0,
             phase: Phase::Created,
             started: None,
             finished: None,

@@ -20,7 +20,7 @@ pub use known::{Container, Known, Limits};
 pub use watched::narrow_gap;
 
 use e2l_ledger::attributes::IMAGE_LABELS;
-use e2l_ledger::event::labels::RELABEL_ACTION;
+use e2l_ledger::event::labels::{RELABEL_ACTION, RELABEL_EVERY};
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use known::is_of_containerd;
 use std::ops::Range;
@@ -87,7 +87,11 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
         if let Some((seen, _)) = seen
             .as_ref()
             .zip(entry)
-            .filter(|(_, entry)| entry.labels_from != context.labels_from)
+            .filter(|(seen, entry)| {
+                let is_old = context.now_nano.abs_diff(entry.described_nano) >= RELABEL_EVERY.unsigned_abs();
+                entry.labels_from != context.labels_from
+                    || is_old && seen.phase.is_alive() && entry.phase.is_alive()
+            })
             // Otherwise its image's labels would become its own.
             .filter(|(seen, _)| !seen.labels.contains_key(IMAGE_LABELS))
         {

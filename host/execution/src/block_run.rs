@@ -416,9 +416,9 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Counts a call of an admin. Says whether this block executes it.
+    /// Counts a call of an admin or of finance. Says whether this block executes it.
     fn count_call(&mut self, sender: &Member) -> bool {
-        if sender.role != Role::Admin {
+        if !matches!(sender.role, Role::Admin | Role::Finance) {
             return true;
         }
         let calls = self.admin_calls.entry(sender.actor.clone()).or_default();

@@ -7,7 +7,7 @@ use crate::error::ExecutionError;
 use e2l_ledger::{InForce, Role, StateKey};
 
 /// The roles that write to the ledger.
-const WRITERS: [Role; 3] = [Role::Peer, Role::Collector, Role::Admin];
+const WRITERS: [Role; 4] = [Role::Peer, Role::Collector, Role::Admin, Role::Finance];
 
 impl BlockRun<'_> {
     /// Resets the quota of each holder of a key that `next` revokes, and all quotas of an actor that loses an authority.

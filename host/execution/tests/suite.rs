@@ -10,3 +10,4 @@ mod large_outputs;
 mod preparations;
 mod query_reads;
 mod state_in_a_block;
+mod statements;

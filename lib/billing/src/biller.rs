@@ -1,24 +1,28 @@
 //! Computes statements from verified reading.
 
 mod check;
+mod corrections;
 mod exchange;
+mod late;
 mod preview;
 mod reading;
 mod tasks;
 mod validity;
+mod witnesses;
 
 pub use check::Findings;
 pub use preview::{Affected, Preview};
 
+use crate::book::{Book, scopes};
 use crate::error::BillingError;
-use crate::lines::{Book, RunPart, Sum, amounts, lines, parts, scopes};
-use crate::money::{self, Exact, fixed, parse, round};
+use crate::lines::{RunPart, Sum, lines, parts};
+use crate::money::{self, Exact, fixed, parse, round, whole};
 use crate::record::{Record, TariffName};
 use crate::reporting::Words;
 use crate::selection::LabelDays;
-use crate::statement::{Correction, EventCounts, Statement};
+use crate::statement::{EventCounts, Statement, TaxAmount};
 use crate::terms::Terms;
-use billing_terms::{Extra, Issued};
+use billing_terms::{Extra, Issued, Rounding, Tariff};
 use e2l_ledger::event::labels::is_always_recorded;
 use e2l_reader::{
     Container, Gathered, Interval, Key, RULES, Shelf, Source, Unproven, Verifier, actor_of, actors_of,
@@ -98,7 +102,10 @@ impl<'a, S: Source> Biller<'a, S> {
         let height = draft.height;
         let until = match draft.until {
             Until::Moment(until) => until,
-            Until::Reported => self.reported(record, &versions, height).await?,
+            Until::Reported => {
+                self.reported(&versions, &View::new(record, height, since))
+                    .await?
+            }
         };
         if until <= since {
             return Err(BillingError::Question(format!(
@@ -126,7 +133,7 @@ impl<'a, S: Source> Biller<'a, S> {
         Ok((billed, &issued.extras))
     }
 
-    /// The runs behind every line of a statement, in the order of the lines.
+    /// The runs behind every line of a statement, and then those behind every correction.
     ///
     /// # Errors
     /// As for [`record`](Self::record).
@@ -137,43 +144,20 @@ impl<'a, S: Source> Biller<'a, S> {
     ) -> Result<Vec<Vec<RunPart>>, BillingError<S::Error>> {
         let versions = self.versions(record, statement.number)?;
         let time = statement.time().unwrap_or(Interval::new(0, 0));
-        let scopes = scopes(&versions, time);
-        let read = self.read(&versions, &View::new(record, statement.height)).await?;
-        Ok(parts(&scopes, &self.book(&versions, &read, statement.height)))
-    }
-
-    /// For each corrected statement, the number of the last one that corrects it. It computes those of [`Record::worth_computing`] that
-    /// have more lines than their tariff.
-    ///
-    /// # Errors
-    /// There is no answer, it is not proven, or it exceeds the read limit.
-    pub async fn corrected(&self, record: &Record) -> Result<BTreeMap<u32, u32>, S::Error> {
-        let has_corrections = |number: u32| {
-            record.before(number)?;
-            let (issued, versions) = (record.issued(number)?.0, record.agreed(number).ok()?);
-            let scopes = scopes(&versions, billed(record, issued, &versions)?.time);
-            let priced: usize = scopes.iter().map(|scope| scope.terms.lines.len()).sum();
-            Some(issued.lines as usize > priced + issued.extras.len())
-        };
-        let mut corrected = BTreeMap::new();
-        for number in record
-            .worth_computing()
-            .filter(|number| has_corrections(*number) == Some(true))
-        {
-            let Ok((billed, extras)) = self.as_issued(record, number) else {
-                continue;
-            };
-            match self.statement(record, number, billed, extras).await {
-                Ok(later) => {
-                    let earlier = later.corrections.iter().map(|one| (one.statement, number));
-                    corrected.extend(earlier);
-                }
-                Err(BillingError::Source(error)) => return Err(error),
-                // A statement that cannot be computed corrects nothing.
-                Err(_) => {}
-            }
+        let read = self
+            .read(&versions, &View::new(record, statement.height, time.from))
+            .await?;
+        let mut runs = parts(
+            &scopes(&versions, time),
+            &self.book(&versions, &read, statement.height),
+        );
+        if !statement.corrections.is_empty() {
+            let corrections = self
+                .corrections(record, statement.number, statement.height)
+                .await?;
+            runs.extend(corrections.into_iter().map(|(_, changed)| changed));
         }
-        Ok(corrected)
+        Ok(runs)
     }
 
     /// Whether statements can be computed by a version of the tariff.
@@ -254,33 +238,31 @@ impl<'a, S: Source> Biller<'a, S> {
         }
         let versions = self.versions(record, number)?;
         let scopes = scopes(&versions, billed.time);
-        let Some(last) = scopes.last().map(|scope| &scope.terms.tariff) else {
+        // After the tariff's end a statement has no lines, and can still bring corrections.
+        let Some(last) = versions
+            .iter()
+            .rfind(|terms| terms.from < billed.time.to.min(terms.until))
+            .map(|terms| &terms.tariff)
+        else {
             return Err(self.nobody_agreed(record));
         };
-        let view = View::new(record, billed.height);
+        let view = View::new(record, billed.height, billed.time.from);
         let read = self.read(&versions, &view).await?;
         let book = self.book(&versions, &read, billed.height);
         let sums = lines(&scopes, &book);
-        let corrections = match record.before(number) {
-            Some(before) => {
-                let then = self.read(&versions, &View::new(record, before.height)).await?;
-                self.corrections(
-                    record,
-                    number,
-                    (&self.book(&versions, &then, before.height), &book),
-                )?
-            }
-            None => Vec::new(),
-        };
-        let exact: Exact = sums.iter().map(|sum| &sum.exact).sum();
-        let amounts: Exact = sums.iter().map(|sum| &sum.amount).sum();
-        let corrected: Exact = corrections.iter().filter_map(|one| parse(&one.amount)).sum();
-        let extra: Exact = extras.iter().filter_map(|one| parse(&one.amount)).sum();
+        let corrections = self.corrections(record, number, billed.height).await?;
+        let corrections = Vec::from_iter(corrections.into_iter().map(|(correction, _)| correction));
+        let sum = |of: fn(&Sum) -> &Exact| sums.iter().map(of).sum::<Exact>();
+        let others = corrections
+            .iter()
+            .map(|one| &one.amount)
+            .chain(extras.iter().map(|one| &one.amount));
         // Corrections may have more decimals than the tariff has now.
         let decimals = decimals(&versions);
-        let total = round(&(&amounts + corrected + extra), decimals, last.rounding);
+        let net = sum(|line| &line.amount) + others.filter_map(|amount| parse(amount)).sum::<Exact>();
+        let net = round(&net, decimals, last.rounding);
+        let (taxes, total) = taxes(last, &net, decimals);
         let recordings = recordings(&read);
-        let events = count_events(recordings.iter().copied(), &sums);
         Ok(Statement {
             network: *self.verifier.anchor().network(),
             issuer: self.name.issuer.clone(),
@@ -290,72 +272,43 @@ impl<'a, S: Source> Biller<'a, S> {
             number,
             since: rfc3339(billed.time.from),
             until: rfc3339(billed.time.to),
+            time_zone: last.time_zone.clone().zip(last.time_zone_rule.clone()),
             height: billed.height,
             rules: RULES,
             currency: last.currency.clone(),
-            lines: sums.into_iter().map(|sum| sum.line).collect(),
             corrections,
-            rounding: money::exact(&(amounts - exact)),
+            rounding: money::exact(&(sum(|line| &line.amount) - sum(|line| &line.exact))),
             extras: extras.to_vec(),
+            net: fixed(&net, decimals),
+            taxes,
             total: fixed(&total, decimals),
-            containers_read: recordings
-                .iter()
-                .map(|one| &one.id)
-                .collect::<BTreeSet<_>>()
-                .len() as u64,
+            uncertain: fixed(&sum(|line| &line.uncertain), decimals),
+            late: late::runs(
+                &versions,
+                &book,
+                billed.time,
+                record.before(number).map(|before| before.height),
+            ),
+            contradictions: self.contradictions(&scopes, &book, &view).await?,
+            containers_read: BTreeSet::from_iter(recordings.iter().map(|one| &one.id)).len() as u64,
             events_read: recordings.iter().map(|one| one.events()).sum(),
-            events,
+            events: count_events(recordings.iter().copied(), &sums),
+            lines: sums.into_iter().map(|sum| sum.line).collect(),
             excluded: view.excluded,
             reporting: Words::of(&read, &versions).reporting(billed.time.to),
         })
     }
 
     /// Up to when all collectors have reported that matter.
-    async fn reported(
-        &self,
-        record: &Record,
-        versions: &[Terms],
-        height: u64,
-    ) -> Result<i64, BillingError<S::Error>> {
-        let read = self.read(versions, &View::new(record, height)).await?;
+    async fn reported(&self, versions: &[Terms], view: &View) -> Result<i64, BillingError<S::Error>> {
+        let read = self.read(versions, view).await?;
         let reported = Words::of(&read, versions).all();
         reported.ok_or_else(|| {
             BillingError::Question(format!(
-                "no collector has recorded both a container of tariff {} and a heartbeat, so it is not known how far they have reported: name the end with --until",
+                "no collector has recorded both a recent container of tariff {} and a heartbeat, so it is not known how far they have reported: name the end with --month or --until",
                 self.name
             ))
         })
-    }
-
-    /// What earlier statements would be now, compared with what was known when the one before this was issued.
-    fn corrections(
-        &self,
-        record: &Record,
-        number: u32,
-        (then, now): (&Book<'_>, &Book<'_>),
-    ) -> Result<Vec<Correction>, BillingError<S::Error>> {
-        let mut corrections = Vec::new();
-        for earlier in record.valid_before(number) {
-            let versions = self.versions(record, earlier)?;
-            let Some(billed) = billed(record, self.issued(record, earlier)?, &versions) else {
-                continue;
-            };
-            let scopes = scopes(&versions, billed.time);
-            let decimals = decimals(&versions);
-            let both = amounts(&scopes, then).into_iter().zip(amounts(&scopes, now));
-            let changed = both
-                .zip(1..)
-                .filter(|((then, now), _)| then.rounded != now.rounded);
-            corrections.extend(changed.map(|((then, now), line)| Correction {
-                statement: earlier,
-                line,
-                name: now.name.to_owned(),
-                amount: fixed(&(now.rounded - then.rounded), decimals),
-                before: then.text,
-                now: now.text,
-            }));
-        }
-        Ok(corrections)
     }
 }
 
@@ -374,9 +327,28 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
     })
 }
 
+/// A version's taxes, each on the net sum alone, and the total with them.
+fn taxes(tariff: &Tariff, net: &Exact, decimals: u8) -> (Vec<TaxAmount>, Exact) {
+    let mut total = net.clone();
+    let taxes = Vec::from_iter(tariff.taxes.iter().filter_map(|tax| {
+        let amount = round(
+            &(net * parse(&tax.percent)? / whole(100)),
+            decimals,
+            Rounding::HalfUp,
+        );
+        total += &amount;
+        Some(TaxAmount {
+            name: tax.name.clone(),
+            percent: tax.percent.clone(),
+            amount: fixed(&amount, decimals),
+        })
+    }));
+    (taxes, total)
+}
+
 /// Decimals of the amounts: the most of all versions.
 fn decimals(versions: &[Terms]) -> u8 {
-    let each = versions.iter().map(|terms| terms.tariff.decimals);
+    let each = versions.iter().map(|terms| terms.tariff.decimals());
     each.max().unwrap_or_default()
 }
 

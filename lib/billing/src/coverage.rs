@@ -1,9 +1,10 @@
 //! Which of an issuer's tariffs bill a container, and when. Usage that none covers is unpaid; usage that two cover is paid twice.
 
-use crate::lines::scopes;
+use crate::book::scopes;
 use crate::record::{Record, TariffName};
 use crate::selection::LabelDays;
 use crate::terms::Terms;
+use billing_terms::Unit;
 use e2l_ledger::proof::Anchor;
 use e2l_reader::{Container, Interval, Life, Watch, merged};
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,11 +33,9 @@ impl Coverage {
         self.0.iter().map(move |(name, versions, labels)| {
             let mut billed = Vec::new();
             for scope in scopes(versions, time) {
-                let lines = scope
-                    .terms
-                    .lines
-                    .iter()
-                    .filter(|_| container.recorder.is(&scope.terms.tariff.recorded_by));
+                let lines = scope.terms.lines.iter().filter(|line| {
+                    line.rate.per != Unit::Month && container.recorder.is(&scope.terms.tariff.recorded_by)
+                });
                 let holds = |filter: &e2l_reader::Filter| filter.holds(container, watch);
                 billed.extend(lines.flat_map(|line| labels.billed(scope.terms, line, scope.time, holds)));
             }

@@ -1,7 +1,9 @@
 //! A statement in a file, with all proofs that it rests on.
 
-use crate::{BilledRow, Biller, BillingError, Difference, Record, Said, Statement, TariffName, reconcile};
-use e2l_ledger::proof::Anchor;
+use crate::{Bill, Biller, BillingError, Comparison, Record, Said, Statement, TariffName, reconcile};
+use billing_terms::Message;
+use e2l_ledger::proof::{Anchor, Receipt};
+use e2l_ledger::{Canonical, Certificate, Header};
 use e2l_reader::{Answers, EVENTS_CONTRACT, Unproven, Verifier};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -34,7 +36,9 @@ pub struct StatementFile {
     pub statement: Statement,
     /// Another system's bill that was compared with it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    bill: Option<Vec<BilledRow>>,
+    bill: Option<Bill>,
+    /// The receipt of each of the customer's agreements, in hexadecimal digits. It has the customer's signature.
+    agreements: Vec<String>,
     /// Pages of the ledger's lists, compressed, in hexadecimal digits.
     proofs: String,
 }
@@ -44,10 +48,14 @@ pub struct StatementFile {
 pub struct Verified {
     /// Who has issued the statement, and when; `None` for a draft.
     pub issued: Option<Said>,
-    /// The height up to which the file tells what was said of it.
-    pub height: u64,
+    /// The oldest block that the proofs rest on. The file shows the ledger up to it.
+    pub block: Header,
+    /// The actors whose peers have signed that block.
+    pub signed_by: Vec<String>,
+    /// The customer's agreements to the tariff, each with the certificate that has signed it.
+    pub agreements: Vec<(Said, Certificate)>,
     /// In what the bill that the file brings differs from the ledger; `None` if it brings none.
-    pub differences: Option<Vec<Difference>>,
+    pub comparison: Option<Comparison>,
 }
 
 /// Why a statement in a file is not to be believed.
@@ -65,11 +73,11 @@ pub enum NotValid {
 }
 
 impl StatementFile {
-    /// A statement that was computed from these answers.
+    /// A statement that was computed from these answers. `agreements` are the receipts of [`Record::agreements`].
     ///
     /// # Errors
     /// The proofs are too large for a file. The error is their size, bytes.
-    pub fn new(statement: Statement, answers: &Answers) -> Result<Self, usize> {
+    pub fn new(statement: Statement, answers: &Answers, agreements: &[Receipt]) -> Result<Self, usize> {
         let proofs = answers.write();
         let packed = lz4_flex::compress_prepend_size(&proofs);
         if !is_readable(proofs.len(), packed.len()) {
@@ -80,12 +88,16 @@ impl StatementFile {
             version: VERSION,
             statement,
             bill: None,
+            agreements: agreements
+                .iter()
+                .map(|receipt| hex::encode(receipt.encode()))
+                .collect(),
             proofs: hex::encode(packed),
         })
     }
 
     /// Attaches another system's bill for comparison.
-    pub fn with_bill(self, bill: Vec<BilledRow>) -> Self {
+    pub fn with_bill(self, bill: Bill) -> Self {
         let bill = Some(bill);
         Self { bill, ..self }
     }
@@ -112,7 +124,7 @@ impl StatementFile {
     ///
     /// # Errors
     /// The ledger gives another statement, or the file does not prove what it gives.
-    pub async fn verify(&self, anchor: Anchor) -> Result<Verified, NotValid> {
+    pub async fn verify(&self, anchor: Arc<Anchor>) -> Result<Verified, NotValid> {
         let shown = &self.statement;
         let wrong = |why: &str| NotValid::Unproven(why.to_owned());
         if self.version != VERSION {
@@ -123,7 +135,7 @@ impl StatementFile {
         }
         let answers = self.answers();
         let answers = answers.ok_or_else(|| wrong("its proofs cannot be read"))?;
-        let verifier = Verifier::new(answers, Arc::new(anchor));
+        let verifier = Verifier::new(answers, anchor);
         let name = TariffName {
             issuer: shown.issuer.clone(),
             name: shown.tariff.clone(),
@@ -132,18 +144,41 @@ impl StatementFile {
         let failed = |error: BillingError<Unproven>| NotValid::Unproven(error.to_string());
         let record = biller.record().await.map_err(failed)?;
         let issued = confirm(&biller, &record, shown).await?.cloned();
-        let differences = match &self.bill {
+        let comparison = match &self.bill {
             Some(bill) => {
                 let runs = biller.runs_of(&record, shown).await.map_err(failed)?;
                 Some(reconcile(shown, &runs, bill))
             }
             None => None,
         };
+        let anchor = verifier.anchor();
+        let oldest = verifier
+            .oldest_answer()
+            .and_then(|proof| proof.verify(anchor).ok());
+        let oldest = oldest.ok_or_else(|| wrong("it proves no block"))?;
+        let agreements = record
+            .agreements(shown.number)
+            .enumerate()
+            .map(|(at, said)| Some((said.clone(), self.signer(at, said, anchor)?)));
         Ok(Verified {
             issued,
-            height: record.height,
-            differences,
+            block: oldest.header,
+            signed_by: oldest.endorsed_by,
+            agreements: agreements
+                .collect::<Option<_>>()
+                .ok_or_else(|| wrong("it lacks the customer's signature of the tariff"))?,
+            comparison,
         })
+    }
+
+    /// The certificate that has signed an agreement, by the agreement's number from 0. `None` if the file does not prove that.
+    fn signer(&self, number: usize, agreement: &Said, anchor: &Anchor) -> Option<Certificate> {
+        let receipt = Receipt::decode(&hex::decode(self.agreements.get(number)?).ok()?).ok()?;
+        let proven = receipt.verify(anchor).ok()?;
+        let message: Message = serde_json::from_slice(&proven.call?.argument).ok()?;
+        let is_it = (proven.result.id, &proven.sender, &message.deed)
+            == (agreement.transaction, &agreement.by, &agreement.deed);
+        Certificate::parse(&receipt.certificate).ok().filter(|_| is_it)
     }
 }
 

@@ -1,12 +1,12 @@
 //! A statement as rows of FOCUS, the FinOps Open Cost and Usage Specification, version 1.4.
 
-use crate::money::{Exact, exact, parse, shortened, whole};
+use crate::money::{Exact, exact, number, shortened, whole};
 use crate::statement::{Line, Statement};
 use crate::terms::unit_name;
 use billing_terms::Unit;
 use serde_json::{Map, Value, json};
 
-/// Decimals of a quantity. What is listed is this quantity times the price; `x_ExactCost` has all of it.
+/// Decimals of a quantity. What is listed is this quantity times the price; `x_Amount` is what the statement says.
 const DECIMALS: u8 = 12;
 
 /// All columns, in their order. Those with `x_` are ours. `ProviderName` and `PublisherName` are for tools that read FOCUS 1.2, such as the
@@ -44,107 +44,171 @@ pub const COLUMNS: [&str; 36] = [
     "ServiceSubcategory",
     "SkuId",
     "SkuPriceId",
+    "x_Amount",
     "x_Digest",
-    "x_ExactCost",
-    "x_ExactQuantity",
     "x_Height",
+    "x_Status",
 ];
 
-/// One row for each line, correction and extra. `BilledCost` is 0 unless whoever exports the rows issues the bill.
-pub fn rows(statement: &Statement, is_issuer: bool) -> Vec<Value> {
-    let lines = statement.lines.iter().map(|line| {
-        let quantity = decimal(&shortened(&line.quantity, DECIMALS));
-        let price = parse(&line.price).unwrap_or_else(nothing);
-        let cost = exact(&(parse(&quantity).unwrap_or_else(nothing) * price));
-        let own = [
-            ("ChargeCategory", json!("Usage")),
-            ("ChargeDescription", json!(line.name)),
-            ("ChargePeriodStart", json!(second(&line.since))),
-            ("ChargePeriodEnd", json!(second(&line.until))),
-            ("ConsumedQuantity", json!(quantity)),
-            ("ConsumedUnit", json!(unit(line.per))),
-            ("PricingQuantity", json!(quantity)),
-            ("PricingUnit", json!(unit(line.per))),
-            ("ListUnitPrice", json!(decimal(&line.price))),
-            ("SkuId", json!(sku(statement, line))),
-            (
-                "SkuPriceId",
-                json!(format!("{}/{}", sku(statement, line), line.tariff_version)),
-            ),
-            ("InvoiceDetailId", json!(line.number.to_string())),
-            ("x_ExactQuantity", json!(line.quantity)),
-            ("x_ExactCost", json!(line.exact)),
-        ];
-        row(statement, is_issuer, (&line.amount, &cost), own.into())
-    });
-    let corrections = statement.corrections.iter().map(|one| {
+/// How far a statement has come. All rows that were ever written of a period add up to what is owed for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Status {
+    /// Its costs and quantities are 0, and it has no invoice id.
+    Draft,
+    /// Its rows have its amounts.
+    Issued,
+    /// Its rows are corrections that reverse those of the issued statement.
+    Cancelled,
+}
+
+/// Makes the rows of one statement.
+struct Writer<'a> {
+    statement: &'a Statement,
+    status: Status,
+    is_issuer: bool,
+}
+
+/// One row for each line or tier, correction, extra and tax. `BilledCost` is 0 unless whoever exports the rows issues the bill.
+pub fn rows(statement: &Statement, status: Status, is_issuer: bool) -> Vec<Value> {
+    let writer = Writer {
+        statement,
+        status,
+        is_issuer,
+    };
+    let mut rows = Vec::from_iter(statement.lines.iter().flat_map(|line| writer.line(line)));
+    let mut other = |category: &str, text: &str, amount: &str, own: (&'static str, &str)| {
+        let own = [("ChargeCategory", category), ("ChargeDescription", text), own];
+        rows.push(writer.row(
+            (&number(amount), &number(amount)),
+            own.map(|(name, text)| (name, json!(text))).into(),
+        ));
+    };
+    for one in &statement.corrections {
         let what = format!("statement {}, line {}: {}", one.statement, one.line, one.name);
-        let own = [
-            ("ChargeCategory", json!("Usage")),
-            ("ChargeClass", json!("Correction")),
-            ("ChargeDescription", json!(what)),
-        ];
-        row(statement, is_issuer, (&one.amount, &one.amount), own.into())
-    });
-    let extras = statement.extras.iter().map(|extra| {
+        other("Usage", &what, &one.amount, ("ChargeClass", "Correction"));
+    }
+    for extra in &statement.extras {
         let category = if extra.amount.starts_with('-') {
             "Credit"
         } else {
             "Adjustment"
         };
-        let own = [
-            ("ChargeCategory", json!(category)),
-            ("ChargeFrequency", json!("One-Time")),
-            ("ChargeDescription", json!(extra.text)),
-        ];
-        row(statement, is_issuer, (&extra.amount, &extra.amount), own.into())
-    });
-    lines.chain(corrections).chain(extras).collect()
+        other(
+            category,
+            &extra.text,
+            &extra.amount,
+            ("ChargeFrequency", "One-Time"),
+        );
+    }
+    for tax in &statement.taxes {
+        other("Tax", &tax.name, &tax.amount, ("ChargeFrequency", "Usage-Based"));
+    }
+    rows
 }
 
-fn row(
-    statement: &Statement,
-    is_issuer: bool,
-    (billed, cost): (&str, &str),
-    own: Vec<(&'static str, Value)>,
-) -> Value {
-    let period = [second(&statement.since), second(&statement.until)];
-    let cost = decimal(cost);
-    let common = [
-        ("ChargeFrequency", json!("Usage-Based")),
-        ("ProviderName", json!(statement.issuer)),
-        ("PublisherName", json!(statement.issuer)),
-        ("ServiceSubcategory", json!("Containers")),
-        ("BilledCost", json!(decimal(if is_issuer { billed } else { "0" }))),
-        ("BillingAccountId", json!(statement.customer)),
-        ("BillingAccountName", json!(statement.customer)),
-        ("BillingCurrency", json!(statement.currency)),
-        ("BillingPeriodStart", json!(period[0])),
-        ("BillingPeriodEnd", json!(period[1])),
-        ("ChargePeriodStart", json!(period[0])),
-        ("ChargePeriodEnd", json!(period[1])),
-        ("ContractedCost", json!(cost)),
-        ("EffectiveCost", json!(cost)),
-        ("ListCost", json!(cost)),
-        ("HostProviderName", json!(statement.issuer)),
-        ("InvoiceIssuerName", json!(statement.issuer)),
-        ("ServiceProviderName", json!(statement.issuer)),
-        ("ServiceCategory", json!("Compute")),
-        ("ServiceName", json!("Containers")),
-        (
-            "InvoiceId",
-            json!(format!(
-                "{}/{}/{}",
-                statement.issuer, statement.tariff, statement.number
-            )),
-        ),
-        ("x_Digest", json!(statement.digest())),
-        ("x_Height", json!(statement.height)),
-    ];
-    let fields = common.into_iter().chain(own);
-    Value::Object(Map::from_iter(
-        fields.map(|(name, value)| (name.to_owned(), value)),
-    ))
+impl Writer<'_> {
+    /// A line's rows: one for each tier. The last one has the line's rounding.
+    fn line(&self, line: &Line) -> Vec<Value> {
+        let mut tiers = Vec::from_iter(line.tiers.iter().map(|tier| (&tier.quantity, &tier.price)));
+        tiers.extend(tiers.is_empty().then_some((&line.quantity, &line.price)));
+        let (count, mut left) = (tiers.len(), number(&line.amount));
+        let rows = tiers.into_iter().zip(1..).map(|((quantity, price), place)| {
+            let quantity = number(&shortened(quantity, DECIMALS));
+            let cost = &quantity * number(price);
+            let billed = if place == count {
+                left.clone()
+            } else {
+                cost.clone()
+            };
+            left -= &billed;
+            let sku = sku(self.statement, line);
+            let mut own = vec![
+                ("ChargeDescription", json!(line.name)),
+                ("ChargePeriodStart", json!(second(&line.since))),
+                ("ChargePeriodEnd", json!(second(&line.until))),
+                ("PricingQuantity", self.signed(&quantity)),
+                ("PricingUnit", json!(unit(line.per))),
+                ("ListUnitPrice", json!(decimal(price))),
+                (
+                    "SkuPriceId",
+                    json!(format!("{sku}/{}/{price}", line.tariff_version)),
+                ),
+                ("SkuId", json!(sku)),
+                ("InvoiceDetailId", json!(line.number.to_string())),
+            ];
+            own.extend(match line.per {
+                Unit::Month => vec![
+                    ("ChargeCategory", json!("Purchase")),
+                    ("ChargeFrequency", json!("Recurring")),
+                ],
+                per => vec![
+                    ("ChargeCategory", json!("Usage")),
+                    ("ConsumedQuantity", self.signed(&quantity)),
+                    ("ConsumedUnit", json!(unit(per))),
+                ],
+            });
+            self.row((&billed, &cost), own)
+        });
+        rows.collect()
+    }
+
+    /// A cost or quantity, as the statement's status has it.
+    fn signed(&self, number: &Exact) -> Value {
+        let factor = match self.status {
+            Status::Draft => 0,
+            Status::Issued => 1,
+            Status::Cancelled => -1,
+        };
+        json!(decimal(&exact(&(number * whole(factor)))))
+    }
+
+    fn row(&self, (billed, cost): (&Exact, &Exact), own: Vec<(&'static str, Value)>) -> Value {
+        let statement = self.statement;
+        let invoice = format!("{}/{}/{}", statement.issuer, statement.tariff, statement.number);
+        let (status, invoice, class) = match self.status {
+            Status::Draft => ("draft", None, None),
+            Status::Issued => ("issued", Some(invoice), None),
+            Status::Cancelled => ("cancelled", Some(invoice), Some("Correction")),
+        };
+        let period = [second(&statement.since), second(&statement.until)];
+        let common = [
+            ("ChargeClass", json!(class)),
+            ("ChargeFrequency", json!("Usage-Based")),
+            ("ProviderName", json!(statement.issuer)),
+            ("PublisherName", json!(statement.issuer)),
+            ("ServiceSubcategory", json!("Containers")),
+            (
+                "BilledCost",
+                self.signed(&(billed * whole(u8::from(self.is_issuer)))),
+            ),
+            ("BillingAccountId", json!(statement.customer)),
+            ("BillingAccountName", json!(statement.customer)),
+            ("BillingCurrency", json!(statement.currency)),
+            ("BillingPeriodStart", json!(period[0])),
+            ("BillingPeriodEnd", json!(period[1])),
+            ("ChargePeriodStart", json!(period[0])),
+            ("ChargePeriodEnd", json!(period[1])),
+            ("ContractedCost", self.signed(cost)),
+            ("EffectiveCost", self.signed(cost)),
+            ("ListCost", self.signed(cost)),
+            ("HostProviderName", json!(statement.issuer)),
+            ("InvoiceIssuerName", json!(statement.issuer)),
+            ("ServiceProviderName", json!(statement.issuer)),
+            ("ServiceCategory", json!("Compute")),
+            ("ServiceName", json!("Containers")),
+            ("InvoiceId", json!(invoice)),
+            ("x_Amount", json!(decimal(&exact(billed)))),
+            ("x_Digest", json!(statement.digest())),
+            ("x_Height", json!(statement.height)),
+            ("x_Status", json!(status)),
+        ];
+        Value::Object(Map::from_iter(
+            common
+                .into_iter()
+                .chain(own)
+                .map(|(name, value)| (name.to_owned(), value)),
+        ))
+    }
 }
 
 /// A number with a decimal point. Tools that guess the types of a CSV's columns would take `5` for an integer.
@@ -153,10 +217,6 @@ fn decimal(number: &str) -> String {
         true => number.to_owned(),
         false => format!("{number}.0"),
     }
-}
-
-fn nothing() -> Exact {
-    whole(0)
 }
 
 fn sku(statement: &Statement, line: &Line) -> String {

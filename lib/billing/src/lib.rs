@@ -13,6 +13,7 @@
 //! Money is counted in exact fractions and rounded once, at the end of a line.
 
 mod biller;
+mod book;
 mod coverage;
 mod error;
 mod file;
@@ -28,6 +29,7 @@ mod reporting;
 mod selection;
 mod statement;
 mod terms;
+mod words;
 
 pub use biller::{Affected, Biller, Draft, Findings, Preview, Until};
 pub use coverage::Coverage;
@@ -36,10 +38,13 @@ pub use file::{NotValid, StatementFile, Verified, confirm};
 pub use lines::RunPart;
 pub use money::{Exact, exact, parse as parse_exact, shortened};
 pub use page::page;
-pub use reconcile::{BilledRow, Difference, What, reconcile};
+pub use reconcile::{Bill, BilledRow, Comparison, Difference, Precision, What, reconcile};
 pub use record::{Record, Said, TariffName};
-pub use statement::{Correction, EventCounts, Line, Reporting, Statement};
+pub use statement::{
+    Contradiction, Correction, EventCounts, LateRun, Line, Reporting, Statement, TaxAmount, TierPart,
+};
 pub use terms::{Terms, unit_name};
+pub use words::{Note, Row};
 
 /// What the contract keeps, and the names of its logs.
 pub use billing_terms as contract;

@@ -1,185 +1,14 @@
 //! The lines of a tariff, for what ran within a time.
 
-use crate::money::{Exact, exact, fixed, round};
+use crate::book::{Book, Ran, Scope};
+use crate::money::{Exact, exact, fixed, round, whole};
 use crate::quantity::Quantity;
 use crate::reasons::Reasons;
-use crate::selection::LabelDays;
-use crate::statement::Line;
-use crate::terms::{Priced, Terms};
-use billing_terms::{Bills, Rounding};
-use e2l_reader::{
-    Container, EventRef, Filter, Gathered, HostCap, Interval, Key, Life, Recorder, Run, SHORT_ID, Watch,
-    compared_life, rfc3339,
-};
-use std::collections::{BTreeMap, BTreeSet};
-
-/// Where more runs of a container than this begin at the same moment, each shows only this many events. No engine tells such runs.
-const SHARED_EVENTS: usize = 8;
-
-/// A container, as those have recorded it whose word counts.
-pub struct Ran<'a> {
-    pub container: &'a Container,
-    pub life: Life,
-    pub watch: &'a Watch,
-    /// From its first run to the end of its last, and what is unknown besides.
-    hull: Interval,
-}
-
-impl<'a> Ran<'a> {
-    /// The events from the start of a run up to the start of the next.
-    fn events_of(&self, run: &Run) -> Vec<EventRef> {
-        events_of(run, &self.life.runs, |time| self.container.deciding_events(time))
-    }
-
-    /// Whether the container ran within a scope's time. The line's minimum duration is added to its last run.
-    fn is_near(&self, scope: Scope<'_>, priced: &Priced) -> bool {
-        let until = self.hull.to.saturating_add(priced.measure.minimum.max(1));
-        Interval::new(self.hull.from, until).common(scope.time).is_some()
-    }
-
-    fn of(recordings: &[(&'a Container, &'a Watch)]) -> Option<Self> {
-        let (container, watch) = recordings.first()?;
-        let life = compared_life(recordings);
-        let unknown = life.unknown.iter().map(|unknown| unknown.time);
-        let times = life.runs.iter().map(|run| run.time).chain(unknown);
-        let hull = times.reduce(|all, time| Interval::new(all.from.min(time.from), all.to.max(time.to)))?;
-        Some(Self {
-            container,
-            life,
-            watch,
-            hull,
-        })
-    }
-}
-
-/// The events that show one of the ascending `runs`. `within` returns the container's events within a time.
-fn events_of<'a>(run: &Run, runs: &[Run], within: impl Fn(Interval) -> &'a [EventRef]) -> Vec<EventRef> {
-    let first = runs.partition_point(|other| other.time.from < run.time.from);
-    let next = runs.partition_point(|other| other.time.from <= run.time.from);
-    let until = runs.get(next).map_or(i64::MAX, |next| next.time.from);
-    let most = if next.saturating_sub(first) > SHARED_EVENTS {
-        SHARED_EVENTS
-    } else {
-        usize::MAX
-    };
-    let events = within(Interval::new(run.time.from, until));
-    events.iter().take(most).cloned().collect()
-}
-
-/// What each collector has recorded of one container, with what it says of itself.
-type Recordings<'a> = BTreeMap<&'a Recorder, (&'a Container, &'a Watch)>;
-
-/// The customer's containers, for each `recorded_by` of the tariff's versions.
-pub struct Book<'a> {
-    ran: BTreeMap<&'a str, Vec<Ran<'a>>>,
-    /// Pairs of recording actor and id, for Docker and Podman containers.
-    ids: BTreeSet<(&'a str, &'a str)>,
-    labels: LabelDays,
-}
-
-impl<'a> Book<'a> {
-    /// From all that was read. A container that several collectors have recorded is there once.
-    pub fn of(versions: &'a [Terms], read: &'a [Gathered], labels: LabelDays) -> Self {
-        let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
-        let mut ids = BTreeSet::new();
-        for (container, watch) in read.iter().flat_map(Gathered::recordings) {
-            // Ids of containerd are names. Another host, or a later container, may have the same one.
-            let holder = container
-                .id
-                .contains('/')
-                .then(|| (container.recorder.name.as_str(), container.begun()));
-            if holder.is_none() {
-                ids.insert((container.recorder.actor.as_str(), container.id.as_str()));
-            }
-            let recordings = all.entry((container.id.as_str(), holder)).or_default();
-            recordings
-                .entry(&container.recorder)
-                .or_insert((container, watch));
-        }
-        let mut books = BTreeMap::new();
-        for terms in versions {
-            let recorded_by = terms.tariff.recorded_by.as_str();
-            books.entry(recorded_by).or_insert_with(|| {
-                let each = all.values().filter_map(|recordings| {
-                    let counting = recordings.iter().filter(|(recorder, _)| recorder.is(recorded_by));
-                    let mut counting: Vec<_> = counting.map(|(_, recording)| *recording).collect();
-                    counting.sort_by_key(|(container, _)| container.begun());
-                    Ran::of(&counting)
-                });
-                each.collect()
-            });
-        }
-        Self {
-            ran: books,
-            ids,
-            labels,
-        }
-    }
-
-    /// The containers whose recordings count for a version.
-    pub fn recorded_for(&self, scope: Scope<'_>) -> &[Ran<'a>] {
-        let ran = self.ran.get(scope.terms.tariff.recorded_by.as_str());
-        ran.map_or(&[][..], Vec::as_slice)
-    }
-
-    /// Whether a selector is the id of another container. Anybody can give a container such a name.
-    fn is_id_of_another(&self, filter: &Filter, container: &Container) -> bool {
-        let (actor, value) = (container.recorder.actor.as_str(), filter.value.as_str());
-        if filter.key != Key::Container || value.len() < SHORT_ID {
-            return false;
-        }
-        let ids = self.ids.range((actor, value)..);
-        let mut meant = ids.take_while(|(by, id)| *by == actor && id.starts_with(value));
-        let is_meant = container.id.starts_with(value) && !container.id.contains('/');
-        !is_meant && meant.next().is_some()
-    }
-
-    /// The parts of a version's time in which one of its lines bills a container, ascending.
-    pub fn billed(&self, ran: &Ran<'_>, scope: Scope<'_>, priced: &Priced) -> Vec<Interval> {
-        let holds = |filter: &Filter| {
-            filter.holds(ran.container, ran.watch) && !self.is_id_of_another(filter, ran.container)
-        };
-        self.labels.billed(scope.terms, priced, scope.time, holds)
-    }
-
-    /// The containers that a line of a version bills, and that ran within its time or shortly before. Each comes with the time for which
-    /// it is billed, and comes again for each further one.
-    fn selected<'b>(
-        &'b self,
-        scope: Scope<'b>,
-        priced: &'b Priced,
-    ) -> impl Iterator<Item = (&'b Ran<'a>, Scope<'b>)> {
-        let near = self
-            .recorded_for(scope)
-            .iter()
-            .filter(move |ran| ran.is_near(scope, priced));
-        near.flat_map(move |ran| {
-            let times = self.billed(ran, scope, priced).into_iter();
-            times.map(move |time| (ran, Scope { time, ..scope }))
-        })
-    }
-}
-
-/// A version of the tariff, and the part of a statement's time for which it holds.
-#[derive(Debug, Clone, Copy)]
-pub struct Scope<'a> {
-    pub terms: &'a Terms,
-    pub time: Interval,
-    /// When the tariff's first version began.
-    since: i64,
-}
-
-/// When each version holds within a time: from its first day up to that of the next one.
-pub fn scopes(versions: &[Terms], time: Interval) -> Vec<Scope<'_>> {
-    let nexts = versions.iter().skip(1).map(|terms| terms.from);
-    let held = versions.iter().zip(nexts.chain([i64::MAX]));
-    let since = versions.first().map_or(i64::MAX, |first| first.from);
-    let scopes = held.filter_map(|(terms, until)| {
-        let time = Interval::new(terms.from, until).common(time)?;
-        Some(Scope { terms, time, since })
-    });
-    scopes.collect()
-}
+use crate::statement::{Line, TierPart};
+use crate::terms::Priced;
+use billing_terms::{Bills, Unit};
+use e2l_reader::{EventRef, HostCap, Interval, Life, Run, Share, rfc3339};
+use std::collections::BTreeSet;
 
 /// What one run adds to a line.
 #[derive(Debug, Clone)]
@@ -198,22 +27,43 @@ pub struct RunPart {
     pub time: Option<Interval>,
     /// How long it was paused in that part, nanoseconds.
     pub paused: u64,
-    /// What it adds to the line's quantity.
+    /// The container's own limits in that part, each with the moment from which it holds. `None`: they are not known.
+    pub limits: Vec<(i64, Option<Share>)>,
+    /// What it adds to the line's quantity. In a correction it is the change.
     pub exact: Exact,
     /// Whether the quantity is lower because the container's limit exceeds its host's size.
     pub is_capped: bool,
     /// See [`Life::unconfirmed_since`]. `None` if that is after the billed time.
     pub unconfirmed_since: Option<i64>,
-    /// Price of one unit.
+    /// The line's price of one unit, without its tiers.
     pub price: Exact,
-    /// How the line's amount is rounded.
-    pub rounding: Rounding,
 }
 
 impl RunPart {
     /// What it adds to the line's quantity, as text: a decimal number, or a fraction.
     pub fn quantity(&self) -> String {
         exact(&self.exact)
+    }
+
+    /// Its limits for people, one text for each: `0.5 CPU, 256 MiB`.
+    pub fn limits_in_words(&self) -> impl Iterator<Item = (i64, String)> {
+        let number = |amount: u64, unit: u64| crate::shortened(&exact(&(whole(amount) / whole(unit))), 3);
+        self.limits.iter().map(move |(since, share)| {
+            let Some(share) = share else {
+                return (*since, "not known".to_owned());
+            };
+            let cpus = (!share.all_cpus).then(|| format!("{} CPU", number(share.nano_cpus, 1_000_000_000)));
+            let memory = (!share.all_memory).then(|| format!("{} MiB", number(share.memory, 1 << 20)));
+            let words = Vec::from_iter(cpus.into_iter().chain(memory)).join(", ");
+            (
+                *since,
+                if words.is_empty() {
+                    "none".to_owned()
+                } else {
+                    words
+                },
+            )
+        })
     }
 }
 
@@ -224,12 +74,14 @@ pub struct Sum {
     pub exact: Exact,
     /// Rounded.
     pub amount: Exact,
+    /// How much of that is for usage that the record does not prove.
+    pub uncertain: Exact,
     /// The recordings that add to it, each by the place of its first event.
     pub billed: BTreeSet<(u64, u32)>,
 }
 
 /// Each line of each version, with the scope of that version.
-fn priced<'a>(scopes: &'a [Scope<'a>]) -> impl Iterator<Item = (Scope<'a>, &'a Priced)> {
+pub fn priced<'a>(scopes: &'a [Scope<'a>]) -> impl Iterator<Item = (Scope<'a>, &'a Priced)> {
     let each = scopes.iter();
     each.flat_map(|scope| scope.terms.lines.iter().map(|priced| (*scope, priced)))
 }
@@ -242,123 +94,200 @@ pub fn lines(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Sum> {
         .collect()
 }
 
-/// A line's amount, without its quantity, containers and reasons.
-pub struct Amount<'a> {
-    /// The line's name.
-    pub name: &'a str,
-    /// Rounded, in the tariff's currency.
-    pub rounded: Exact,
-    /// The rounded amount as text, with the tariff's number of decimals.
-    pub text: String,
-}
-
-/// The amounts of [`lines`], in their order. This is much faster, because it computes no fraction for each container.
-pub fn amounts<'a>(scopes: &'a [Scope<'a>], book: &Book<'_>) -> Vec<Amount<'a>> {
-    let amount = |(scope, priced): (Scope<'a>, &'a Priced)| {
-        let mut all = Quantity::default();
-        for (ran, scope) in book.selected(scope, priced) {
-            let runs = priced
-                .measure
-                .of_runs(&ran.life, ran.watch, (scope.since, scope.time));
-            runs.into_iter().for_each(|(_, quantity)| all += quantity);
-        }
-        let rounded = charged(&billed(all, scope.terms, priced), scope.terms, priced);
-        Amount {
-            name: &priced.rate.name,
-            text: fixed(&rounded, scope.terms.tariff.decimals),
-            rounded,
-        }
-    };
-    priced(scopes).map(amount).collect()
-}
-
-/// The rounded price of a quantity.
-fn charged(quantity: &Exact, terms: &Terms, priced: &Priced) -> Exact {
-    round(
-        &(quantity * &priced.price),
-        terms.tariff.decimals,
-        terms.tariff.rounding,
-    )
+/// A line's rounded amount, in the tariff's currency.
+pub fn amount(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Exact {
+    rounded(&cost(&billed(by_tier(scope, priced, book), scope), priced), scope)
 }
 
 /// The runs behind each line, in the order of the lines.
 pub fn parts(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Vec<RunPart>> {
-    let each = priced(scopes);
-    each.map(|(scope, priced)| parts_of(scope, priced, book))
+    priced(scopes)
+        .map(|(scope, priced)| parts_of(scope, priced, book))
         .collect()
 }
 
-fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> {
+/// The runs behind one line.
+pub fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> {
     let mut parts = Vec::new();
     for (ran, scope) in book.selected(scope, priced) {
         let uncapped = Life {
             cap: HostCap::Neither,
             ..ran.life.clone()
         };
-        let runs = |life| priced.measure.of_runs(life, ran.watch, (scope.since, scope.time));
-        for ((run, quantity), (_, uncapped)) in runs(&ran.life).zip(runs(&uncapped)) {
-            if quantity.is_nothing() {
-                continue;
-            }
-            let exact = billed(quantity, scope.terms, priced);
-            let time = run.and_then(|run| run.time.common(scope.time));
+        let [runs, uncapped] = [&ran.life, &uncapped].map(|life| ran.quantities(life, scope, priced));
+        for (number, ((run, quantity), (_, uncapped))) in runs
+            .zip(uncapped)
+            .enumerate()
+            .filter(|(_, ((_, quantity), _))| !quantity.is_nothing())
+        {
+            let exact = billed(quantity.in_units(&priced.measure), scope);
+            let earliest = ran.first_record(number).map_or(i64::MIN, |event| {
+                event.block_time_nano.saturating_sub(scope.terms.late())
+            });
+            let time = run.and_then(|run| {
+                run.time
+                    .common(scope.time)?
+                    .common(Interval::new(earliest, i64::MAX))
+            });
             let time = time.filter(|_| !priced.measure.counts_runs());
             let pauses = run.into_iter().flat_map(|run| &run.pauses);
-            let pauses = pauses.filter_map(|pause| pause.common(time?));
             parts.push(RunPart {
                 container: ran.container.id.clone(),
                 name: ran.container.name().to_owned(),
                 recorder: ran.container.recorder.to_string(),
-                paused: pauses.map(Interval::length).sum(),
+                paused: pauses
+                    .filter_map(|pause| pause.common(time?))
+                    .map(Interval::length)
+                    .sum(),
+                limits: time
+                    .map(|time| limits_within(&ran.life, time))
+                    .unwrap_or_default(),
                 run: run.cloned(),
                 events: run.map(|run| ran.events_of(run)).unwrap_or_default(),
                 time,
                 unconfirmed_since: run
                     .and_then(|run| ran.life.unconfirmed_since(run))
                     .filter(|since| *since < scope.time.to),
-                is_capped: uncapped != quantity && billed(uncapped, scope.terms, priced) > exact,
+                is_capped: uncapped != quantity && billed(uncapped.in_units(&priced.measure), scope) > exact,
                 exact,
                 price: priced.price.clone(),
-                rounding: scope.terms.tariff.rounding,
             });
         }
     }
     parts
 }
 
-fn billed(quantity: Quantity, terms: &Terms, priced: &Priced) -> Exact {
-    let (least, most) = quantity.in_units(&priced.measure);
-    match terms.tariff.bills {
+/// The limits that hold within a time. Those that were read first hold for the time before, too.
+fn limits_within(life: &Life, time: Interval) -> Vec<(i64, Option<Share>)> {
+    let first = life
+        .resources
+        .partition_point(|(since, _)| *since <= time.from)
+        .saturating_sub(1);
+    let mut held = life.resources.iter().skip(first).copied();
+    let mut limits = vec![(time.from, held.next().and_then(|(_, share)| share))];
+    limits.extend(held.take_while(|(since, _)| *since < time.to));
+    limits.dedup_by_key(|(_, share)| *share);
+    limits
+}
+
+/// Whether the limit that a line counts changes within a scope.
+fn has_changed_limit(ran: &Ran<'_>, scope: Scope<'_>, priced: &Priced) -> bool {
+    let known = ran
+        .life
+        .resources
+        .iter()
+        .filter_map(|(since, share)| Some((*since, priced.measure.limit(share.as_ref()?)?)));
+    known
+        .clone()
+        .zip(known.skip(1))
+        .any(|((_, before), (since, limit))| before != limit && scope.time.contains(since))
+}
+
+/// Of a lowest and a highest value, the one that a version bills.
+fn billed<T>((least, most): (T, T), scope: Scope<'_>) -> T {
+    match scope.terms.tariff.bills {
         Bills::Lowest => least,
         Bills::Highest => most,
     }
 }
 
+fn rounded(exact: &Exact, scope: Scope<'_>) -> Exact {
+    round(exact, scope.terms.tariff.decimals(), scope.terms.tariff.rounding)
+}
+
+/// The exact price of a line's quantities in each tier.
+fn cost(quantities: &[Exact], priced: &Priced) -> Exact {
+    quantities
+        .iter()
+        .zip(&priced.tiers)
+        .map(|(quantity, (_, price))| quantity * price)
+        .sum()
+}
+
+/// The lowest and the highest quantity of a line within a scope.
+fn quantity(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Exact, Exact) {
+    if priced.rate.per == Unit::Month {
+        let months = scope.terms.months(scope.time);
+        let months: Exact = months
+            .map(|(month, part)| whole(part.length()) / whole(month.length()))
+            .sum();
+        return (months.clone(), months);
+    }
+    let mut all = Quantity::default();
+    for (ran, scope) in book.selected(scope, priced) {
+        ran.quantities(&ran.life, scope, priced)
+            .for_each(|(_, quantity)| all += quantity);
+    }
+    all.in_units(&priced.measure)
+}
+
+/// The lowest and the highest quantity, each divided into the line's tiers. Tiers count a whole month, also what earlier statements have billed of it.
+fn by_tier(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Vec<Exact>, Vec<Exact>) {
+    let within = |time| quantity(Scope { time, ..scope }, priced, book);
+    if priced.tiers.len() == 1 {
+        let (least, most) = within(scope.time);
+        return (vec![least], vec![most]);
+    }
+    let nothing = vec![whole(0); priced.tiers.len()];
+    let (mut least, mut most) = (nothing.clone(), nothing);
+    for (month, part) in scope.terms.months(scope.time) {
+        let (before, added) = (
+            within(Interval::new(month.from.max(scope.since), part.from)),
+            within(part),
+        );
+        fill(&mut least, priced, before.0, &added.0);
+        fill(&mut most, priced, before.1, &added.1);
+    }
+    (least, most)
+}
+
+/// Adds a quantity to the tiers, in a month that has used `before` already.
+fn fill(quantities: &mut [Exact], priced: &Priced, before: Exact, added: &Exact) {
+    let mut until = &before + added;
+    for (quantity, (above, _)) in quantities.iter_mut().zip(&priced.tiers).rev() {
+        let from = above.max(&before);
+        if *from < until {
+            *quantity += &until - from;
+            until = from.clone();
+        }
+    }
+}
+
 fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum {
-    let (mut all, mut containers, mut runs) = (Quantity::default(), BTreeSet::new(), 0);
+    let (mut containers, mut changed, mut runs) = (BTreeSet::new(), BTreeSet::new(), 0);
     let mut reasons = Reasons::within(scope.time);
     for (ran, scope) in book.selected(scope, priced) {
         let mut of_container = Quantity::default();
-        for (run, quantity) in priced
-            .measure
-            .of_runs(&ran.life, ran.watch, (scope.since, scope.time))
-        {
+        for (run, quantity) in ran.quantities(&ran.life, scope, priced) {
             of_container += quantity;
             runs += u64::from(run.is_some() && !quantity.is_nothing());
         }
-        all += of_container;
-        containers.extend((!of_container.is_nothing()).then(|| ran.container.begun()));
+        if !of_container.is_nothing() {
+            containers.insert(ran.container.begun());
+            changed.extend(has_changed_limit(ran, scope, priced).then(|| ran.container.begun()));
+        }
         let (least, most) = of_container.in_units(&priced.measure);
         if least != most {
             reasons.add(&ran.container.recorder, &ran.life, ran.watch);
         }
     }
     let (tariff, rate) = (&scope.terms.tariff, &priced.rate);
-    let (least, most) = all.in_units(&priced.measure);
-    let quantity = billed(all, scope.terms, priced);
-    let price = &priced.price;
-    let of = |quantity: &Exact| charged(quantity, scope.terms, priced);
-    let (sum, amount) = (&quantity * price, of(&quantity));
+    let (least, most) = by_tier(scope, priced, book);
+    let quantities = billed((&least, &most), scope);
+    let [proven, possible, amount] =
+        [&least, &most, quantities].map(|quantities| rounded(&cost(quantities, priced), scope));
+    let tiers = quantities
+        .iter()
+        .zip(&priced.tiers)
+        .filter(|(quantity, _)| priced.tiers.len() > 1 && **quantity != whole(0));
+    let tiers = tiers.map(|(quantity, (above, price))| TierPart {
+        above: exact(above),
+        quantity: exact(quantity),
+        price: exact(price),
+    });
+    let (sum, money) = (cost(quantities, priced), |amount| {
+        fixed(amount, tariff.decimals())
+    });
     let line = Line {
         number,
         name: rate.name.clone(),
@@ -366,60 +295,24 @@ fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum 
         since: rfc3339(scope.time.from),
         until: rfc3339(scope.time.to),
         per: rate.per,
-        quantity: exact(&quantity),
+        quantity: exact(&quantities.iter().sum()),
         price: rate.price.clone(),
+        tiers: tiers.collect(),
         exact: exact(&sum),
-        amount: fixed(&amount, tariff.decimals),
-        lowest: fixed(&of(&least), tariff.decimals),
-        highest: fixed(&of(&most), tariff.decimals),
+        amount: money(&amount),
+        // More usage early in a month can move later usage into a cheaper tier.
+        lowest: money((&proven).min(&possible)),
+        highest: money((&proven).max(&possible)),
         containers: containers.len() as u64,
         runs,
+        changed_limits: changed.len() as u64,
         reasons: reasons.codes(),
     };
     Sum {
         line,
         exact: sum,
+        uncertain: (&amount - proven).max(whole(0)),
         amount,
         billed: containers,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use e2l_ledger::Digest;
-    use e2l_reader::End;
-
-    /// How many events each run shows, if the runs begin at these moments. One event happens at each moment before `until`.
-    fn shown(starts: &[i64], until: i64) -> Vec<usize> {
-        let run = |from: &i64| Run {
-            time: Interval::new(*from, *from),
-            end: End::Unknown,
-            is_exact: false,
-            pauses: Vec::new(),
-        };
-        let event = |time_nano| EventRef {
-            action: "pause".to_owned(),
-            time_nano,
-            transaction: Digest::ZERO,
-        };
-        let runs: Vec<Run> = starts.iter().map(run).collect();
-        let events: Vec<EventRef> = (0..until).map(event).collect();
-        let within = |time: Interval| &events[time.from as usize..time.to.min(until) as usize];
-        runs.iter()
-            .map(|run| events_of(run, &runs, within).len())
-            .collect()
-    }
-
-    #[test]
-    fn only_more_than_eight_runs_of_one_moment_show_fewer_events() {
-        let starts = [vec![0; 8], vec![20; 9], vec![50]].concat();
-        assert_eq!(shown(&starts, 90), [vec![20; 8], vec![8; 9], vec![40]].concat());
-    }
-
-    /// Without the bound, 40,000 million events would be copied.
-    #[test]
-    fn many_runs_of_one_moment_and_many_events() {
-        assert!(shown(&vec![0; 200_000], 200_000).iter().all(|count| *count == 8));
     }
 }

@@ -40,6 +40,13 @@ pub fn parse(text: &str) -> Option<Exact> {
     Some(Exact::new(number, ten(u32::try_from(fraction.len()).ok()?)))
 }
 
+/// A number of a statement: a decimal number or a fraction. Anything else counts as 0.
+pub fn number(text: &str) -> Exact {
+    parse(text)
+        .or_else(|| text.parse().ok())
+        .unwrap_or_else(|| whole(0))
+}
+
 /// Rounds to so many decimals.
 pub fn round(number: &Exact, decimals: u8, rounding: Rounding) -> Exact {
     let unit = ten(decimals.into());

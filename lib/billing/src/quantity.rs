@@ -2,7 +2,7 @@
 
 use crate::money::{Exact, whole};
 use billing_terms::Unit;
-use e2l_reader::{End, Interval, Life, Meter, Range, Run, Used, Watch, merged};
+use e2l_reader::{End, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
 use std::ops::AddAssign;
 
 /// Nanoseconds of a second.
@@ -86,19 +86,22 @@ fn parts_of(unit: Unit) -> Exact {
         Unit::CpuHour => second * whole(SECOND) * whole(HOUR),
         // Bytes, times nanoseconds.
         Unit::GbSecond => second * whole(1_000_000_000_u64),
+        Unit::GbHour => second * whole(HOUR) * whole(1_000_000_000_u64),
+        Unit::GibSecond => second * whole(1_u64 << 30),
         Unit::GibHour => second * whole(HOUR) * whole(1_u64 << 30),
-        Unit::Start | Unit::Container => whole(1),
+        Unit::Start | Unit::Container | Unit::Month => whole(1),
     }
 }
 
 impl Measure {
     /// What each run comes to within a period; last, without a run, what may have run besides. What had ended before `since` is no matter of
-    /// this tariff.
+    /// this tariff. `earliest` gives the moment from which a time may be billed: that of a run, by its number, or else one that begins at a moment.
     pub fn of_runs<'a>(
         &'a self,
         life: &'a Life,
         watch: &'a Watch,
         (since, period): (i64, Interval),
+        earliest: impl Fn(Option<usize>, i64) -> i64 + 'a,
     ) -> impl Iterator<Item = (Option<&'a Run>, Quantity)> {
         let unknown = merged(life.unknown.iter().map(|unknown| unknown.time).collect());
         let meter = Meter::of(life, watch);
@@ -106,7 +109,11 @@ impl Measure {
         let besides = unknown.iter().flat_map(|time| time.without(&times));
         let mut hidden = Quantity::default();
         if !self.counts_runs() {
-            for time in besides.filter_map(|time| time.common(period)) {
+            let in_time = |time: Interval| {
+                time.common(period)?
+                    .common(Interval::new(earliest(None, time.from), i64::MAX))
+            };
+            for time in besides.filter_map(in_time) {
                 hidden.most.running += self.amount(&meter.read(time).all).most;
             }
         }
@@ -115,6 +122,10 @@ impl Measure {
             // An engine may tell of a start some milliseconds before the end of the run before it.
             let from = run.time.from.max(before);
             before = before.max(run.time.to);
+            let period = Interval::new(
+                earliest(Some(number), from).clamp(period.from, period.to),
+                period.to,
+            );
             let quantity = match self.unit {
                 Unit::Start if period.contains(run.time.from) => Quantity::one(),
                 Unit::Container if number == 0 && period.contains(run.time.from) => Quantity::one(),
@@ -136,6 +147,15 @@ impl Measure {
     /// Whether runs are counted, and not their time.
     pub fn counts_runs(&self) -> bool {
         matches!(self.unit, Unit::Start | Unit::Container)
+    }
+
+    /// The limit that it counts, if it counts one: billionths of a CPU, or bytes. `Some(0)` is no limit.
+    pub fn limit(&self, share: &Share) -> Option<u64> {
+        match self.unit {
+            Unit::CpuSecond | Unit::CpuHour => Some(share.nano_cpus),
+            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => Some(share.memory),
+            Unit::Second | Unit::Hour | Unit::Start | Unit::Container | Unit::Month => None,
+        }
     }
 
     /// The time for which a run is billed.
@@ -174,8 +194,8 @@ impl Measure {
         match self.unit {
             Unit::Second | Unit::Hour => used.run,
             Unit::CpuSecond | Unit::CpuHour => used.cpu,
-            Unit::GbSecond | Unit::GibHour => used.memory,
-            Unit::Start | Unit::Container => Range::default(),
+            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => used.memory,
+            Unit::Start | Unit::Container | Unit::Month => Range::default(),
         }
     }
 
@@ -249,7 +269,7 @@ mod tests {
             minimum: 2 * MANY,
         };
         let (mut all, watch) = (Quantity::default(), Watch::default());
-        for (_, quantity) in measure.of_runs(&life, &watch, (0, Interval::new(0, i64::MAX))) {
+        for (_, quantity) in measure.of_runs(&life, &watch, (0, Interval::new(0, i64::MAX)), |_, _| 0) {
             all += quantity;
         }
         let many = u128::from(MANY.unsigned_abs());

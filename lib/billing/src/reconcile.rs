@@ -1,20 +1,31 @@
-//! Compares what somebody else's system has billed with what the ledger gives, run by run.
+//! Compares another system's bill with a statement.
+//!
+//! A bill may cut a run into any rows. So the rows of each container and line are added up, and these sums are compared. What the bill's
+//! [`Precision`] explains is no difference, and is reported as one sum.
 
-mod matching;
+mod accounts;
 mod row;
 
-pub use row::BilledRow;
+pub use row::{Bill, BilledRow, Precision};
 
 use crate::lines::RunPart;
-use crate::money::{Exact, exact, parse, round, shortened, whole};
+use crate::money::{Exact, exact, number, round, shortened, whole};
 use crate::statement::Statement;
+use accounts::{Account, Charge};
 use billing_terms::Rounding;
-use e2l_reader::{EventRef, Interval};
+use e2l_reader::{DAY, EventRef, Interval};
 
-/// Nanoseconds of a second, a quarter of an hour, and an hour.
-const SECOND: i64 = 1_000_000_000;
-const QUARTER: i64 = 900 * SECOND;
-const HOUR: i64 = 4 * QUARTER;
+/// Events that a difference names, at most.
+const EVENTS: usize = 8;
+
+/// The result of a comparison.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Comparison {
+    /// By their first row; what is missing comes last.
+    pub differences: Vec<Difference>,
+    /// How much the bill's rounding adds to the statement's amounts.
+    pub rounding: Exact,
+}
 
 /// What a bill has otherwise than the ledger.
 #[derive(Debug, Clone, PartialEq)]
@@ -25,9 +36,9 @@ pub struct Difference {
     pub rows: Vec<u64>,
     /// The container; empty where it is not about one.
     pub container: String,
-    /// The events that show the true run; empty where the ledger has no such run.
+    /// The first events that show its true runs.
     pub events: Vec<EventRef>,
-    /// The line of the statement.
+    /// The line of the statement; empty if the bill names none.
     pub line: String,
     /// For people.
     pub explained: String,
@@ -38,33 +49,25 @@ pub struct Difference {
 /// Kinds of differences.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum What {
-    /// A run that is not billed, or a credit that is not given.
+    /// Usage that is not billed, or a credit that is not given.
     Missing,
-    /// A run that never was.
+    /// A container or line that the statement does not have.
     Invented,
-    /// A run that is billed again.
+    /// The same time is billed again.
     Doubled,
-    /// More than the run comes to.
+    /// A higher quantity than the ledger gives.
     Longer,
-    /// Less.
+    /// A lower one.
     Shorter,
-    /// Its pause is billed like other time.
-    Pause,
-    /// Time before or after what the bill is for.
+    /// Time before or after the statement's period.
     Outside,
-    /// Its times are those of another time zone.
-    TimeZone,
-    /// An hour too much or too little on a day on which clocks were changed.
-    ClockChange,
     /// Another price.
     Price,
-    /// An amount that is not the row's own quantity times its price.
+    /// An amount that does not follow from quantity and price.
     Amount,
-    /// Amounts were rounded for each run.
-    Rounding,
     /// What has become known of earlier bills is left out.
     Correction,
-    /// An amount that belongs to no run, and that the statement does not have.
+    /// An amount that belongs to no container, and that the statement does not have.
     Extra,
 }
 
@@ -77,302 +80,407 @@ impl What {
             Self::Doubled => "doubled",
             Self::Longer => "longer",
             Self::Shorter => "shorter",
-            Self::Pause => "pause",
             Self::Outside => "outside",
-            Self::TimeZone => "time-zone",
-            Self::ClockChange => "clock-change",
             Self::Price => "price",
             Self::Amount => "amount",
-            Self::Rounding => "rounding",
             Self::Correction => "correction",
             Self::Extra => "extra",
         }
     }
 }
 
-/// All differences between a bill and a statement. `parts` are the runs behind each line of the statement.
-pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &[BilledRow]) -> Vec<Difference> {
-    let mut found = Vec::new();
-    let (billed, invented) = matching::assign(statement, parts, bill);
-    found.extend(invented.into_iter().map(|row| Difference {
-        what: What::Invented,
-        rows: vec![row.row],
-        container: row.container.clone(),
-        events: Vec::new(),
-        line: row.line.clone().unwrap_or_default(),
-        explained: no_run(statement, row),
-        amount: row.amount.clone(),
-    }));
-    for ((line, runs), billed) in statement.lines.iter().zip(parts).zip(&billed) {
-        let (mut rounded, decimals) = (whole(0), decimals_of(&line.amount));
-        for (part, rows) in runs.iter().zip(billed) {
-            let about = |what, rows: Vec<u64>, explained: String, amount| Difference {
-                what,
-                rows,
-                container: part.container.clone(),
-                events: part.events.clone(),
-                line: line.name.clone(),
-                explained,
-                amount,
-            };
-            let due = &part.exact * &part.price;
-            let Some((row, again)) = rows.split_first() else {
-                // A run that may have been none at all comes to nothing.
-                if due != whole(0) {
-                    let what = "the run is not billed".to_owned();
-                    found.push(about(What::Missing, Vec::new(), what, -due));
-                }
-                continue;
-            };
-            for row in again {
-                let what = "the run is billed again".to_owned();
-                found.push(about(What::Doubled, vec![row.row], what, row.amount.clone()));
+impl Difference {
+    /// One that is as large as these rows.
+    fn of_rows(what: What, rows: &[&BilledRow], explained: &str) -> Self {
+        let common = |text: fn(&BilledRow) -> &str| {
+            let first = rows.first().map_or("", |row| text(row));
+            if rows.iter().all(|row| text(row) == first) {
+                first.to_owned()
+            } else {
+                String::new()
             }
-            let mut more = &row.amount - &due;
-            // Another price and another length are two differences.
-            let price = wrong_price(part, row);
-            let other = compare(part, row);
-            if let Some((what, explained, by)) = price {
-                let by = if other.is_some() { by } else { more.clone() };
-                more -= &by;
-                found.push(about(what, vec![row.row], explained, by));
-            } else if other.is_none() {
-                match wrong_amount(part, row, decimals) {
-                    Ok(by) => rounded += by,
-                    Err(explained) => {
-                        found.push(about(What::Amount, vec![row.row], explained, more.clone()));
-                    }
-                }
-            }
-            found.extend(other.map(|(what, explained)| about(what, vec![row.row], explained, more)));
-        }
-        // The statement rounds a line once. What comes to the same amount is no difference.
-        let due = number(&line.amount);
-        let sum = number(&line.exact) + &rounded;
-        let rounding = runs.first().map_or(Rounding::HalfUp, |part| part.rounding);
-        if round(&sum, decimals, rounding) != due {
-            found.push(Difference {
-                what: What::Rounding,
-                rows: Vec::new(),
-                container: String::new(),
-                events: Vec::new(),
-                line: line.name.clone(),
-                explained: "amounts were rounded for each run, and not once at the end of the line"
-                    .to_owned(),
-                amount: rounded,
-            });
+        };
+        Self {
+            what,
+            rows: rows.iter().map(|row| row.row).collect(),
+            container: common(|row| &row.container),
+            events: Vec::new(),
+            line: common(|row| row.line.as_deref().unwrap_or_default()),
+            explained: explained.to_owned(),
+            amount: rows.iter().map(|row| &row.amount).sum(),
         }
     }
-    found.extend(others(statement, bill));
-    // What is missing comes last.
-    found.sort_by_key(|one| {
+}
+
+/// Compares a bill with a statement. `parts` are the runs behind each line of the statement.
+pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> Comparison {
+    // A bill may have its times in another zone.
+    let period = statement
+        .time()
+        .map(|time| Interval::new(time.from.saturating_sub(DAY), time.to.saturating_add(DAY)));
+    let is_outside = |row: &&BilledRow| {
+        row.time
+            .zip(period)
+            .is_some_and(|(time, period)| time.to < period.from || time.from > period.to)
+    };
+    let (outside, rows): (Vec<_>, Vec<_>) = bill
+        .rows
+        .iter()
+        .partition(|row| !row.container.is_empty() && is_outside(row));
+    // A spreadsheet drops the zeros at the end of an amount.
+    let decimals = statement
+        .total
+        .split_once('.')
+        .map_or(0, |(_, fraction)| fraction.len());
+    let precision = Precision {
+        amount: bill.precision.amount.max(decimals.try_into().unwrap_or(0)),
+        ..bill.precision
+    };
+    let (charges, invented, mut others) = accounts::assign(statement, parts, rows);
+    let mut differences = Vec::new();
+    differences.extend((!outside.is_empty()).then(|| {
+        Difference::of_rows(
+            What::Outside,
+            &outside,
+            "it is for another time than the statement",
+        )
+    }));
+    differences.extend(
+        invented
+            .iter()
+            .map(|(why, rows)| Difference::of_rows(What::Invented, rows, why)),
+    );
+    let mut rounding = whole(0);
+    for charge in &charges {
+        rounding += compare(charge, precision, &mut others, &mut differences);
+    }
+    differences.extend(compare_others(
+        statement,
+        others,
+        &(last_digit(precision.amount) + distance(&rounding)),
+    ));
+    differences.sort_by_cached_key(|one| {
         (
             one.rows.is_empty(),
-            one.rows.clone(),
+            one.rows.first().copied(),
             one.what,
             one.container.clone(),
         )
     });
-    found
+    Comparison {
+        differences,
+        rounding,
+    }
 }
 
-/// Why no run is found for a row.
-fn no_run(statement: &Statement, row: &BilledRow) -> String {
-    let mut names: Vec<&str> = statement.lines.iter().map(|line| line.name.as_str()).collect();
-    names.dedup();
-    match &row.line {
-        Some(line) if !names.contains(&line.as_str()) => {
-            format!("the tariff has no line `{line}`, only {}", names.join(", "))
+/// Compares the rows of one line. Returns what rounding has added to its amount.
+fn compare(
+    charge: &Charge<'_>,
+    precision: Precision,
+    others: &mut Vec<&BilledRow>,
+    differences: &mut Vec<Difference>,
+) -> Exact {
+    let (mut rounded, mut allowed) = (whole(0), whole(0));
+    for account in &charge.accounts {
+        // A fee may be in a row of any name.
+        if account.rows.is_empty()
+            && account.runs.is_empty()
+            && take(others, &charge.amount, &last_digit(precision.amount))
+        {
+            return whole(0);
         }
-        _ => "the ledger has no such run".to_owned(),
-    }
-}
-
-/// The price that a row has instead of the tariff's, and what that comes to.
-fn wrong_price(part: &RunPart, row: &BilledRow) -> Option<(What, String, Exact)> {
-    let price = row.price.as_ref().filter(|price| **price != part.price)?;
-    let explained = format!("the price is {}, and not {}", exact(&part.price), exact(price));
-    let quantity = row.quantity.as_ref().unwrap_or(&part.exact);
-    Some((What::Price, explained, quantity * (price - &part.price)))
-}
-
-/// The precision in which a row writes its start and end, nanoseconds. It excuses the two moments, never the billed quantity.
-fn grain(time: Interval) -> i64 {
-    let is_multiple = |grain: &i64| time.from % grain == 0 && time.to % grain == 0;
-    [SECOND, SECOND / 1000, SECOND / 1_000_000]
-        .into_iter()
-        .find(is_multiple)
-        .unwrap_or(1)
-}
-
-/// How much more a row has than its run comes to. The true quantity, written with six decimals or more, is no difference.
-fn more(part: &RunPart, row: &BilledRow) -> Exact {
-    let Some(quantity) = &row.quantity else {
-        return whole(0);
-    };
-    let more = quantity - &part.exact;
-    let last = Exact::new(1.into(), 1_000_000.into());
-    let is_shortened = || {
-        (6..=18).any(|decimals| {
-            round(quantity, decimals, Rounding::Down) == *quantity
-                && round(&part.exact, decimals, Rounding::Down) != part.exact
-        })
-    };
-    if more < last && more > -last && is_shortened() {
-        whole(0)
-    } else {
-        more
-    }
-}
-
-/// In what a row differs from its run besides the price, if it does.
-fn compare(part: &RunPart, row: &BilledRow) -> Option<(What, String)> {
-    let more = more(part, row);
-    let Some((billed, time)) = row.time.zip(part.time) else {
-        return (more != whole(0)).then(|| units(part, &more));
-    };
-    let grain = grain(billed);
-    let apart = |billed: i64, true_one: i64| {
-        let apart = billed.saturating_sub(true_one).clamp(i64::MIN / 4, i64::MAX / 4);
-        if apart.abs() < grain { 0 } else { apart }
-    };
-    let (begins, ends) = (apart(billed.from, time.from), apart(billed.to, time.to));
-    let longer = ends - begins;
-    let is_shifted = (longer.abs() < grain) && begins != 0;
-    let quarters = (begins + QUARTER / 2).div_euclid(QUARTER);
-    if is_shifted && quarters != 0 && (begins - quarters * QUARTER).abs() < grain {
-        let off = match hours(quarters * QUARTER).as_str() {
-            "1" => "1 hour".to_owned(),
-            hours => format!("{hours} hours"),
+        let mut check = Check {
+            charge,
+            account,
+            precision,
+            differences,
         };
-        let explained = format!("its times are {off} off: another time zone");
-        return Some((What::TimeZone, explained));
+        let (rest, tolerance) = check.explain();
+        if charge.has_tiers || distance(&rest) < tolerance {
+            rounded += rest;
+            allowed += tolerance;
+        } else {
+            let explained = format!("the ledger gives {}", shown(&account.due));
+            check.note(What::Amount, &account.rows, explained, rest);
+        }
     }
-    if more == whole(0) {
-        return (begins != 0 || ends != 0).then(|| differing(longer));
+    // Only a whole line has a price if it has tiers. A row without a container may bring the free units.
+    rounded += charge.general.iter().map(|row| &row.amount).sum::<Exact>();
+    allowed += last_digit(precision.amount) * whole(charge.general.len());
+    if rounded != whole(0) && distance(&rounded) >= allowed {
+        let rows = charge
+            .accounts
+            .iter()
+            .flat_map(|account| &account.rows)
+            .chain(&charge.general);
+        let explained = format!(
+            "with its free units and tiers the line comes to {}",
+            shown(&charge.amount)
+        );
+        differences.push(Difference {
+            amount: rounded,
+            ..Difference::of_rows(What::Amount, &Vec::from_iter(rows.copied()), &explained)
+        });
+        return whole(0);
     }
-    let is_cut = part.run.as_ref().is_some_and(|run| run.time != time);
-    if is_cut && (begins < 0 || ends > 0) {
-        return Some((
-            What::Outside,
-            "time outside of what this bill is for is billed, too".to_owned(),
-        ));
+    round(&(&charge.exact + rounded), charge.decimals, Rounding::HalfUp)
+        - round(&charge.exact, charge.decimals, Rounding::HalfUp)
+}
+
+/// The comparison of one account.
+struct Check<'a> {
+    charge: &'a Charge<'a>,
+    account: &'a Account<'a>,
+    precision: Precision,
+    differences: &'a mut Vec<Difference>,
+}
+
+impl Check<'_> {
+    /// Notes the differences that have a name. Returns how much too much is left unexplained, and below which amount that is rounding.
+    fn explain(&mut self) -> (Exact, Exact) {
+        let (account, digit) = (self.account, last_digit(self.precision.amount));
+        let mut rest = account.rows.iter().map(|row| &row.amount).sum::<Exact>() - &account.due;
+        let is_paid = distance(&rest) < digit;
+        // Quantities in other units, or cut in another way, do not matter if the money is right.
+        if is_paid && !self.charge.has_tiers {
+            return (rest, digit);
+        }
+        if account.rows.is_empty() {
+            if !is_paid {
+                self.note(What::Missing, &[], "it is not billed".to_owned(), rest);
+            }
+            return (whole(0), digit);
+        }
+        let (again, rows) = doubled(&account.rows, account.containers);
+        // Rows that name no line overlap if there are several lines.
+        let rows = if self.charge.unit.is_some() && !again.is_empty() && self.is_too_much() {
+            let amount: Exact = again.iter().map(|row| &row.amount).sum();
+            rest -= self.note(
+                What::Doubled,
+                &again,
+                "this time is billed in another row too".to_owned(),
+                amount,
+            );
+            rows
+        } else {
+            account.rows.clone()
+        };
+        let count = whole(rows.len());
+        let Some(quantity) = self.billed_quantity(&rows) else {
+            return (
+                rest,
+                &digit * (count + whole(1)) / whole(2) + self.seconds(|part| part.price.clone()),
+            );
+        };
+        rest -= self.check_prices(&rows) + self.check_amounts(&rows);
+        let (more, tolerance) = (
+            quantity - &account.quantity,
+            self.quantity_digit() * &count + self.seconds(|_| whole(1)),
+        );
+        if more != whole(0) && distance(&more) >= tolerance {
+            let what = if more > whole(0) {
+                What::Longer
+            } else {
+                What::Shorter
+            };
+            let explained = format!(
+                "its quantity is {}, and the ledger gives {}",
+                shown(&(&account.quantity + &more)),
+                shown(&account.quantity)
+            );
+            rest -= self.note(what, &rows, explained, more * self.price());
+        }
+        (rest, digit * count + tolerance * self.price())
     }
-    if (longer.abs() - HOUR).abs() < grain {
-        return Some((
-            What::ClockChange,
-            "it is off by exactly one hour: clocks were changed".to_owned(),
-        ));
+
+    /// Whether all rows together bill more than the ledger gives.
+    fn is_too_much(&self) -> bool {
+        let rows = &self.account.rows;
+        match self.billed_quantity(rows) {
+            Some(quantity) => {
+                quantity > &self.account.quantity + self.seconds(|_| whole(1)) + self.quantity_digit()
+            }
+            None => rows.iter().map(|row| &row.amount).sum::<Exact>() > self.account.due,
+        }
     }
-    if longer.abs() < grain && more > whole(0) && part.paused > 0 {
-        return Some((What::Pause, "its pause is billed like other time".to_owned()));
+
+    /// The sum of the rows' quantities, if they all have one of the same unit.
+    fn billed_quantity(&self, rows: &[&BilledRow]) -> Option<Exact> {
+        self.charge.unit?;
+        rows.iter().map(|row| row.quantity.as_ref()).sum()
     }
-    Some(if longer == 0 {
-        units(part, &more)
-    } else {
-        differing(longer)
+
+    /// The average price of the account's units.
+    fn price(&self) -> Exact {
+        match self.account.quantity == whole(0) {
+            true => self.charge.prices.last().cloned().unwrap_or_else(|| whole(0)),
+            false => &self.account.due / &self.account.quantity,
+        }
+    }
+
+    /// The last digit of a quantity.
+    fn quantity_digit(&self) -> Exact {
+        match (
+            self.precision.quantity,
+            self.charge.unit.is_some_and(accounts::is_by_second),
+        ) {
+            (0, false) => whole(0),
+            (decimals, _) => last_digit(decimals),
+        }
+    }
+
+    /// The quantity of one second at each end of each run, times a weight. It is 0 for a bill with finer times.
+    fn seconds(&self, weight: impl Fn(&RunPart) -> Exact) -> Exact {
+        let runs = self.account.runs.iter().filter(|_| self.precision.whole_seconds);
+        let each = runs.filter_map(|part| {
+            Some(&part.exact * weight(part) * whole(2_000_000_000) / whole(part.time?.length().max(1)))
+        });
+        // The exact sum of many such fractions would have a huge denominator.
+        each.map(|amount| round(&amount, 12, Rounding::HalfUp)).sum()
+    }
+
+    /// Notes the rows that have another price than the tariff. Returns what that comes to.
+    fn check_prices(&mut self, rows: &[&BilledRow]) -> Exact {
+        let (prices, usual) = (&self.charge.prices, self.price());
+        let wrong = Vec::from_iter(
+            rows.iter()
+                .copied()
+                .filter(|row| row.price.as_ref().is_some_and(|price| !prices.contains(price))),
+        );
+        let Some(billed) = wrong.first().and_then(|row| row.price.as_ref()) else {
+            return whole(0);
+        };
+        let explained = format!(
+            "the price is {}, and not {}",
+            Vec::from_iter(prices.iter().map(exact)).join(" or "),
+            exact(billed)
+        );
+        let amounts = wrong
+            .iter()
+            .filter_map(|row| Some(row.quantity.as_ref()? * (row.price.as_ref()? - &usual)));
+        self.note(What::Price, &wrong, explained, amounts.sum())
+    }
+
+    /// Notes the rows whose amount is not their own quantity times their price. Returns what that comes to.
+    fn check_amounts(&mut self, rows: &[&BilledRow]) -> Exact {
+        let only = self
+            .charge
+            .prices
+            .first()
+            .filter(|_| self.charge.prices.len() == 1);
+        let wrong = rows.iter().filter(|_| !self.charge.has_tiers).filter_map(|row| {
+            let price = row.price.as_ref().or(only)?;
+            let off = &row.amount - row.quantity.as_ref()? * price;
+            (distance(&off) >= last_digit(self.precision.amount) + self.quantity_digit() * price)
+                .then_some((*row, off))
+        });
+        let (wrong, amounts): (Vec<_>, Vec<Exact>) = wrong.unzip();
+        if wrong.is_empty() {
+            return whole(0);
+        }
+        self.note(
+            What::Amount,
+            &wrong,
+            "the amount is not quantity times price".to_owned(),
+            amounts.into_iter().sum(),
+        )
+    }
+
+    /// Notes a difference, and returns its amount.
+    fn note(&mut self, what: What, rows: &[&BilledRow], explained: String, amount: Exact) -> Exact {
+        let events = self.account.runs.iter().flat_map(|part| &part.events);
+        self.differences.push(Difference {
+            what,
+            rows: rows.iter().map(|row| row.row).collect(),
+            container: self.account.container.to_owned(),
+            events: events.take(EVENTS).cloned().collect(),
+            line: self.charge.name.to_owned(),
+            explained,
+            amount: amount.clone(),
+        });
+        amount
+    }
+}
+
+/// Splits off the rows that repeat the time of another one more often than there are containers.
+fn doubled<'a>(rows: &[&'a BilledRow], containers: usize) -> (Vec<&'a BilledRow>, Vec<&'a BilledRow>) {
+    let mut counts = std::collections::BTreeMap::new();
+    rows.iter().partition(|row| {
+        row.time.is_some_and(|time| {
+            let count = counts
+                .entry((time.from, time.to, &row.quantity, &row.price))
+                .or_insert(0);
+            *count += 1;
+            *count > containers
+        })
     })
 }
 
-/// What rounding has added to a row's amount.
-///
-/// # Errors
-/// It is more than rounding: the amount is not what the row itself says, or, if that says nothing, what the run comes to.
-fn wrong_amount(part: &RunPart, row: &BilledRow, decimals: u8) -> Result<Exact, String> {
-    let quantity = row.quantity.as_ref().unwrap_or(&part.exact);
-    let due = quantity * row.price.as_ref().unwrap_or(&part.price);
-    let unit = Exact::new(1.into(), 10.into()).pow(decimals.into());
-    let off = &row.amount - &due;
-    if off > unit || off < -unit {
-        return Err(format!("quantity times price is {}", shortened(&exact(&due), 6)));
-    }
-    Ok(off)
-}
-
-fn decimals_of(amount: &str) -> u8 {
-    let fraction = amount.split_once('.').map_or(0, |(_, fraction)| fraction.len());
-    u8::try_from(fraction).unwrap_or_default()
-}
-
-fn units(part: &RunPart, more: &Exact) -> (What, String) {
-    let what = if *more > whole(0) {
-        What::Longer
-    } else {
-        What::Shorter
-    };
-    let [billed, due] = [&(&part.exact + more), &part.exact].map(|quantity| shortened(&exact(quantity), 9));
-    (
-        what,
-        format!("its quantity is {billed}, and the ledger gives {due}"),
-    )
-}
-
-fn number(text: &str) -> Exact {
-    parse(text)
-        .or_else(|| text.parse().ok())
-        .unwrap_or_else(|| whole(0))
-}
-
-fn differing(longer: i64) -> (What, String) {
-    let seconds = exact(&(whole(longer.abs()) / whole(SECOND)));
-    match longer < 0 {
-        true => (What::Shorter, format!("{seconds} s too short")),
-        false => (What::Longer, format!("{seconds} s too long")),
-    }
-}
-
-fn hours(nano: i64) -> String {
-    exact(&(whole(nano) / whole(HOUR)))
-}
-
-/// Amounts that belong to no run: the corrections that the bill lacks, and what it has that the statement has not.
-fn others(statement: &Statement, bill: &[BilledRow]) -> Vec<Difference> {
-    let mut given: Vec<&BilledRow> = bill.iter().filter(|row| row.container.is_empty()).collect();
-    let mut take = |amount: &Exact| {
-        let place = given.iter().position(|row| row.amount == *amount);
-        place.map(|place| given.remove(place)).is_some()
+/// Compares the amounts that belong to no container. A tax may differ by less than `tolerance`, because the net sum does.
+fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>, tolerance: &Exact) -> Vec<Difference> {
+    let lacking = |what, line: &str, amount: Exact, explained: &str| Difference {
+        line: line.to_owned(),
+        amount: -amount,
+        ..Difference::of_rows(what, &[], explained)
     };
     let mut found = Vec::new();
     for one in &statement.corrections {
-        let amount = number(&one.amount);
-        if !take(&amount) {
-            found.push(Difference {
-                what: What::Correction,
-                rows: Vec::new(),
-                container: String::new(),
-                events: Vec::new(),
-                line: one.name.clone(),
-                explained: format!(
-                    "the correction of statement {}, line {} is missing",
-                    one.statement, one.line
-                ),
-                amount: -amount,
-            });
+        if !take(&mut rows, &number(&one.amount), &whole(0)) {
+            let explained = format!(
+                "the correction of statement {}, line {} is missing",
+                one.statement, one.line
+            );
+            found.push(lacking(
+                What::Correction,
+                &one.name,
+                number(&one.amount),
+                &explained,
+            ));
         }
     }
+    // A bill may leave out a fee or a tax, but not a credit that its issuer has signed.
     for extra in &statement.extras {
-        // A bill may leave out a tax, but not a credit that its issuer has signed.
-        let amount = number(&extra.amount);
-        if !take(&amount) && amount < whole(0) {
-            found.push(Difference {
-                what: What::Missing,
-                rows: Vec::new(),
-                container: String::new(),
-                events: Vec::new(),
-                line: extra.text.clone(),
-                explained: "the statement's credit is missing".to_owned(),
-                amount: -amount,
-            });
+        if !take(&mut rows, &number(&extra.amount), &whole(0)) && number(&extra.amount) < whole(0) {
+            found.push(lacking(
+                What::Missing,
+                &extra.text,
+                number(&extra.amount),
+                "the statement's credit is missing",
+            ));
         }
     }
-    found.extend(given.into_iter().map(|row| Difference {
-        what: What::Extra,
-        rows: vec![row.row],
-        container: String::new(),
-        events: Vec::new(),
-        line: row.line.clone().unwrap_or_default(),
-        explained: "it belongs to no run, and the statement does not have it".to_owned(),
-        amount: row.amount.clone(),
-    }));
+    for tax in &statement.taxes {
+        take(&mut rows, &number(&tax.amount), tolerance);
+    }
+    let extra = |row| {
+        Difference::of_rows(
+            What::Extra,
+            &[row],
+            "it belongs to no container, and the statement does not have it",
+        )
+    };
+    found.extend(rows.into_iter().filter(|row| row.amount != whole(0)).map(extra));
     found
+}
+
+/// Removes a row that has this amount, or differs by less than `tolerance`. Returns whether there is one.
+fn take(rows: &mut Vec<&BilledRow>, amount: &Exact, tolerance: &Exact) -> bool {
+    let place = rows
+        .iter()
+        .position(|row| row.amount == *amount || distance(&(&row.amount - amount)) < *tolerance);
+    place.map(|place| rows.remove(place)).is_some()
+}
+
+/// The value of the last of so many decimals.
+fn last_digit(decimals: u8) -> Exact {
+    whole(10).pow(-i32::from(decimals))
+}
+
+/// A number's distance from 0.
+fn distance(number: &Exact) -> Exact {
+    number.clone().max(-number)
+}
+
+fn shown(number: &Exact) -> String {
+    shortened(&exact(number), 6)
 }

@@ -2,8 +2,8 @@
 
 use crate::statement::Statement;
 use crate::terms::Terms;
-use billing_terms::{Deed, Exchange, Exclusion, Issued, Message, Place, StatementState};
-use e2l_ledger::{Digest, Domain, LogEntry, Member, Role};
+use billing_terms::{Deed, Exchange, Exclusion, Issued, Message, Place, ROLES, StatementState};
+use e2l_ledger::{Digest, Domain, LogEntry, Member};
 use e2l_reader::{DAY, actor_of};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -100,9 +100,9 @@ impl Record {
             time_nano: place.block_time_nano,
         };
         let is_here = (&message.issuer, &message.tariff) == (&self.name.issuer, &self.name.name);
-        let is_admin = place.sender.role == Role::Admin;
+        let may_speak = ROLES.contains(&place.sender.role.as_str());
         let in_force = self.exchange.exclusions.in_force().count();
-        if is_here && is_admin && self.exchange.apply(&place.sender.actor, &message, block).is_ok() {
+        if is_here && may_speak && self.exchange.apply(&place.sender.actor, &message, block).is_ok() {
             if let Deed::Exclude(exclusion) | Deed::Include(exclusion) = &message.deed
                 && self.exchange.exclusions.in_force().count() != in_force
             {
@@ -185,7 +185,12 @@ impl Record {
                 _ => {}
             }
         }
-        agreed.into_iter().collect()
+        // An end lies after its block, so it changes no statement that was issued before.
+        let until = self.exchange.until_nano.unwrap_or(i64::MAX);
+        agreed
+            .into_iter()
+            .map(|terms| Ok(Terms { until, ..terms? }))
+            .collect()
     }
 
     /// Numbers of the statements before this one that were not cancelled when it was issued, or are not now; ascending.
@@ -201,23 +206,19 @@ impl Record {
         valid.into_iter()
     }
 
-    /// Numbers of the valid statements that readers search for corrections, ascending: the accepted ones, and the newest twelve.
-    /// Of more than 100 statements only the newest counts besides the accepted ones.
-    ///
-    /// An issuer can issue a thousand statements without anybody's consent, and each is costly to compute. An issuer that is its own
-    /// customer can also accept them, so such a tariff gives no numbers.
-    pub fn worth_computing(&self) -> impl Iterator<Item = u32> {
-        let newest = if self.valid_before(u32::MAX).count() > 100 {
-            1
-        } else {
-            12
+    /// The number of the last valid statement that corrects this one, as its issuer has signed it.
+    pub fn corrected_by(&self, number: u32) -> Option<u32> {
+        let corrects = |later: &u32| {
+            self.issued(*later)
+                .is_some_and(|(issued, _)| issued.corrects.contains(&number))
         };
-        let has_customer = self.exchange.customer != self.name.issuer;
-        let oldest_new = self.valid_before(u32::MAX).rev().take(newest).last().unwrap_or(0);
-        self.valid_before(u32::MAX).filter(move |number| {
-            has_customer
-                && (*number >= oldest_new || self.state(*number).is_some_and(|state| state.is_accepted))
-        })
+        self.valid_before(u32::MAX).rfind(corrects)
+    }
+
+    /// The customer's agreements on which a statement rests.
+    pub fn agreements(&self, number: u32) -> impl Iterator<Item = &Said> {
+        self.said_before(number)
+            .filter(|said| matches!(said.deed, Deed::Agree { .. }))
     }
 
     /// What was said before a statement was issued; all, if it was not.
@@ -251,52 +252,5 @@ impl Record {
             Deed::Issue(issued) if issued.number == number => Some((issued, said)),
             _ => None,
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The provider has issued twenty statements, and the customer has accepted the third.
-    fn record(customer: &str) -> Record {
-        let mut record = Record::of("provider/shop".parse().unwrap(), &[], 1);
-        record.exchange.customer = customer.to_owned();
-        for number in 1..=20 {
-            let issued = Issued {
-                number,
-                since_nano: 0,
-                until_nano: 0,
-                height: 1,
-                rules: 1,
-                version: 1,
-                lines: 999,
-                total: String::new(),
-                extras: Vec::new(),
-                digest: String::new(),
-            };
-            record.said.push(Said {
-                deed: Deed::Issue(issued),
-                by: "provider/admin/admin".parse().unwrap(),
-                transaction: Digest::ZERO,
-                height: 1,
-                time_nano: 0,
-            });
-            record.exchange.statements.push(StatementState {
-                digest: String::new(),
-                height: 0,
-                until_nano: 0,
-                is_accepted: number == 3,
-                is_cancelled: false,
-                disputed: BTreeSet::new(),
-            });
-        }
-        record
-    }
-
-    #[test]
-    fn an_issuer_alone_makes_readers_compute_few_statements() {
-        assert!(record("user").worth_computing().eq([3].into_iter().chain(9..=20)));
-        assert_eq!(record("provider").worth_computing().count(), 0);
     }
 }

@@ -1,7 +1,6 @@
 //! A statement, as it is written.
 
-use crate::money::{fixed, parse, round, whole};
-use billing_terms::{Exclusion, Extra, Issued, Rounding, Unit};
+use billing_terms::{Exclusion, Extra, Issued, Unit};
 use e2l_ledger::{Digest, Domain};
 use e2l_reader::{DAY, Interval, nano_of};
 use serde::{Deserialize, Serialize};
@@ -27,6 +26,9 @@ pub struct Statement {
     pub since: String,
     /// The first moment after that.
     pub until: String,
+    /// The tariff's time zone, and its POSIX rule; omitted for UTC.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<(String, String)>,
     /// It is computed from the ledger as of this height.
     pub height: u64,
     /// By which version of the rules it is computed: [`RULES`](e2l_reader::RULES).
@@ -39,11 +41,21 @@ pub struct Statement {
     pub corrections: Vec<Correction>,
     /// What rounding has added to the exact amounts.
     pub rounding: String,
-    /// Credits, discounts and taxes: not computed from the ledger.
+    /// Credits, discounts and one-time fees: not computed from the ledger.
     pub extras: Vec<Extra>,
+    /// The sum of lines, corrections and extras.
+    pub net: String,
+    /// The tariff's taxes on that sum.
+    pub taxes: Vec<TaxAmount>,
     /// What is to be paid.
     pub total: String,
-    /// Containers of the customer that were ever recorded.
+    /// How much of the lines' amounts is for usage that the record does not prove.
+    pub uncertain: String,
+    /// Run time that is not billed, because it was recorded too late.
+    pub late: Vec<LateRun>,
+    /// What the tariff's witnesses have recorded otherwise.
+    pub contradictions: Vec<Contradiction>,
+    /// Containers of the customer that were read.
     pub containers_read: u64,
     /// Their events.
     pub events_read: u64,
@@ -88,6 +100,9 @@ pub struct Line {
     pub quantity: String,
     /// Price of one unit.
     pub price: String,
+    /// The quantity in each tier that has some; omitted if the line has one price.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tiers: Vec<TierPart>,
     /// Quantity times price, exactly.
     pub exact: String,
     /// The same, rounded: what is to be paid.
@@ -100,8 +115,64 @@ pub struct Line {
     pub containers: u64,
     /// Their runs.
     pub runs: u64,
+    /// Containers whose limit, which this line counts, has changed in this time.
+    pub changed_limits: u64,
     /// Why lowest and highest differ.
     pub reasons: Vec<String>,
+}
+
+/// The part of a line's quantity that has one price.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TierPart {
+    /// The month's quantity above which this price holds.
+    pub above: String,
+    /// How many units have it.
+    pub quantity: String,
+    /// Price of one unit; 0 for free ones.
+    pub price: String,
+}
+
+/// A tax on the net sum.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TaxAmount {
+    /// As the tariff calls it.
+    pub name: String,
+    /// Its rate.
+    pub percent: String,
+    /// Rounded half up.
+    pub amount: String,
+}
+
+/// A part of a run that lies more than `late_days` before the block that first records the run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LateRun {
+    /// Id of its container.
+    pub container: String,
+    /// The container's name.
+    pub name: String,
+    /// When the part begins, RFC 3339.
+    pub since: String,
+    /// When it ends.
+    pub until: String,
+    /// The time of that block.
+    pub recorded: String,
+}
+
+/// A billed container that a witness has recorded otherwise, or not at all although it has watched the same host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Contradiction {
+    /// The witness, as `ACTOR/COLLECTOR`.
+    pub witness: String,
+    /// Id of the container.
+    pub container: String,
+    /// The container's name.
+    pub name: String,
+    /// For how long within this period they differ, a decimal number.
+    pub seconds: String,
 }
 
 /// A line of an earlier statement that is other than it was billed.
@@ -161,13 +232,6 @@ impl Statement {
         words
     }
 
-    /// One sentence for each exclusion.
-    pub fn exclusions_in_words(&self) -> impl Iterator<Item = String> {
-        self.excluded
-            .iter()
-            .map(|one| format!("Both sides have excluded the events of {one}."))
-    }
-
     /// What it bills; `None` if that is no time.
     pub fn time(&self) -> Option<Interval> {
         let (since, until) = (nano_of(&self.since)?, nano_of(&self.until)?);
@@ -184,22 +248,15 @@ impl Statement {
             height: self.height,
             rules: self.rules,
             version: self.tariff_version,
-            lines: u32::try_from(self.lines.len() + self.corrections.len() + self.extras.len()).ok()?,
+            lines: u32::try_from(
+                self.lines.len() + self.corrections.len() + self.extras.len() + self.taxes.len(),
+            )
+            .ok()?,
+            corrects: self.corrections.iter().map(|one| one.statement).collect(),
             total: self.total.clone(),
             extras: self.extras.clone(),
             digest: self.digest().to_string(),
         })
-    }
-
-    /// A part of the total, in percent, rounded to as many decimals; `None` if `percent` is no number.
-    pub fn share(&self, percent: &str) -> Option<String> {
-        let decimals = self
-            .total
-            .split_once('.')
-            .map_or(0, |(_, fraction)| fraction.len());
-        let decimals = u8::try_from(decimals).ok()?;
-        let share = parse(&self.total)? * parse(percent)? / whole(100);
-        Some(fixed(&round(&share, decimals, Rounding::HalfUp), decimals))
     }
 
     /// Collectors that must still report before the statement can be issued, at this time in nanoseconds since the Unix epoch. A day

@@ -134,7 +134,7 @@ fn record_with(
 #[test]
 fn no_statement_that_says_anything_false_is_accepted() {
     let file = kept::file();
-    let issued = block_on(file.verify(kept::anchor())).expect("the honest one is valid");
+    let issued = block_on(file.verify(kept::anchor().into())).expect("the honest one is valid");
     assert_eq!(issued.issued.unwrap().by.to_string(), "provider/admin/admin");
 
     let (verifier, name) = (kept::verifier(&file), kept::tariff(&file));

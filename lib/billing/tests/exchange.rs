@@ -12,6 +12,7 @@ fn issue(number: u32, height: u64) -> Message {
         version: 1,
         lines: 1,
         total: "0".to_owned(),
+        corrects: Default::default(),
         extras: Vec::new(),
         digest: "0".repeat(64),
     };

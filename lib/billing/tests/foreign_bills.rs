@@ -1,178 +1,246 @@
 //! Other systems write the same bill in many ways. None of them is a difference, and none hides one.
 
 use crate::kept;
-use e2l_billing::{BilledRow, Biller, Exact, RunPart, Statement, What, reconcile};
+use e2l_billing::{
+    Bill, BilledRow, Biller, Comparison, Exact, Precision, RunPart, Statement, TierPart, What, exact,
+    parse_exact, reconcile, shortened,
+};
 use e2l_reader::{EVENTS_CONTRACT, Interval};
 use futures::executor::block_on;
 
-/// Writes a row in another way.
-type Way<'a> = &'a dyn Fn(&mut BilledRow);
+/// Changes a bill's rows.
+type Way<'a> = &'a dyn Fn(&mut Vec<BilledRow>);
 
-fn exact(number: i64) -> Exact {
-    Exact::from_integer(number.into())
+const SECOND: i64 = 1_000_000_000;
+const CENTS: Precision = Precision {
+    amount: 2,
+    quantity: 0,
+    whole_seconds: true,
+};
+
+fn number(text: &str) -> Exact {
+    parse_exact(text).unwrap()
 }
 
-/// The bill of a provider that is right to the nanosecond.
-fn honest(statement: &Statement, parts: &[Vec<RunPart>]) -> Vec<BilledRow> {
-    let lines = statement.lines.iter().zip(parts);
-    let runs = lines.flat_map(|(line, parts)| parts.iter().map(move |part| (line, part)));
-    let rows = runs.zip(1..).map(|((line, part), row)| BilledRow {
-        row,
-        container: part.container.clone(),
-        line: Some(line.name.clone()),
-        time: part.run.as_ref().map(|run| run.time),
-        quantity: Some(part.exact.clone()),
-        price: Some(part.price.clone()),
-        amount: &part.exact * &part.price,
-    });
-    rows.collect()
-}
+/// The kept statement without its credit, and the runs behind its lines: 1,800 s and 60 s at 0.01, and two starts at 0.105.
+struct Issued(Statement, Vec<Vec<RunPart>>);
 
-fn in_units_of(nano: i64) -> impl Fn(&mut BilledRow) {
-    move |row| {
-        let whole = |at: i64| at - at.rem_euclid(nano);
-        row.time = row
-            .time
-            .map(|time| Interval::new(whole(time.from), whole(time.to)));
+impl Issued {
+    fn new() -> Self {
+        let file = kept::file();
+        let verifier = kept::verifier(&file);
+        let biller = Biller::new(&verifier, EVENTS_CONTRACT, kept::tariff(&file));
+        let record = block_on(biller.record()).unwrap();
+        let parts = block_on(biller.runs_of(&record, &file.statement)).unwrap();
+        Self(
+            Statement {
+                extras: Vec::new(),
+                ..file.statement
+            },
+            parts,
+        )
+    }
+
+    /// Compares a bill with one exact row for each run, after a change.
+    fn compare(&self, precision: Precision, change: Way<'_>) -> Comparison {
+        let runs = self
+            .0
+            .lines
+            .iter()
+            .zip(&self.1)
+            .flat_map(|(line, parts)| parts.iter().map(move |part| (line, part)));
+        let mut rows = Vec::from_iter(runs.map(|(line, part)| BilledRow {
+            row: 0,
+            container: part.container.clone(),
+            line: Some(line.name.clone()),
+            time: part.run.as_ref().map(|run| run.time),
+            quantity: Some(part.exact.clone()),
+            price: Some(part.price.clone()),
+            amount: &part.exact * &part.price,
+        }));
+        change(&mut rows);
+        (1..).zip(&mut rows).for_each(|(number, row)| row.row = number);
+        reconcile(&self.0, &self.1, &Bill { rows, precision })
+    }
+
+    /// The kind and the amount of each difference.
+    fn differences(&self, precision: Precision, change: Way<'_>) -> Vec<(What, String)> {
+        let found = self.compare(precision, change).differences;
+        found.iter().map(|one| (one.what, exact(&one.amount))).collect()
     }
 }
 
-/// The kept statement without its credit, and the runs behind its lines.
-fn issued() -> (Statement, Vec<Vec<RunPart>>) {
-    let file = kept::file();
-    let verifier = kept::verifier(&file);
-    let biller = Biller::new(&verifier, EVENTS_CONTRACT, kept::tariff(&file));
-    let record = block_on(biller.record()).unwrap();
-    let parts = block_on(biller.runs_of(&record, &file.statement)).unwrap();
-    (
-        Statement {
-            extras: Vec::new(),
-            ..file.statement
-        },
-        parts,
-    )
+/// Gives a row another quantity, with the amount that follows from it.
+fn set_quantity(row: &mut BilledRow, quantity: &str) {
+    row.amount = number(quantity) * row.price.as_ref().unwrap();
+    row.quantity = Some(number(quantity));
+}
+
+/// Cuts the first row into one for each minute.
+fn by_minute(rows: &mut Vec<BilledRow>) {
+    let mut minute = rows.remove(0);
+    set_quantity(&mut minute, "60");
+    let from = minute.time.unwrap().from;
+    let time = |number: i64| {
+        Some(Interval::new(
+            from + number * 60 * SECOND,
+            from + (number + 1) * 60 * SECOND,
+        ))
+    };
+    rows.splice(
+        ..0,
+        (0..30).map(|number| BilledRow {
+            time: time(number),
+            ..minute.clone()
+        }),
+    );
 }
 
 #[test]
 fn an_honest_bill_has_no_difference_however_it_is_written() {
-    let (statement, parts) = issued();
-    let compare = |change: Way<'_>| {
-        let mut bill = honest(&statement, &parts);
-        assert!(bill.len() >= 4, "two runs in two lines");
-        bill.iter_mut().for_each(change);
-        reconcile(&statement, &parts, &bill)
-    };
+    let issued = Issued::new();
     let ways: [(&str, Way<'_>); 7] = [
         ("as it is", &|_| {}),
-        ("no line is named", &|row| row.line = None),
-        ("no times", &|row| row.time = None),
-        ("whole seconds", &in_units_of(1_000_000_000)),
-        ("microseconds", &in_units_of(1000)),
-        ("only amounts", &|row| (row.quantity, row.price) = (None, None)),
-        ("by name", &|row| {
-            let parts = parts.iter().flatten();
-            let mut parts = parts.filter(|part| part.container == row.container);
-            row.container = parts.next().unwrap().name.clone();
+        ("a row for each minute", &by_minute),
+        ("other names of lines", &|rows| {
+            rows.iter_mut()
+                .for_each(|row| row.line = Some("Compute".to_owned()))
+        }),
+        ("no times", &|rows| {
+            rows.iter_mut().for_each(|row| row.time = None)
+        }),
+        ("only amounts", &|rows| {
+            rows.iter_mut()
+                .for_each(|row| (row.quantity, row.price) = (None, None))
+        }),
+        ("by name", &|rows| {
+            rows.iter_mut()
+                .zip(issued.1.iter().flatten())
+                .for_each(|(row, part)| row.container.clone_from(&part.name))
+        }),
+        ("only the lines' sums", &|rows| {
+            rows.iter_mut().for_each(|row| row.container.clear())
         }),
     ];
     for (way, change) in ways {
-        assert_eq!(compare(change), [], "{way}");
+        let found = issued.compare(Precision::EXACT, change);
+        assert_eq!(
+            (found.differences, found.rounding),
+            (vec![], number("0")),
+            "{way}"
+        );
     }
-
-    // What is too much for one run and too little for another is not right because the sum is.
-    let found = compare(&|row| {
-        (row.quantity, row.price) = (None, None);
-        let off = [exact(0), exact(30), exact(-30)];
-        row.amount += off.get(row.row as usize).unwrap_or(&off[0]);
-    });
-    let found: Vec<What> = found.iter().map(|one| one.what).collect();
-    assert_eq!(found, [What::Amount, What::Amount]);
-    // Two errors in one row are two differences.
-    let found = compare(&|row| {
-        if row.row == 1 {
-            let more = exact(1000);
-            row.time = row
-                .time
-                .map(|time| Interval::new(time.from, time.to + 1_000_000_000_000));
-            row.quantity = row.quantity.as_ref().map(|quantity| quantity + more);
-            row.price = Some(exact(1));
-            row.amount = row.quantity.clone().unwrap();
-        }
-    });
-    let found: Vec<What> = found.iter().map(|one| one.what).collect();
-    assert_eq!(found, [What::Longer, What::Price]);
 }
 
 #[test]
-fn rounded_up_seconds_and_a_time_zone_among_several_runs_are_named() {
-    const SECOND: i64 = 1_000_000_000;
-    let (statement, mut parts) = issued();
-    let shift = |time: Interval, by: i64| Interval::new(time.from + by * SECOND, time.to + by * SECOND);
-    // The first container runs again, 55 minutes after its first start.
-    let mut again = parts[0][0].clone();
-    again.time = again.time.map(|time| shift(time, 3300));
-    again.run.as_mut().unwrap().time = again.time.unwrap();
-    parts[0].push(again);
-    let compare = |change: Way<'_>| {
-        let mut bill = honest(&statement, &parts);
-        change(&mut bill[0]);
-        let found = reconcile(&statement, &parts, &bill);
-        let events: Vec<&str> = found[0]
-            .events
-            .iter()
-            .map(|event| event.action.as_str())
-            .collect();
-        assert_eq!(events, ["start", "die"]);
-        found.iter().map(|one| one.what).collect::<Vec<_>>()
+fn whole_seconds_and_cents_are_one_sum_and_hide_no_mistake() {
+    let issued = Issued::new();
+    let rounded = |rows: &mut Vec<BilledRow>| {
+        set_quantity(&mut rows[0], "1801");
+        rows[2..].iter_mut().for_each(|row| row.amount = number("0.11"));
+    };
+    let found = issued.compare(CENTS, &rounded);
+    assert_eq!((found.differences, found.rounding), (vec![], number("0.02")));
+    assert_eq!(issued.differences(Precision::EXACT, &rounded).len(), 3);
+    let mistaken = |rows: &mut Vec<BilledRow>| {
+        rounded(rows);
+        set_quantity(&mut rows[0], "1810");
+        rows[3].amount = number("0.21");
     };
     assert_eq!(
-        compare(&|row| row.time = row.time.map(|time| shift(time, 3600))),
-        [What::TimeZone]
+        issued.differences(CENTS, &mistaken),
+        [
+            (What::Longer, "0.1".to_owned()),
+            (What::Amount, "0.105".to_owned())
+        ]
     );
-    let rounded_up = compare(&|row| {
-        in_units_of(SECOND)(row);
-        row.quantity = row.quantity.take().map(|quantity| quantity + exact(1) / exact(2));
-        row.amount = row.quantity.as_ref().unwrap() * row.price.as_ref().unwrap();
-    });
-    assert_eq!(rounded_up, [What::Longer]);
 }
 
 #[test]
-fn a_lost_credit_is_named_and_a_gap_hides_no_doubled_row() {
-    let (statement, mut parts) = issued();
-    let mut bill = honest(&statement, &parts);
-    bill.push(BilledRow {
-        time: None,
-        ..bill[0].clone()
-    });
-    let gap = RunPart {
-        run: None,
-        time: None,
-        exact: exact(0),
-        ..parts[0][0].clone()
-    };
-    parts[0].push(gap);
-    // The bill has six decimals of this.
-    parts[0][1].exact += exact(1) / exact(10_000_000);
-    let found = reconcile(&kept::file().statement, &parts, &bill);
+fn each_mistake_is_one_difference_with_its_amount() {
+    let issued = Issued::new();
+    let mistakes: [(What, &str, Way<'_>); 8] = [
+        (What::Missing, "-18", &|rows| drop(rows.remove(0))),
+        (What::Invented, "18", &|rows| {
+            rows.push(BilledRow {
+                container: "ghost".to_owned(),
+                ..rows[0].clone()
+            })
+        }),
+        (What::Doubled, "0.6", &|rows| {
+            by_minute(rows);
+            rows.push(rows[7].clone());
+        }),
+        (What::Shorter, "-0.6", &|rows| {
+            by_minute(rows);
+            rows.remove(7);
+        }),
+        (What::Outside, "18", &|rows| {
+            rows.push(BilledRow {
+                time: Some(Interval::new(0, 1800 * SECOND)),
+                ..rows[0].clone()
+            })
+        }),
+        (What::Price, "18", &|rows| {
+            (rows[0].price, rows[0].amount) = (Some(number("0.02")), number("36"))
+        }),
+        (What::Amount, "1", &|rows| {
+            (rows[0].quantity, rows[0].amount) = (None, number("19"))
+        }),
+        (What::Extra, "18", &|rows| {
+            rows.push(BilledRow {
+                container: String::new(),
+                line: None,
+                ..rows[0].clone()
+            })
+        }),
+    ];
+    for (what, amount, change) in mistakes {
+        assert_eq!(issued.differences(CENTS, change), [(what, amount.to_owned())]);
+    }
+    let with_credit = Issued(kept::file().statement, issued.1);
     assert_eq!(
-        Vec::from_iter(found.iter().map(|one| one.what)),
-        [What::Doubled, What::Missing]
+        with_credit.differences(CENTS, &|_| {}),
+        [(What::Missing, "1".to_owned())]
     );
+}
+
+#[test]
+fn free_units_belong_to_the_whole_line() {
+    let mut issued = Issued::new();
+    let tier = |above: &str, quantity: &str, price: &str| TierPart {
+        above: above.to_owned(),
+        quantity: quantity.to_owned(),
+        price: price.to_owned(),
+    };
+    let line = &mut issued.0.lines[0];
+    (line.tiers, line.exact, line.amount) = (
+        vec![tier("0", "1000", "0"), tier("1000", "860", "0.01")],
+        "8.6".to_owned(),
+        "8.60".to_owned(),
+    );
+    assert_eq!(
+        issued.differences(CENTS, &|_| {}),
+        [(What::Amount, "10".to_owned())]
+    );
+    let credited = |rows: &mut Vec<BilledRow>| {
+        rows.push(BilledRow {
+            container: String::new(),
+            amount: number("-10"),
+            ..rows[0].clone()
+        })
+    };
+    assert_eq!(issued.differences(CENTS, &credited), []);
 }
 
 /// Comparing each row with each run takes many minutes.
 #[test]
 fn a_container_in_a_crash_loop() {
-    let (statement, mut parts) = issued();
-    let restarted = |minute: i64| {
-        let mut part = parts[0][0].clone();
-        let time = Interval::new(minute * 60_000_000_000, minute * 60_000_000_000 + 1);
-        (part.time, part.run.as_mut().unwrap().time) = (Some(time), time);
-        part
-    };
-    parts[0] = (0..100_000).map(restarted).collect();
-    let mut bill = honest(&statement, &parts);
-    bill[50_000..].iter_mut().for_each(|row| row.time = None);
-    assert_eq!(reconcile(&statement, &parts, &bill), []);
+    let mut issued = Issued::new();
+    issued.1[0] = vec![issued.1[0][0].clone(); 50_000];
+    let found = issued.compare(CENTS, &|rows| set_quantity(&mut rows[0], "1801"));
+    assert_eq!(
+        (found.differences, shortened(&exact(&found.rounding), 2)),
+        (vec![], "0.01".to_owned())
+    );
 }

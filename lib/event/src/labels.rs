@@ -6,8 +6,11 @@ pub const RESERVED: &str = "event2ledger.";
 pub const MAX_KEY: usize = 128;
 /// Longest value of a recorded attribute, bytes.
 pub const MAX_VALUE: usize = 512;
-/// The inferred action that records a container's labels again, after the actors have agreed on other keys.
+/// The inferred action that records a container's labels again, after the actors have agreed on other keys, or after [`RELABEL_EVERY`].
 pub const RELABEL_ACTION: &str = "labels";
+/// A collector records the labels of a running container again when they are a week old; nanoseconds. The contract then files the
+/// container again, so that readers find all that runs at the end of a list.
+pub const RELABEL_EVERY: i64 = 7 * 86_400_000_000_000;
 
 /// Name of a Compose project.
 pub const COMPOSE_PROJECT: &str = "com.docker.compose.project";

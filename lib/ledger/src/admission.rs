@@ -5,6 +5,7 @@ use crate::batch::BatchHeader;
 use crate::canonical::Canonical;
 use crate::certificate::{Certificate, CertificateError};
 use crate::code::ValidationCode;
+use crate::governance::GOVERNANCE;
 use crate::hash::Digest;
 use crate::in_force::InForce;
 use crate::inspection::Inspection;
@@ -97,7 +98,13 @@ fn check_sender(envelope: &Envelope, certificate: &Certificate) -> Result<(), Re
         Envelope::Request(request) if request.call.is_of_peers() => {
             (holder.role == Role::Peer, "a peer says what it can do")
         }
-        Envelope::Request(_) => (holder.role == Role::Admin, "admins submit requests"),
+        Envelope::Request(request) if request.call.chaincode == GOVERNANCE => {
+            (holder.role == Role::Admin, "admins change the network")
+        }
+        Envelope::Request(_) => (
+            matches!(holder.role, Role::Admin | Role::Finance),
+            "admins and finance submit requests",
+        ),
     };
     if allowed {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Who acts: an actor's peer, collector, admin, client or auditor, named by a SPIFFE id.
+//! Who acts: an actor's peer, collector, admin, finance, client or auditor, named by a SPIFFE id.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -32,6 +32,8 @@ pub enum Role {
     Client,
     /// Reads everything, for an actor that does not vote.
     Auditor,
+    /// Reads, and signs calls for its actor, such as those about bills. It cannot change the network.
+    Finance,
 }
 
 impl Role {
@@ -43,6 +45,7 @@ impl Role {
             Self::Admin => "admin",
             Self::Client => "client",
             Self::Auditor => "auditor",
+            Self::Finance => "finance",
         }
     }
 }
@@ -63,6 +66,7 @@ impl FromStr for Role {
             Self::Admin,
             Self::Client,
             Self::Auditor,
+            Self::Finance,
         ]
         .into_iter()
         .find(|role| role.as_str() == text)

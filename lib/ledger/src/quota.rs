@@ -133,6 +133,7 @@ pub fn over_quota(sender: &Member, quota: u64) -> Refused {
     let whose = match sender.role {
         Role::Collector => "collectors",
         Role::Admin => "admins",
+        Role::Finance => "finance",
         _ => "peer",
     };
     Refused {

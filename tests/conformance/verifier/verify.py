@@ -200,7 +200,7 @@ def encode(kind, v):
 U32, U64, I64 = Int(4), Int(8), Int(8, True)
 BYTES, STR, BOOL, DIGEST = Bytes(), Str(), Bool(), Fixed(32)
 NONE = Struct()
-ROLES = ["peer", "collector", "admin", "client", "auditor"]
+ROLES = ["peer", "collector", "admin", "client", "auditor", "finance"]
 CODES = {0: "VALID", 2: "BAD_PAYLOAD", 4: "BAD_CREATOR_SIGNATURE", 9: "DUPLICATE_TXID", 17: "EXPIRED_CHAINCODE",
          100: "EXPIRED", 101: "CONTRACT_REJECTED", 102: "TRAPPED", 103: "OUT_OF_FUEL", 104: "OUT_OF_MEMORY",
          105: "STACK_OVERFLOW", 106: "OUTPUT_TOO_LARGE", 107: "WRITE_LIMIT", 108: "ILLEGAL_ACCESS", 109: "WITNESS",

@@ -4,7 +4,7 @@ use super::{DAY, Office, PROJECT};
 use crate::usage::Scene;
 use e2l_event::{Event, Facts, Resources};
 use e2l_tests::{event, run_python};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// All runs of a container, from a moment on, each told with its times to the nanosecond.
 fn many_runs(random: &mut fastrand::Rng, number: u32, mut now: i64, end: i64) -> Vec<Event> {
@@ -54,41 +54,49 @@ fn many_runs(random: &mut fastrand::Rng, number: u32, mut now: i64, end: i64) ->
     events
 }
 
-/// A version of a tariff, as TOML and as JSON.
-fn any_tariff(random: &mut fastrand::Rng, name: &str, version: u32, from: &str) -> (String, Value) {
+/// A version of a tariff, as JSON.
+fn any_tariff(
+    random: &mut fastrand::Rng,
+    (name, zone, currency): (&str, &str, &str),
+    version: u32,
+    from: &str,
+) -> Value {
+    // Each with about what a month has of it.
     let units = [
-        "second",
-        "hour",
-        "cpu-second",
-        "cpu-hour",
-        "gb-second",
-        "gib-hour",
-        "start",
-        "container",
+        ("second", 3e6),
+        ("hour", 1e3),
+        ("cpu-second", 3e6),
+        ("cpu-hour", 1e3),
+        ("gb-second", 3e6),
+        ("gb-hour", 1e3),
+        ("gib-second", 3e6),
+        ("gib-hour", 1e3),
+        ("start", 4.0),
+        ("container", 2.0),
     ];
-    let rounding = ["half-up", "half-even", "down"][random.usize(0..3)];
-    let mut toml = format!(
-        "name = \"{name}\"\nversion = {version}\ncustomer = \"user\"\ncurrency = \"EUR\"\nfrom = \"{from}\"\n\
-         recorded_by = \"provider\"\ncontainers = [\"project=shop\"]\nrounding = \"{rounding}\"\n"
-    );
-    let mut lines = Vec::new();
-    for number in 0..6 {
-        let (per, of) = (
-            units[random.usize(0..units.len())],
-            ["a", "b"][random.usize(0..2)],
-        );
-        let price = format!("0.{:05}", random.u32(1..99_999));
-        let (paused, minimum) = (["0", "0.5", "1", "1.25"][random.usize(0..4)], random.u32(0..100));
-        toml += &format!(
-            "[[lines]]\nname = \"{number}\"\nof = \"service={of}\"\nper = \"{per}\"\nprice = \"{price}\"\npaused = \"{paused}\"\n\
-             minimum_seconds = {minimum}\n"
-        );
-        lines.push(serde_json::json!({
-            "of": format!("service={of}"), "per": per, "price": price, "paused": paused, "minimum_seconds": minimum,
-        }));
+    let price = |random: &mut fastrand::Rng| format!("0.{:05}", random.u32(1..99_999));
+    let mut lines = vec![json!({ "name": "fee", "per": "month", "price": format!("{}.99", random.u8(..)) })];
+    for number in 0..8 {
+        let (per, usual) = random.choice(units).unwrap();
+        let mut line = json!({
+            "name": number.to_string(), "of": random.choice(["service=a", "service=b"]), "per": per, "price": price(random),
+            "paused": random.choice(["0", "0.5", "1", "1.25"]), "minimum_seconds": random.u32(0..100),
+        });
+        if random.bool() {
+            line["free"] = (usual / 4.0).to_string().into();
+        }
+        line["tiers"] = (1..random.u8(1..4))
+            .map(|tier| json!({ "above": (usual * f64::from(tier)).to_string(), "price": price(random) }))
+            .collect();
+        lines.push(line);
     }
-    let json = serde_json::json!({ "from": from, "rounding": rounding, "lines": lines });
-    (toml, json)
+    let taxes = (0..random.u8(0..3))
+        .map(|number| json!({ "name": number.to_string(), "percent": format!("{}.975", random.u8(..25)) }));
+    json!({
+        "taxes": Vec::from_iter(taxes), "name": name, "version": version, "customer": "user", "currency": currency, "from": from,
+        "time_zone": zone, "recorded_by": "provider", "containers": ["project=shop"], "late_days": random.choice([200, 500]),
+        "rounding": random.choice(["half-up", "half-even", "down"]), "lines": lines,
+    })
 }
 
 #[test]
@@ -112,11 +120,15 @@ fn amounts_are_those_of_exact_fractions_over_a_simulated_year() {
         "events.json",
         &office.0.network.json("user", &["events", "-n", "5000"]),
     );
-    for name in ["one", "two", "three"] {
+    for kind @ (name, ..) in [
+        ("one", "UTC", "EUR"),
+        ("two", "Australia/Sydney", "JPY"),
+        ("three", "America/New_York", "KWD"),
+    ] {
         let mut versions = Vec::new();
         for (version, from) in [(1, day(390)), (2, day(random.i64(50..300)))] {
-            let (toml, json) = any_tariff(&mut random, name, version, &from);
-            let file = office.file("tariff.toml", &toml);
+            let json = any_tariff(&mut random, kind, version, &from);
+            let file = office.file("tariff.toml", &toml::to_string(&json).unwrap());
             office.does("provider", &["tariff", "propose", file.to_str().unwrap()]);
             let version = version.to_string();
             let tariff = format!("provider/{name}");
@@ -124,6 +136,17 @@ fn amounts_are_those_of_exact_fractions_over_a_simulated_year() {
             versions.push(json);
         }
         let tariff = format!("provider/{name}");
+        // The statement that is compared then begins within a month.
+        office.does(
+            "provider",
+            &[
+                "statement",
+                "issue",
+                &tariff,
+                "--until",
+                &day(random.i64(310..380)),
+            ],
+        );
         write("tariffs.json", &versions.into());
         write(
             "statement.json",
@@ -131,6 +154,6 @@ fn amounts_are_those_of_exact_fractions_over_a_simulated_year() {
         );
         let (code, found) = run_python("statement.py", &[&directory]);
         assert_eq!(code, Some(0), "{name}: {found}");
-        assert!(found.contains("\"lines\": 12"), "{found}");
+        assert!(found.contains("\"lines\": 18"), "{found}");
     }
 }

@@ -24,7 +24,7 @@ fn export(scene: &Scene, what: &str, arguments: &[&str]) -> (String, Vec<Vec<Val
     let done = scene.network.e2l("user", &[&command, arguments].concat());
     assert!(done.status.success(), "{}", said(&done));
     let read = |name: &str| std::fs::read_to_string(out.join(what).join(name)).unwrap();
-    let manifest: Value = serde_json::from_str(&read("manifest.json")).unwrap();
+    let manifest: Value = serde_json::from_str(&read("_manifest.json")).unwrap();
     let files = manifest["files"].as_array().unwrap().iter().map(|file| {
         let text = read(file["path"].as_str().unwrap());
         text.lines()
@@ -139,7 +139,7 @@ fn what_one_actor_has_recorded_is_read_without_the_others_collectors() {
 
     // Nobody takes it for everything, or mixes it with another export.
     let path = |name: &str| scene.network.root().join(name).to_str().unwrap().to_owned();
-    let (manifest, genesis) = (path("export/runs/manifest.json"), path("genesis.json"));
+    let (manifest, genesis) = (path("export/runs/_manifest.json"), path("genesis.json"));
     let verify = || {
         scene
             .network

@@ -26,7 +26,7 @@ pub fn verify(network: &Network, export: &Path, code: i32, words: &str) {
     let genesis = network.root().join("genesis.json");
     let mut command = network.e2l_command(
         "user",
-        &["verify", "manifest.json", "--genesis", genesis.to_str().unwrap()],
+        &["verify", "_manifest.json", "--genesis", genesis.to_str().unwrap()],
     );
     let output = command.current_dir(export).output().unwrap();
     assert!(
@@ -37,13 +37,13 @@ pub fn verify(network: &Network, export: &Path, code: i32, words: &str) {
 }
 
 pub fn manifest(export: &Path) -> Value {
-    serde_json::from_slice(&std::fs::read(export.join("manifest.json")).unwrap()).unwrap()
+    serde_json::from_slice(&std::fs::read(export.join("_manifest.json")).unwrap()).unwrap()
 }
 
 fn forge(export: &Path, change: impl FnOnce(&mut Value)) {
     let mut forged = manifest(export);
     change(&mut forged);
-    std::fs::write(export.join("manifest.json"), forged.to_string()).unwrap();
+    std::fs::write(export.join("_manifest.json"), forged.to_string()).unwrap();
 }
 
 #[test]
@@ -84,7 +84,10 @@ fn rows_are_computed_again_without_a_peer() {
     verify(network, &updated, 1, "does not hold page");
     forge(&updated, |forged| forged["proofs"] = false.into());
     verify(network, &updated, 0, "The rows are NOT proven");
-    let (manifest, genesis) = (updated.join("manifest.json"), network.root().join("genesis.json"));
+    let (manifest, genesis) = (
+        updated.join("_manifest.json"),
+        network.root().join("genesis.json"),
+    );
     let strict = [
         "verify",
         manifest.to_str().unwrap(),

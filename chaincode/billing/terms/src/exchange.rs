@@ -3,7 +3,6 @@
 use crate::MAX_OPEN_VERSIONS;
 use crate::exclusions::{Exclusion, Exclusions, Side};
 use crate::tariff::{Extra, Tariff, is_text};
-use e2l_event::Day;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -52,6 +51,11 @@ pub enum Deed {
     Retract {
         /// The version.
         version: u32,
+    },
+    /// Either side ends the tariff at a future moment, before any end that it has already.
+    End {
+        /// The first moment that is not billed, nanoseconds since the Unix epoch.
+        until_nano: i64,
     },
     /// Either side wants statements to leave out some events.
     Exclude(Exclusion),
@@ -114,8 +118,11 @@ pub struct Issued {
     pub rules: u32,
     /// The newest version of the tariff on which both sides had agreed when it was computed.
     pub version: u32,
-    /// How many lines it has, corrections and extras among them.
+    /// How many lines it has, corrections, extras and taxes among them.
     pub lines: u32,
+    /// The earlier statements that it corrects.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub corrects: BTreeSet<u32>,
     /// What is to be paid, a decimal number.
     pub total: String,
     /// Amounts that are not computed from the ledger.
@@ -130,6 +137,8 @@ pub struct Issued {
 pub struct VersionState {
     /// The first day for which it holds.
     pub from: String,
+    /// When that day begins, nanoseconds since the Unix epoch.
+    pub from_nano: i64,
     /// Whether the customer has agreed.
     pub is_agreed: bool,
     /// Whether the issuer has taken it back.
@@ -169,6 +178,9 @@ pub struct Exchange {
     pub versions: Vec<VersionState>,
     /// [Digest](Place::digest) of the message that proposed the newest version.
     pub proposed: String,
+    /// When the tariff ends, nanoseconds since the Unix epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until_nano: Option<i64>,
     /// Statements 1, 2, 3 and so on.
     pub statements: Vec<StatementState>,
     /// The events that statements leave out.
@@ -199,7 +211,7 @@ impl Place {
 pub type Refused = String;
 
 impl Exchange {
-    /// Applies what an administrator of `actor` says in a block.
+    /// Applies what `actor` says in a block.
     ///
     /// # Errors
     /// It may not say that, or not now. Then nothing has changed.
@@ -212,6 +224,7 @@ impl Exchange {
                 .unanswered_version(*version)
                 .map(|last| last.is_declined = true),
             Deed::Retract { version } => self.open_version(*version).map(|open| open.is_retracted = true),
+            Deed::End { until_nano } => self.end(*until_nano, place),
             Deed::Exclude(exclusion) => {
                 self.check_agreed()?;
                 self.exclusions.exclude(side, exclusion, place)
@@ -264,7 +277,7 @@ impl Exchange {
             | Deed::Withdraw { .. } => is_customer
                 .then_some(())
                 .ok_or_else(|| format!("only {customer}, who pays, may say that")),
-            Deed::Exclude(_) | Deed::Include(_) => (is_issuer || is_customer)
+            Deed::End { .. } | Deed::Exclude(_) | Deed::Include(_) => (is_issuer || is_customer)
                 .then_some(())
                 .ok_or_else(|| format!("only {issuer} and {customer} may say that")),
         }?;
@@ -325,29 +338,43 @@ impl Exchange {
             return Err("customer and currency stay the same: give the tariff another name".to_owned());
         }
         let agreed = self.versions.iter().rfind(|version| version.is_agreed);
-        if agreed.is_some_and(|agreed| Day::parse(&agreed.from) >= Day::parse(&tariff.from)) {
+        let (_, from_nano) = tariff.beginning()?;
+        if agreed.is_some_and(|agreed| agreed.from_nano >= from_nano) {
             return Err("it must hold from a later day than the version before".to_owned());
         }
-        self.is_unbilled(&tariff.from)?;
+        self.can_begin(from_nano)?;
         self.customer.clone_from(&tariff.customer);
         self.currency.clone_from(&tariff.currency);
         self.proposed = place.hex_digest();
         self.versions.push(VersionState {
             from: tariff.from.clone(),
+            from_nano,
             ..VersionState::default()
         });
         Ok(())
     }
 
-    /// What was billed is not billed again by another version.
-    fn is_unbilled(&self, from: &str) -> Result<(), Refused> {
-        let billed = self.billed_until().map(|until| Day::of(until - 1));
-        match billed.filter(|billed| Day::parse(from) <= Some(*billed)) {
-            None => Ok(()),
-            Some(billed) => Err(format!(
-                "{billed} is billed already: a new version holds from a later day"
-            )),
+    /// Checks that a version can begin at a moment. What was billed is not billed again by another version.
+    fn can_begin(&self, from_nano: i64) -> Result<(), Refused> {
+        if self.billed_until().is_some_and(|until| from_nano < until) {
+            return Err("its first day is billed already: a new version holds from a later day".to_owned());
         }
+        if self.until_nano.is_some_and(|until| from_nano >= until) {
+            return Err("the tariff ends before that: give the new one another name".to_owned());
+        }
+        Ok(())
+    }
+
+    fn end(&mut self, until_nano: i64, place: Place) -> Result<(), Refused> {
+        self.check_agreed()?;
+        if until_nano <= place.time_nano {
+            return Err("a tariff can only end in the future".to_owned());
+        }
+        if self.until_nano.is_some_and(|before| before <= until_nano) {
+            return Err("the tariff ends by then already".to_owned());
+        }
+        self.until_nano = Some(until_nano);
+        Ok(())
     }
 
     /// The newest version, if it has this number and is not answered by the customer.
@@ -370,13 +397,13 @@ impl Exchange {
     }
 
     fn agree(&mut self, version: u32, digest: &str) -> Result<(), Refused> {
-        let from = self.open_version(version)?.from.clone();
+        let from_nano = self.open_version(version)?.from_nano;
         if digest != self.proposed {
             return Err(format!(
                 "version {version} is another one than you have named: read it again"
             ));
         }
-        self.is_unbilled(&from)?;
+        self.can_begin(from_nano)?;
         self.open_version(version).map(|open| open.is_agreed = true)
     }
 

@@ -3,14 +3,18 @@
 //! An issuer proposes a [`Tariff`], its customer agrees, the issuer issues statements, and the customer accepts or disputes them. All of
 //! that about one tariff is one list on the ledger, an [`Exchange`]. The contract and every reader apply the same rules to it.
 
+mod calendar;
 mod exchange;
 mod exclusions;
 mod tariff;
 
+pub use calendar::Calendar;
 pub use exchange::{Deed, Exchange, Issued, Message, Place, Refused, StatementState, VersionState};
 pub use exclusions::{Exclusion, Exclusions};
-pub use tariff::{Bills, Extra, Rate, Rounding, Tariff, Unit};
+pub use tariff::{Bills, Extra, Rate, Rounding, Tariff, Tax, Tier, Unit};
 
+/// The roles whose members may speak about tariffs and statements.
+pub const ROLES: [&str; 2] = ["admin", "finance"];
 /// Most tariffs of one issuer that one customer has neither agreed to nor declined: anybody can propose tariffs to anybody.
 pub const MAX_UNANSWERED: u32 = 16;
 /// Most versions of a tariff after the last one that the customer has answered.

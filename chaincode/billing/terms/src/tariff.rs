@@ -1,6 +1,6 @@
 //! What something costs.
 
-use e2l_event::Day;
+use crate::calendar::Calendar;
 use serde::{Deserialize, Serialize};
 
 /// Longest name of a tariff, bytes.
@@ -11,6 +11,8 @@ const MAX_TEXT: usize = 256;
 const MAX_ITEMS: usize = 100;
 /// Most digits before and after a decimal point.
 const MAX_DIGITS: usize = 18;
+/// Most taxes, witnesses, and tiers of a line.
+const MAX_FEW: usize = 16;
 /// Most decimals of an amount of money.
 const MAX_DECIMALS: u8 = 6;
 
@@ -26,27 +28,62 @@ pub struct Tariff {
     pub customer: String,
     /// Three capital letters, such as `EUR`.
     pub currency: String,
-    /// The first day for which this version holds, UTC, such as `2026-12-01`.
+    /// The first day for which this version holds, such as `2026-12-01`.
     pub from: String,
+    /// The time zone of its days and months, such as `Europe/Zurich`. Without one it is UTC.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<String>,
+    /// That zone's POSIX rule. Only this is computed with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_zone_rule: Option<String>,
     /// Whose recordings count: `ACTOR` or `ACTOR/COLLECTOR`.
     pub recorded_by: String,
+    /// Whose recordings are compared with those, each as `ACTOR` or `ACTOR/COLLECTOR`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub witnesses: Vec<String>,
+    /// How many days after it has happened usage may be recorded, and a period be corrected.
+    #[serde(default = "week")]
+    pub late_days: u32,
     /// Which containers are the customer's: all that one of these selects, such as `service=shop` or `project=shop`.
     pub containers: Vec<String>,
     /// What is billed where the record gives a lowest and a highest quantity.
     #[serde(default)]
     pub bills: Bills,
-    /// Decimals of the amounts.
-    #[serde(default = "cents")]
-    pub decimals: u8,
+    /// Decimals of the amounts, if they are not those of the currency.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decimals: Option<u8>,
     /// How the amount of a line is rounded.
     #[serde(default)]
     pub rounding: Rounding,
     /// What is billed. Each line counts for itself.
     pub lines: Vec<Rate>,
+    /// Each is a part of the net sum.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub taxes: Vec<Tax>,
 }
 
-fn cents() -> u8 {
-    2
+fn week() -> u32 {
+    7
+}
+
+/// A tax on a statement's net sum.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Tax {
+    /// What it is called, such as `VAT`.
+    pub name: String,
+    /// Its rate, a decimal number.
+    pub percent: String,
+}
+
+/// The price of a month's units beyond a quantity.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Tier {
+    /// The quantity, a decimal number. Free units count towards it.
+    pub above: String,
+    /// Price of one unit, a decimal number.
+    pub price: String,
 }
 
 /// What is billed where the record gives a lowest and a highest quantity.
@@ -86,6 +123,12 @@ pub struct Rate {
     pub per: Unit,
     /// Price of one unit, a decimal number.
     pub price: String,
+    /// How many units of each month cost nothing, a decimal number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub free: Option<String>,
+    /// Other prices for higher quantities, ascending.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tiers: Vec<Tier>,
     /// What paused time counts, a decimal number: 1 like other time, 0 nothing.
     #[serde(default = "fully")]
     pub paused: String,
@@ -112,15 +155,21 @@ pub enum Unit {
     CpuHour,
     /// Memory that containers might use, in 10^9 bytes, times seconds.
     GbSecond,
-    /// Memory that containers might use, in 2^30 bytes, times hours.
+    /// The same, times hours.
+    GbHour,
+    /// Memory that containers might use, in 2^30 bytes, times seconds.
+    GibSecond,
+    /// The same, times hours.
     GibHour,
     /// Runs that began.
     Start,
     /// Containers whose first run began.
     Container,
+    /// Calendar months, whatever ran. A part of a month counts by its length.
+    Month,
 }
 
-/// An amount that is not computed from the ledger: a credit, a discount, a tax.
+/// An amount that is not computed from the ledger: a credit, a discount, a one-time fee.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Extra {
@@ -131,6 +180,32 @@ pub struct Extra {
 }
 
 impl Tariff {
+    /// Decimals of its amounts: its own, or those of its currency in ISO 4217.
+    pub fn decimals(&self) -> u8 {
+        self.decimals.unwrap_or(match self.currency.as_str() {
+            "BIF" | "CLP" | "DJF" | "GNF" | "ISK" | "JPY" | "KMF" | "KRW" | "PYG" | "RWF" | "UGX" | "UYI"
+            | "VND" | "VUV" | "XAF" | "XOF" | "XPF" => 0,
+            "BHD" | "IQD" | "JOD" | "KWD" | "LYD" | "OMR" | "TND" => 3,
+            "CLF" | "UYW" => 4,
+            _ => 2,
+        })
+    }
+
+    /// Its calendar, and the first moment for which it holds, in nanoseconds since the Unix epoch.
+    ///
+    /// # Errors
+    /// Its time zone or its first day is malformed.
+    pub fn beginning(&self) -> Result<(Calendar, i64), String> {
+        if self.time_zone.is_some() != self.time_zone_rule.is_some()
+            || !self.time_zone.as_deref().is_none_or(is_text)
+        {
+            return Err("`time_zone` needs a name and a `time_zone_rule`".to_owned());
+        }
+        let calendar = Calendar::of(self.time_zone_rule.as_deref())?;
+        let from = calendar.day(&self.from).filter(|from| *from >= 0);
+        Ok((calendar, from.ok_or("`from` must be a day, such as 2026-12-01")?))
+    }
+
     /// Checks what can be checked without the ledger.
     ///
     /// # Errors
@@ -145,11 +220,24 @@ impl Tariff {
             self.currency.len() == 3 && self.currency.bytes().all(|byte| byte.is_ascii_uppercase()),
             "`currency` must be three capital letters, such as EUR",
         )?;
+        self.beginning()?;
+        say(self.decimals() <= MAX_DECIMALS, "`decimals` may be at most 6")?;
         say(
-            Day::parse(&self.from).is_some(),
-            "`from` must be a day, such as 2026-12-01",
+            self.taxes.len().max(self.witnesses.len()) <= MAX_FEW,
+            "there may be at most 16 `taxes` and 16 `witnesses`",
         )?;
-        say(self.decimals <= MAX_DECIMALS, "`decimals` may be at most 6")?;
+        say(
+            self.witnesses
+                .iter()
+                .all(|witness| check_recorded_by(witness).is_ok()),
+            "a witness must be ACTOR or ACTOR/COLLECTOR",
+        )?;
+        say(
+            self.taxes
+                .iter()
+                .all(|tax| is_text(&tax.name) && is_decimal(&tax.percent)),
+            "a tax has a `name`, and a `percent` such as \"19\"",
+        )?;
         let has_some = |count: usize| (1..=MAX_ITEMS).contains(&count);
         say(
             has_some(self.containers.len()),
@@ -173,7 +261,22 @@ impl Rate {
         if !is_text(&self.name) {
             return Err("a line's `name` has 1 to 256 visible characters".to_owned());
         }
-        for (name, text) in [("price", &self.price), ("paused", &self.paused)] {
+        if self.tiers.len() > MAX_FEW {
+            return Err(of_line("there may be at most 16 `tiers`"));
+        }
+        if self.per == Unit::Month && (self.of.is_some() || self.free.is_some() || !self.tiers.is_empty()) {
+            return Err(of_line("a monthly fee has no `of`, `free` or `tiers`"));
+        }
+        let tiers = self
+            .tiers
+            .iter()
+            .flat_map(|tier| [("above", &tier.above), ("price", &tier.price)]);
+        let free = self.free.iter().map(|free| ("free", free));
+        for (name, text) in [("price", &self.price), ("paused", &self.paused)]
+            .into_iter()
+            .chain(free)
+            .chain(tiers)
+        {
             if !is_decimal(text) {
                 return Err(of_line(&format!(
                     "`{name}` must be a decimal number in quotation marks, such as \"0.05\""

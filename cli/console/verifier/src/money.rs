@@ -97,19 +97,18 @@ async fn unread(desk: &Desk, name: &TariffName) -> Result<Option<Value>, Failure
 async fn whole(desk: &Desk, name: &TariffName) -> Result<Value, Failure> {
     let biller = biller(desk, name);
     let record = biller.record().await.map_err(failed)?;
-    let corrected = biller.corrected(&record).await?;
-    let mut shown = tariff(&record, &corrected);
+    let mut shown = tariff(&record);
     shown["said"] = said(&record).into();
     Ok(shown)
 }
 
-fn tariff(record: &Record, corrected: &BTreeMap<u32, u32>) -> Value {
+fn tariff(record: &Record) -> Value {
     let exchange = &record.exchange;
     let statements = (1_u32..).zip(&exchange.statements).filter_map(|(number, state)| {
         let (issued, said) = record.issued(number)?;
         Some(json!({
             "number": number, "total": issued.total, "until": milliseconds(issued.until_nano), "issued": milliseconds(said.time_nano),
-            "state": standing(state), "corrected_by": corrected.get(&number),
+            "state": standing(state), "corrected_by": record.corrected_by(number),
         }))
     });
     let open = exchange
@@ -118,7 +117,8 @@ fn tariff(record: &Record, corrected: &BTreeMap<u32, u32>) -> Value {
         .filter(|newest| !newest.is_agreed && !newest.is_declined && !newest.is_retracted);
     json!({
         "tariff": record.name.to_string(), "issuer": record.name.issuer, "customer": exchange.customer, "currency": exchange.currency,
-        "agreed": exchange.agreed_version(), "open": open.map(|_| exchange.versions.len()), "statements": statements.collect::<Vec<_>>(),
+        "agreed": exchange.agreed_version(), "until": exchange.until_nano.map(milliseconds),
+        "open": open.map(|_| exchange.versions.len()), "statements": statements.collect::<Vec<_>>(),
         "excluded": Vec::from_iter(exchange.exclusions.in_force()), "requested": Vec::from_iter(record.requested_exclusions()),
     })
 }
@@ -146,6 +146,7 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
     let runs = runs.iter().map(|parts| {
         let parts = parts.iter().map(|part| {
             json!({
+                "limits": Vec::from_iter(part.limits_in_words().map(|(since, words)| (milliseconds(since), words))),
                 "container": part.container, "name": part.name, "quantity": e2l_billing::shortened(&part.quantity(), 6),
                 "since": part.time.or(part.run.as_ref().map(|run| run.time)).map(|time| milliseconds(time.from)), "until": part.time.map(|time| milliseconds(time.to)),
             })
@@ -153,7 +154,7 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
         parts.collect::<Vec<_>>()
     });
     Ok(json!({
-        "state": record.state(number).map(standing), "statement": statement, "events": statement.events_in_words(),
+        "state": record.state(number).map(standing), "statement": statement, "rows": statement.rows(), "notes": statement.notes(),
         "said": said(&record), "runs": runs.collect::<Vec<_>>(),
     }))
 }

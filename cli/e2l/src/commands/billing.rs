@@ -1,16 +1,21 @@
 //! What tariffs and statements have in common.
 
+use crate::commands::events::moment;
+use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
 use crate::request::request;
 use crate::session::Session;
 use crate::shelf::CacheShelf;
-use e2l_billing::contract::{Deed, Exchange, Message, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, TariffName};
+use e2l_billing::contract::{Calendar, Deed, Exchange, Message, logs};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, Record, TariffName, Until};
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
 use e2l_reader::EVENTS_CONTRACT;
 use std::collections::BTreeSet;
+
+/// Decimals of a number in JSON and CSV listings. Spreadsheets cannot read a fraction.
+pub const DATA_DECIMALS: u8 = 12;
 
 /// How the actors get this release's contract.
 const DEPLOY: &str = "deploy this release's contract together: `e2l chaincode propose billing`, then each other actor `e2l chaincode approve ID`";
@@ -74,6 +79,52 @@ pub async fn coverage(session: &Session, issuer: &str, except: Option<&TariffNam
 /// The caller's actor.
 pub fn caller(session: &Session) -> String {
     session.actor().to_owned()
+}
+
+/// The days and months of a tariff's newest agreed version; those of UTC without one.
+pub fn calendar(record: &Record) -> Calendar {
+    let newest = record
+        .agreed(u32::MAX)
+        .ok()
+        .and_then(|mut versions| versions.pop());
+    newest.map(|terms| terms.calendar).unwrap_or_default()
+}
+
+/// Where the next statement ends.
+#[derive(Debug, Clone, clap::Args)]
+pub struct EndArgs {
+    /// Bill up to the end of this month in the tariff's time zone, such as 2026-11
+    #[arg(long, value_name = "YEAR-MONTH", value_parser = first_day)]
+    month: Option<String>,
+    /// Bill up to this moment, as for `e2l events` [default: as far as all collectors have reported]
+    #[arg(long, value_name = "MOMENT", value_parser = moment, conflicts_with = "month")]
+    until: Option<i64>,
+}
+
+fn first_day(text: &str) -> Result<String, String> {
+    month(text).map(|_| format!("{text}-01"))
+}
+
+impl EndArgs {
+    /// That end, for a tariff.
+    ///
+    /// # Errors
+    /// It is still to come.
+    pub fn of(&self, record: &Record) -> CliResult<Until> {
+        let calendar = calendar(record);
+        let month = self.month.as_ref().map(|day| {
+            calendar
+                .day(day)
+                .map_or(i64::MAX, |first| calendar.month(first).end)
+        });
+        match month.or(self.until) {
+            Some(until) if until > crate::unix_now_nano() => Err(CliError::usage(
+                format!("{} UTC is still to come", crate::output::stamp(until)),
+                "bill up to a moment that has passed, or leave --month and --until out",
+            )),
+            until => Ok(until.map_or(Until::Reported, Until::Moment)),
+        }
+    }
 }
 
 /// Which tariff is meant.

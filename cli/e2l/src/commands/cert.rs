@@ -91,6 +91,8 @@ pub enum IssuedRole {
     Client,
     /// Signs calls and governance for its actor
     Admin,
+    /// Agrees to tariffs, and issues, accepts and disputes statements; cannot change the network
+    Finance,
     /// Takes the place of the actor's peer, after `e2l peer replace`
     Peer,
 }
@@ -101,6 +103,7 @@ impl IssuedRole {
             Self::Collector => Role::Collector,
             Self::Client => Role::Client,
             Self::Admin => Role::Admin,
+            Self::Finance => Role::Finance,
             Self::Peer => Role::Peer,
         }
     }

@@ -1,5 +1,6 @@
 //! `e2l statement`: what a customer is to pay, computed from the ledger by whoever asks.
 
+mod bill_file;
 mod file;
 mod issue;
 mod list;
@@ -8,26 +9,24 @@ mod show;
 mod state;
 mod tasks;
 mod unexcluded;
+mod verify;
 
-pub use file::verify_file;
-pub use reconcile::{
-    ReconcileArgs, objects as difference_objects, run as reconcile, show as show_differences,
-};
-pub use show::text as statement_text;
+pub use reconcile::{ReconcileArgs, run as reconcile};
+pub use verify::verify_statement;
 
 use crate::commands::billing::{Whose, biller, say};
 use crate::commands::verify::VerifyArgs;
 use crate::error::{CliError, CliResult};
-use crate::output::sanitise;
+use crate::output::{quoted, sanitise, short_id};
 use crate::session::Session;
 use e2l_billing::contract::Deed;
-use e2l_billing::{Biller, BillingError, Statement, TariffName};
+use e2l_billing::{Biller, BillingError, Record, Statement, TariffName, shortened};
 use e2l_ledger::Role;
 use e2l_reader::EVENTS_CONTRACT;
-use issue::{DraftArgs, Purpose, draft, reader, write};
+use file::OutFile;
+use issue::{DraftArgs, Purpose, draft, reader};
 use list::list;
-use state::{answered_lines, check_earlier, computed, is_as_issued, state, state_of};
-use std::path::PathBuf;
+use state::{answered_lines, check_earlier, computed, is_as_issued, state_of};
 use std::str::FromStr;
 use tasks::{not_accepted, warn_of_unconfirmed};
 use unexcluded::{check_excluded, warn_of_unexcluded};
@@ -67,6 +66,9 @@ pub enum StatementCommand {
         /// Accept it even if it counts events that you have asked to exclude
         #[arg(long)]
         allow_unexcluded: bool,
+        /// Accept it even if a witness contradicts it
+        #[arg(long)]
+        allow_contradicted: bool,
     },
     /// Object to a line of a statement, as the customer
     Dispute {
@@ -93,12 +95,12 @@ pub enum StatementCommand {
 pub struct ShowArgs {
     /// The statement, as ISSUER/TARIFF/NUMBER
     statement: StatementName,
-    /// The runs behind this line
+    /// The runs behind this line or correction
     #[arg(long, value_name = "N")]
     line: Option<u32>,
-    /// Write the statement with its proofs to this file; one that ends in .html gets a page to print, one in .csv rows of FOCUS 1.4
+    /// Write it to FILE.json with its proofs, to FILE.html as a page, or to FILE.csv as rows of FOCUS 1.4
     #[arg(long, value_name = "FILE", conflicts_with = "line")]
-    out: Option<PathBuf>,
+    out: Option<OutFile>,
 }
 
 /// A line of a statement.
@@ -142,7 +144,7 @@ impl StatementCommand {
     pub fn role(&self) -> Role {
         match self {
             Self::Draft(_) | Self::Show(_) | Self::List(_) => Role::Client,
-            _ => Role::Admin,
+            _ => Role::Finance,
         }
     }
 }
@@ -174,8 +176,14 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
             statement,
             allow_unconfirmed,
             allow_unexcluded,
+            allow_contradicted,
         } => {
-            return accept(session, statement, *allow_unconfirmed, *allow_unexcluded).await;
+            let allowed = Allowed {
+                unconfirmed: *allow_unconfirmed,
+                unexcluded: *allow_unexcluded,
+                contradicted: *allow_contradicted,
+            };
+            return accept(session, statement, allowed).await;
         }
         StatementCommand::Dispute { line, reason } => {
             check_line(session, &line.statement, line.line).await?;
@@ -206,25 +214,54 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
     note_state(session, name, "").await
 }
 
+/// The refusals of `accept` that the customer overrides.
+#[derive(Clone, Copy)]
+struct Allowed {
+    unconfirmed: bool,
+    unexcluded: bool,
+    contradicted: bool,
+}
+
+/// Refuses a statement that a witness contradicts by now.
+async fn check_witnesses(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
+    let found = biller(session)?
+        .of(&record.name)
+        .contradictions_now(record, statement)
+        .await?;
+    let Some(first) = found.first().or(statement.contradictions.first()) else {
+        return Ok(());
+    };
+    let more = match found.len() {
+        0 | 1 => String::new(),
+        count => format!(", and there are {} more contradictions", count - 1),
+    };
+    Err(CliError::refused(
+        format!(
+            "not accepted: the witness {} has recorded {} s of {} otherwise{more}",
+            first.witness,
+            shortened(&first.seconds, 3),
+            quoted(&first.name)
+        ),
+        format!(
+            "compare them with `e2l history {}`; then dispute the statement, or repeat this command with --allow-contradicted",
+            short_id(&first.container)
+        ),
+    ))
+}
+
 /// Accepts a statement if the ledger gives it, and withdraws the objections that were answered.
-async fn accept(
-    session: &Session,
-    name: &StatementName,
-    allow_unconfirmed: bool,
-    allow_unexcluded: bool,
-) -> CliResult<()> {
+async fn accept(session: &Session, name: &StatementName, allowed: Allowed) -> CliResult<()> {
     let computed = computed(session, name).await?;
     is_as_issued(name, &computed)?;
     let (record, statement) = &computed;
-    biller(session)?
-        .of(&name.tariff)
-        .check_height(record, statement)
-        .await?;
     check_earlier(session, name, record).await?;
-    if !allow_unexcluded {
+    if !allowed.contradicted {
+        check_witnesses(session, record, statement).await?;
+    }
+    if !allowed.unexcluded {
         check_excluded(session, record, statement)?;
     }
-    if !allow_unconfirmed && warn_of_unconfirmed(session, record, statement).await? {
+    if !allowed.unconfirmed && warn_of_unconfirmed(session, record, statement).await? {
         return Err(not_accepted());
     }
     for line in answered_lines(record, name.number) {
@@ -307,25 +344,20 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     if let Some(line) = args.line {
         let runs = biller.runs_of(&record, &statement).await?;
         let place = (line as usize).checked_sub(1);
-        let runs = place.and_then(|place| runs.get(place)).ok_or_else(|| {
-            CliError::usage(
-                format!("line {line} of {name} is not computed from runs"),
-                format!(
-                    "name a line from 1 to {}. For a correction, compare the corrected \
-                     statement's line with `e2l usage --runs`. \
-                     If events are excluded, use `e2l tariff exclude --dry-run` instead",
-                    statement.lines.len()
-                ),
-            )
+        let advice = format!("name a line from 1 to {}", runs.len());
+        let runs = place.and_then(|place| runs.get(place));
+        let runs = runs.ok_or_else(|| {
+            CliError::usage(format!("line {line} of {name} is not computed from runs"), advice)
         })?;
         return show::runs(session, runs);
     }
-    let state = state(&record, name.number);
-    write(session, &statement, &verifier, (args.out.as_ref(), &state))?;
+    if let Some(out) = &args.out {
+        session.note(&out.write(session, &verifier, (&record, &statement)).await?);
+    }
     show::statement(session, &statement, Some(&record))?;
     warn_of_unexcluded(session, &record, &statement);
     warn_of_unconfirmed(session, &record, &statement).await?;
-    if let Some(later) = biller.corrected(&record).await?.get(&name.number) {
+    if let Some(later) = record.corrected_by(name.number) {
         session.note(&format!("{name} is corrected by statement {later}"));
     }
     is_as_issued(name, &(record, statement))

@@ -1,15 +1,17 @@
 //! `e2l verify`: proofs checked with no network and no peer.
 
 use crate::commands::export::{Manifest, ManifestKind};
-use crate::commands::statement::{difference_objects, show_differences, statement_text, verify_file};
+use crate::commands::statement::verify_statement;
 use crate::error::{CliError, CliResult};
 use crate::event_view::{event_table, life_table};
 use crate::network_dir::read_genesis;
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, stamp};
 use crate::proof_file::{FileError, ProofFile, ProofKind};
-use crate::settings::Global;
+use crate::session::Session;
+use crate::settings::{Global, Place, Surroundings};
 use crate::strict_json;
-use e2l_billing::{StatementFile, Verified};
+use e2l_billing::StatementFile;
+use e2l_ledger::Role;
 use e2l_ledger::proof::Anchor;
 use serde_json::Value;
 use std::io::Write;
@@ -23,9 +25,9 @@ const MAX_FILE: u64 = 256 << 20;
 pub struct VerifyArgs {
     /// File with a receipt, a history, a statement, evidence or a checkpoint, or the manifest of an export
     pub file: PathBuf,
-    /// The network's genesis: all that is trusted
+    /// The network's genesis: all that is trusted [default: that of your network or profile]
     #[arg(long, value_name = "FILE")]
-    pub genesis: PathBuf,
+    pub genesis: Option<PathBuf>,
     /// Exit with 3 if an export has no proofs of its rows
     #[arg(long)]
     pub require_proofs: bool,
@@ -36,27 +38,53 @@ pub struct VerifyArgs {
 /// # Errors
 /// Exit 1 when the proof is false, 2 when a file cannot be read or the genesis is refused, 3 when it lacks what is needed to
 /// decide.
-pub fn run(args: &VerifyArgs, global: &Global, format: Format) -> CliResult<()> {
-    if global.checkpoint.is_some() {
-        return Err(CliError::usage(
-            "`e2l verify` takes no --checkpoint: a proof file does not say which blocks lie below its own, so that without a peer \
-             nobody can tell whether they are the checkpoint's",
-            "leave it out, or ask a peer anew: `e2l history` and `e2l receipt` take it",
-        ));
-    }
+pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) -> CliResult<()> {
+    let format = global.format(around)?;
     if args.file.is_dir() {
         return Err(CliError::usage(
             format!("{} is a directory", args.file.display()),
-            "name an export's manifest, such as DIR/usage/manifest.json",
+            "name an export's manifest, such as DIR/usage/_manifest.json",
+        ));
+    }
+    let settings = global
+        .names_a_network(around)
+        .then(|| global.resolve(around))
+        .transpose()?;
+    let profile = settings.as_ref().and_then(|settings| match &settings.place {
+        Place::Profile(profile) => Some(profile),
+        Place::Network(_) => None,
+    });
+    let anchor = match (&args.genesis, settings.as_ref().map(|settings| &settings.place)) {
+        (Some(genesis), _) => trusted(genesis)?,
+        (None, Some(Place::Profile(profile))) => trusted(&profile.genesis)?,
+        (None, Some(Place::Network(network))) => Anchor::checked(&network.genesis().genesis),
+        (None, None) => {
+            return Err(CliError::usage(
+                "no genesis is named",
+                "name your own copy with --genesis FILE, or your profile with --profile FILE",
+            ));
+        }
+    };
+    if let Some(file) = statement_at(&args.file)? {
+        let checkpoint = global.checkpoint(around, profile);
+        let session = settings
+            .map(|settings| Session::open(settings, Role::Client))
+            .transpose()?;
+        let customer = session
+            .as_ref()
+            .filter(|session| session.actor() == file.statement.customer);
+        return verify_statement(&file, anchor, (checkpoint.as_deref(), customer), format);
+    }
+    if global.checkpoint.is_some() {
+        return Err(CliError::usage(
+            "`e2l verify` takes --checkpoint only for a statement",
+            "leave it out, or ask a peer anew: `e2l history` and `e2l receipt` take it",
         ));
     }
     if let Some(manifest) = export_at(&args.file)? {
-        return verify_export(args, &manifest, format);
+        return verify_export(args, (&manifest, &anchor), format);
     }
-    if let Some(file) = statement_at(&args.file)? {
-        return verify_statement(args, &file, format);
-    }
-    let (file, anchor) = check(args)?;
+    let (file, anchor) = check(args, &anchor)?;
     let mut out = std::io::stdout().lock();
     if format == Format::Table {
         writeln!(out, "valid: {}", sanitise(&sentence(&file)))?;
@@ -107,59 +135,17 @@ fn statement_at(path: &Path) -> CliResult<Option<StatementFile>> {
     })
 }
 
-fn verify_statement(args: &VerifyArgs, file: &StatementFile, format: Format) -> CliResult<()> {
-    let Verified {
-        issued,
-        height,
-        differences,
-    } = verify_file(file, trusted(&args.genesis)?)?;
-    let mut out = std::io::stdout().lock();
-    if format != Format::Table {
-        let issued =
-            issued.map(|said| serde_json::json!({ "by": said.by.to_string(), "height": said.height }));
-        let verdict = serde_json::json!({
-            "valid": true, "kind": "statement", "issued": issued, "statement": file.statement,
-            "differences": differences.map(|found| difference_objects(&found, &file.statement.currency)),
-        });
-        writeln!(out, "{}", sanitise_json(&verdict.to_string()))?;
-        return Ok(());
-    }
-    let who = match issued {
-        Some(said) => format!("{} has issued it, at height {}", said.by, said.height),
-        None => format!("it is a draft: as of height {height} nobody has issued it"),
-    };
-    writeln!(
-        out,
-        "valid: by the proofs in the file, the ledger gives exactly this statement\n{}\n",
-        sanitise(&who)
-    )?;
-    write!(out, "{}", statement_text(&file.statement, Terminal::stdout()))?;
-    writeln!(
-        out,
-        "\nThe file shows the ledger up to height {height}.\n\
-         Before you pay, see in `e2l statement list` if it was cancelled or corrected.\n\
-         Genesis: {}",
-        file.statement.network
-    )?;
-    match differences.as_deref() {
-        None => {}
-        Some([]) => writeln!(out, "\nThe bill that came with it agrees.")?,
-        Some(found) => {
-            writeln!(out, "\nThe bill that came with it differs:\n")?;
-            drop(out);
-            show_differences(found, &file.statement.currency, format)?;
-        }
-    }
-    Ok(())
-}
-
-fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliResult<()> {
+fn verify_export(
+    args: &VerifyArgs,
+    (manifest, anchor): (&Manifest, &Anchor),
+    format: Format,
+) -> CliResult<()> {
     let directory = args
         .file
         .parent()
         .filter(|parent| *parent != Path::new(""))
         .unwrap_or(Path::new("."));
-    manifest.verify(directory, &trusted(&args.genesis)?)?;
+    manifest.verify(directory, anchor)?;
     if args.require_proofs && !manifest.proofs {
         return Err(CliError::not_proven(
             "the export has no proofs of its rows",
@@ -210,10 +196,9 @@ fn verify_export(args: &VerifyArgs, manifest: &Manifest, format: Format) -> CliR
 }
 
 /// The file, if it proves what it claims, and what it rests on.
-fn check(args: &VerifyArgs) -> CliResult<(ProofFile, Anchor)> {
-    let anchor = trusted(&args.genesis)?;
+fn check(args: &VerifyArgs, anchor: &Anchor) -> CliResult<(ProofFile, Anchor)> {
     let file = read(args)?;
-    let anchor = file.verify(&anchor).map_err(|error| judge(args, error))?;
+    let anchor = file.verify(anchor).map_err(|error| judge(args, error))?;
     Ok((file, anchor))
 }
 
@@ -355,9 +340,13 @@ mod tests {
     fn args(file: PathBuf) -> VerifyArgs {
         VerifyArgs {
             file,
-            genesis: place("genesis.json"),
+            genesis: Some(place("genesis.json")),
             require_proofs: false,
         }
+    }
+
+    fn check(args: &VerifyArgs) -> CliResult<(ProofFile, Anchor)> {
+        super::check(args, &trusted(args.genesis.as_ref().unwrap())?)
     }
 
     /// What is said of a file after a change of its text.
@@ -432,7 +421,7 @@ mod tests {
         std::fs::write(&path, genesis.to_string()).unwrap();
         let args = VerifyArgs {
             file: place("nothing-by-a-member.json"),
-            genesis: path,
+            genesis: Some(path),
             require_proofs: false,
         };
         let error = check(&args).map(drop).unwrap_err();
@@ -446,11 +435,16 @@ mod tests {
             checkpoint: Some("none.json".into()),
             ..Global::default()
         };
-        let error = run(&args(place("nothing-by-a-member.json")), &global, Format::Table)
-            .map(drop)
-            .unwrap_err();
+        let around = Surroundings {
+            variable: &|_| None,
+            directory: Path::new("/"),
+        };
+        let error =
+            futures::executor::block_on(run(&args(place("nothing-by-a-member.json")), &global, &around))
+                .map(drop)
+                .unwrap_err();
         assert_eq!(error.exit(), Exit::Usage);
-        assert!(error.to_string().contains("takes no --checkpoint"), "{error}");
+        assert!(error.to_string().contains("only for a statement"), "{error}");
     }
 
     #[test]

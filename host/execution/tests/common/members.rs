@@ -61,7 +61,7 @@ pub struct Members {
 impl Members {
     pub fn new(limits: Limits) -> Self {
         let now = OffsetDateTime::from_unix_timestamp_nanos(i128::from(CREATED)).unwrap();
-        let validity = Validity::days(now, 365);
+        let validity = Validity::days(now, 1000);
         let authority = Authority::create(ACTOR, validity).unwrap();
         let other = Authority::create(ACTOR, validity).unwrap();
         let others = OTHERS.map(|actor| Authority::create(actor, validity).unwrap());

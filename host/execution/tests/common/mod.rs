@@ -1,6 +1,7 @@
 //! A network with real certificates, and peers that execute what it orders.
 #![allow(dead_code)]
 
+pub mod hosting;
 pub mod members;
 pub mod peer;
 pub mod stage;

@@ -40,6 +40,8 @@ pub struct Orderer<'a> {
     pub members: &'a Members,
     /// The epoch that its requests name.
     pub epoch: u64,
+    /// The earliest time of its next block, nanoseconds since the Unix epoch.
+    pub time_nano: i64,
     sequence: u64,
     previous: Digest,
 }
@@ -49,6 +51,7 @@ impl<'a> Orderer<'a> {
         Self {
             members,
             epoch: 0,
+            time_nano: 0,
             sequence: 0,
             previous: Digest::ZERO,
         }
@@ -104,7 +107,7 @@ impl<'a> Orderer<'a> {
             raft_index: tip.height + 1,
             height: tip.height + 1,
             previous: tip.proposal_digest,
-            time_nano: tip.header.time_nano + 10,
+            time_nano: self.time_nano.max(tip.header.time_nano + 10),
             certificates_root: Digest::ZERO,
             envelopes_root: Digest::ZERO,
             envelopes: 0,

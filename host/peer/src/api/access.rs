@@ -25,8 +25,8 @@ pub enum Action {
 impl Action {
     fn allows(self, role: Role) -> bool {
         match self {
-            Self::Submit => matches!(role, Role::Collector | Role::Admin),
-            Self::Read => matches!(role, Role::Client | Role::Admin | Role::Auditor | Role::Peer),
+            Self::Submit => matches!(role, Role::Collector | Role::Admin | Role::Finance),
+            Self::Read => role != Role::Collector,
             Self::Ask => true,
             Self::Administer => role == Role::Admin,
             Self::Peer => role == Role::Peer,
@@ -35,8 +35,8 @@ impl Action {
 
     fn who(self) -> &'static str {
         match self {
-            Self::Submit => "collectors and admins may submit",
-            Self::Read => "clients, admins, auditors and peers may read the ledger",
+            Self::Submit => "collectors, admins and finance may submit",
+            Self::Read => "clients, admins, finance, auditors and peers may read the ledger",
             Self::Ask => "members may ask",
             Self::Administer => "admins may manage tokens",
             Self::Peer => "the network's peers may call this",

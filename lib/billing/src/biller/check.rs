@@ -1,12 +1,13 @@
 //! Finds what an issuer probably does not intend: a line that matches nothing, and containers that another tariff bills too.
 
 use super::{Biller, View};
+use crate::book::{Ran, Scope, scopes};
 use crate::coverage::Coverage;
 use crate::error::BillingError;
-use crate::lines::{Ran, Scope, scopes};
 use crate::record::{Record, TariffName};
 use crate::statement::Statement;
 use crate::terms::Terms;
+use billing_terms::Unit;
 use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_reader::{End, Interval, Key, Source};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,19 +26,22 @@ pub struct Findings {
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// Checks a version that is not agreed yet against the containers that were recorded up to a height. `others` are the issuer's other tariffs.
+    /// Checks a version that is not agreed yet against the containers that were recorded up to a height and a time, in nanoseconds since the Unix epoch.
+    /// `others` are the issuer's other tariffs.
     ///
     /// # Errors
     /// There is no answer, or it is not proven.
     pub async fn check_version(
         &self,
         terms: &Terms,
-        height: u64,
+        (height, now_nano): (u64, i64),
         others: &Coverage,
     ) -> Result<Findings, BillingError<S::Error>> {
         let view = View {
             height,
             excluded: BTreeSet::new(),
+            since_nano: terms.from.min(now_nano),
+            closed_nano: i64::MAX,
         };
         self.findings(
             std::slice::from_ref(terms),
@@ -58,17 +62,10 @@ impl<S: Source> Biller<'_, S> {
         statement: &Statement,
         others: &Coverage,
     ) -> Result<Findings, BillingError<S::Error>> {
-        let (versions, view) = (
-            self.versions(record, statement.number)?,
-            View::new(record, statement.height),
-        );
-        self.findings(
-            &versions,
-            statement.time().unwrap_or(Interval::new(0, 0)),
-            &view,
-            others,
-        )
-        .await
+        let time = statement.time().unwrap_or(Interval::new(0, 0));
+        let view = View::new(record, statement.height, time.from);
+        self.findings(&self.versions(record, statement.number)?, time, &view, others)
+            .await
     }
 
     async fn findings(
@@ -81,7 +78,12 @@ impl<S: Source> Biller<'_, S> {
         let read = self.read(versions, view).await?;
         let (book, mut findings) = (self.book(versions, &read, view.height), Findings::default());
         for scope in scopes(versions, time) {
-            for line in &scope.terms.lines {
+            for line in scope
+                .terms
+                .lines
+                .iter()
+                .filter(|line| line.rate.per != Unit::Month)
+            {
                 let mut is_matched = false;
                 for ran in book.recorded_for(scope) {
                     let billed = book.billed(ran, scope, line);

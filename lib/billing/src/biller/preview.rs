@@ -1,8 +1,9 @@
 //! Shows what an exclusion changes, before anybody agrees to it.
 
 use super::{Biller, View, decimals, recordings};
+use crate::book::scopes;
 use crate::error::BillingError;
-use crate::lines::{amounts, parts, scopes};
+use crate::lines::{amount, parts, priced};
 use crate::money::{Exact, fixed};
 use crate::record::Record;
 use billing_terms::Exclusion;
@@ -25,7 +26,7 @@ pub struct Affected {
     pub name: String,
     /// How many events it has.
     pub events: [u64; 2],
-    /// Not rounded.
+    /// Not rounded, and without free units and tiers.
     pub cost: [Exact; 2],
 }
 
@@ -45,14 +46,16 @@ impl<S: Source> Biller<'_, S> {
             return Err(self.nobody_agreed(record));
         }
         let scopes = scopes(&versions, Interval::new(0, until_nano));
-        let mut views = [(); 2].map(|()| View::new(record, record.height));
+        let mut views = [(); 2].map(|()| View::new(record, record.height, 0));
         views[0].excluded.remove(exclusion);
         views[1].excluded.insert(exclusion.clone());
         let mut preview = Preview::default();
         for (case, view) in views.iter().enumerate() {
             let read = self.read(&versions, view).await?;
             let book = self.book(&versions, &read, record.height);
-            let total: Exact = amounts(&scopes, &book).iter().map(|amount| &amount.rounded).sum();
+            let total: Exact = priced(&scopes)
+                .map(|(scope, line)| amount(scope, line, &book))
+                .sum();
             preview.total[case] = fixed(&total, decimals(&versions));
             for recording in recordings(&read) {
                 let container = preview.containers.entry(recording.id.clone()).or_default();

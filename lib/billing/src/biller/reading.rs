@@ -5,20 +5,28 @@ use crate::error::BillingError;
 use crate::record::Record;
 use crate::terms::Terms;
 use billing_terms::Exclusion;
-use e2l_reader::{Excluded, Gathered, Gatherer, Interval, Question, Source, actor_of};
+use e2l_reader::{Excluded, Filter, Gathered, Gatherer, Interval, Question, Source, actor_of};
 use std::collections::BTreeSet;
 
 /// Which events count.
 pub(super) struct View {
     pub height: u64,
     pub excluded: BTreeSet<Exclusion>,
+    /// Only containers that may have run from this moment on are read, nanoseconds since the Unix epoch.
+    pub since_nano: i64,
+    /// Later blocks do not count.
+    pub closed_nano: i64,
 }
 
 impl View {
     /// The ledger as of a height, with the exclusions that were in force there.
-    pub fn new(record: &Record, height: u64) -> Self {
-        let excluded = record.exclusions_at(height);
-        Self { height, excluded }
+    pub fn new(record: &Record, height: u64, since_nano: i64) -> Self {
+        Self {
+            height,
+            excluded: record.exclusions_at(height),
+            since_nano,
+            closed_nano: i64::MAX,
+        }
     }
 }
 
@@ -31,41 +39,51 @@ pub(super) fn events_of(exclusion: &Exclusion) -> Excluded {
 }
 
 impl<'a, S: Source> Biller<'a, S> {
-    pub(super) fn gatherer(&self, height: u64, excluded: &BTreeSet<Exclusion>) -> Gatherer<'a, S> {
+    pub(super) fn gatherer(&self, view: &View) -> Gatherer<'a, S> {
         Gatherer::new(self.verifier, self.events, None, &|_, _, _| {})
-            .up_to(height)
-            .excluding(excluded.iter().map(events_of).collect())
+            .up_to(view.height)
+            .closed_at(view.closed_nano)
+            .excluding(view.excluded.iter().map(events_of).collect())
     }
 
-    /// All that was recorded of the customer's containers up to a height, for each version's selectors.
+    /// The recordings of the customer's containers, for each version's selectors.
     pub(super) async fn read(
         &self,
         versions: &[Terms],
         view: &View,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
-        let gatherer = self.gatherer(view.height, &view.excluded);
-        let (mut read, memory) = (Vec::new(), self.verifier.memory());
-        let mut asked: BTreeSet<(&str, String)> = BTreeSet::new();
+        let (mut selectors, mut since) = (Vec::new(), view.since_nano);
         for terms in versions {
             self.check_recorder(terms)?;
-            let recorded_by = actor_of(&terms.tariff.recorded_by);
+            since = since.min(terms.reaches_back_to(view.since_nano));
             for filter in &terms.containers {
-                if !asked.insert((recorded_by, filter.to_string())) {
-                    continue;
-                }
-                let question = Question {
-                    // Lists have the containers of all times.
-                    period: Interval::new(0, i64::MAX),
-                    of: Some(filter),
-                    recorded_by: Some(recorded_by),
-                    sum_by: None,
-                };
-                let gathered = gatherer.gather(question).await.map_err(BillingError::Source)?;
-                memory
-                    .charge(gathered.size())
-                    .map_err(|error| BillingError::Source(error.into()))?;
-                read.push(gathered);
+                let selector = (actor_of(&terms.tariff.recorded_by), filter);
+                selectors.extend((!selectors.contains(&selector)).then_some(selector));
             }
+        }
+        self.gather(selectors, since, view).await
+    }
+
+    /// The recordings of the containers that may have run from a moment on. Each selector comes with those whose recordings count.
+    pub(super) async fn gather(
+        &self,
+        selectors: Vec<(&str, &Filter)>,
+        since_nano: i64,
+        view: &View,
+    ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
+        let (gatherer, memory, mut read) = (self.gatherer(view), self.verifier.memory(), Vec::new());
+        for (recorded_by, filter) in selectors {
+            let question = Question {
+                period: Interval::new(since_nano, i64::MAX),
+                of: Some(filter),
+                recorded_by: Some(recorded_by),
+                sum_by: None,
+            };
+            let gathered = gatherer.gather(question).await.map_err(BillingError::Source)?;
+            memory
+                .charge(gathered.size())
+                .map_err(|error| BillingError::Source(error.into()))?;
+            read.push(gathered);
         }
         Ok(read)
     }

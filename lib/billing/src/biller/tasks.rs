@@ -2,8 +2,9 @@
 
 use super::reading::events_of;
 use super::{Biller, View};
+use crate::book::scopes;
 use crate::error::BillingError;
-use crate::lines::{parts, scopes};
+use crate::lines::parts;
 use crate::record::Record;
 use crate::statement::Statement;
 use e2l_ledger::event::Subject;
@@ -24,7 +25,8 @@ impl<S: Source> Biller<'_, S> {
         statement: &Statement,
     ) -> Result<BTreeMap<String, String>, BillingError<S::Error>> {
         let versions = self.versions(record, statement.number)?;
-        let scopes = scopes(&versions, statement.time().unwrap_or(Interval::new(0, 0)));
+        let time = statement.time().unwrap_or(Interval::new(0, 0));
+        let scopes = scopes(&versions, time);
         let selectors = scopes.iter().flat_map(|scope| &scope.terms.containers);
         let services = BTreeSet::from_iter(
             selectors
@@ -34,7 +36,9 @@ impl<S: Source> Biller<'_, S> {
         if services.is_empty() {
             return Ok(BTreeMap::new());
         }
-        let read = self.read(&versions, &View::new(record, statement.height)).await?;
+        let read = self
+            .read(&versions, &View::new(record, statement.height, time.from))
+            .await?;
         let parts = parts(&scopes, &self.book(&versions, &read, statement.height));
         let billed = BTreeSet::from_iter(parts.iter().flatten().map(|part| &part.container));
         let mut claimants: BTreeMap<_, Vec<&Container>> = BTreeMap::new();

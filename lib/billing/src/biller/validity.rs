@@ -1,6 +1,6 @@
 //! Checks the height that an issuer has chosen for a statement.
 
-use super::{Billed, Biller, Draft, Until};
+use super::{Billed, Biller, Draft, Until, View};
 use crate::error::BillingError;
 use crate::money::parse;
 use crate::record::Record;
@@ -11,62 +11,51 @@ impl<S: Source> Biller<'_, S> {
     /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
     ///
     /// # Errors
-    /// As for [`record`](Self::record); there is no such statement; it treats a collector as silent that had reported more.
+    /// As for [`record`](Self::record); there is no such statement; its issuer has chosen an old height to its own advantage.
     pub async fn again(&self, record: &Record, number: u32) -> Result<Statement, BillingError<S::Error>> {
         let (billed, extras) = self.as_issued(record, number)?;
         let statement = self.statement(record, number, billed, extras).await?;
-        // An issuer may give up waiting for a silent collector. It may not make one look silent by choosing an old height.
-        if let Some((_, said)) = record.issued(number)
-            && !record.is_accepted(number)
-            && record.not_waited_for(&statement).is_none()
-            && self.has_reported_since(&statement, said.height).await?
+        // An accepted statement cannot be cancelled, so its height is not judged any more.
+        let newest = record
+            .issued(number)
+            .filter(|_| !record.is_accepted(number))
+            .map(|(_, said)| said.height.saturating_sub(1));
+        let Some(height) = newest.filter(|newest| *newest > billed.height) else {
+            return Ok(statement);
+        };
+        // An issuer may give up waiting for a silent collector. It may not make one look silent.
+        if record.not_waited_for(&statement).is_none()
+            && self.has_reported_since(record, &statement, height).await?
         {
             return Err(BillingError::Invalid(format!(
                 "statement {number} leaves out what collectors had reported before it was issued"
             )));
         }
-        Ok(statement)
-    }
-
-    /// Checks that the issuer has not left out a credit by choosing an old height. A later statement would bring it, but may never come.
-    ///
-    /// # Errors
-    /// As for [`record`](Self::record); the total would have been lower when it was issued.
-    pub async fn check_height(
-        &self,
-        record: &Record,
-        statement: &Statement,
-    ) -> Result<(), BillingError<S::Error>> {
-        let Statement {
-            number,
-            total,
-            currency,
-            ..
-        } = statement;
-        let Some((_, said)) = record.issued(*number).filter(|_| !record.is_accepted(*number)) else {
-            return Ok(());
-        };
-        let (billed, extras) = self.as_issued(record, *number)?;
-        let height = said.height;
-        let then = self
-            .statement(record, *number, Billed { height, ..billed }, extras)
+        // A later statement would bring a credit that is left out, but may never come.
+        let newer = self
+            .statement(record, number, Billed { height, ..billed }, extras)
             .await?;
-        if parse(total) <= parse(&then.total) {
-            return Ok(());
+        if parse(&statement.total) > parse(&newer.total) {
+            let (total, currency) = (&statement.total, &statement.currency);
+            return Err(BillingError::Invalid(format!(
+                "statement {number} leaves out events or exclusions that were recorded before it was issued: it has {total} {currency} instead of {} {currency}",
+                newer.total
+            )));
         }
-        Err(BillingError::Invalid(format!(
-            "statement {number} leaves out events or exclusions that were recorded before it was issued: it has {total} {currency} instead of {} {currency}",
-            then.total
-        )))
+        Ok(statement)
     }
 
     /// Whether a collector that had not reached a statement's end has reported more up to `height`.
     async fn has_reported_since(
         &self,
+        record: &Record,
         statement: &Statement,
         height: u64,
     ) -> Result<bool, BillingError<S::Error>> {
-        let gatherer = self.gatherer(height, &statement.excluded);
+        let gatherer = self.gatherer(&View {
+            height,
+            ..View::new(record, statement.height, 0)
+        });
         for awaited in statement.reporting.iter().filter(|one| one.is_awaited) {
             let (actor, name) = awaited.collector.split_once('/').unwrap_or_default();
             let last = gatherer.last_report(Recorder {

@@ -4,17 +4,48 @@ use crate::money::{Exact, exact, parse};
 use e2l_reader::{Interval, nano_of, rfc3339};
 use serde::{Deserialize, Serialize};
 
-/// One row of a bill: a run, or a correction of an earlier bill.
+/// Another system's bill.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Bill {
+    /// Its rows.
+    pub rows: Vec<BilledRow>,
+    /// How precisely they are written.
+    pub precision: Precision,
+}
+
+/// How far a bill's numbers may differ from the true ones without a mistake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Precision {
+    /// Decimals of its amounts.
+    pub amount: u8,
+    /// Decimals of its quantities. Without any they are exact, unless their unit is by the second.
+    pub quantity: u8,
+    /// Whether it knows the start and the end of a run only to the second.
+    pub whole_seconds: bool,
+}
+
+impl Precision {
+    /// Allows for no rounding but that of a fraction which has no end.
+    pub const EXACT: Self = Self {
+        amount: 6,
+        quantity: 6,
+        whole_seconds: false,
+    };
+}
+
+/// One row of a bill: some usage of a container, or another amount.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(into = "WrittenRow", try_from = "WrittenRow")]
 pub struct BilledRow {
     /// Its number in the file, from 1 on.
     pub row: u64,
-    /// The container's id, its beginning, or its name; empty for a correction.
+    /// The container's id, its beginning, or its name; empty for another amount.
     pub container: String,
     /// The line of the tariff, where there are several.
     pub line: Option<String>,
-    /// From when to when the run is billed.
+    /// From when to when it is billed.
     pub time: Option<Interval>,
     /// How much of the line's unit.
     pub quantity: Option<Exact>,

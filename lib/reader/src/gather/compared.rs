@@ -69,13 +69,7 @@ fn compare(
     if is_same_actor {
         life.go_on(watch, others_life);
     }
-    // A small host must not shrink what another actor has recorded, or what a successor has recorded on a larger host.
-    if let Some(run) = others_life.runs.last() {
-        let (own, others) = (watch.host_at(run.time.to), others_watch.host_at(run.time.to));
-        if !is_same_actor || others.cpus > own.cpus || others.memory > own.memory {
-            life.cap = life.cap.min(HostCap::Lowest);
-        }
-    }
+    lift_cap(life, watch, (others_life, others_watch), is_same_actor);
     life.compare(watch, others_life, others_watch, &recorder);
     if !is_same_actor {
         life.may_have_run(others_life, &recorder);
@@ -109,6 +103,40 @@ pub fn compared_life(recordings: &[(&Container, &Watch)]) -> Life {
         }
     }
     life
+}
+
+/// When a container ran, by one actor's recordings. A later recording only goes on where the first one ends. It takes nothing away, so
+/// that no collector's key can cancel what another host has recorded.
+pub fn continued_life(recordings: &[(&Container, &Watch)]) -> Life {
+    let Some(((first, watch), others)) = recordings.split_first() else {
+        return Life::default();
+    };
+    let mut life = first.life(watch);
+    for (count, (other, others_watch)) in others.iter().enumerate() {
+        let others_life = other.life(others_watch);
+        if count < COMPARED_PER_ACTOR {
+            life.go_on(watch, &others_life);
+            lift_cap(&mut life, watch, (&others_life, others_watch), true);
+        } else {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+        }
+    }
+    life
+}
+
+/// A small host must not shrink what another actor has recorded, or what a successor has recorded on a larger host.
+fn lift_cap(
+    life: &mut Life,
+    watch: &Watch,
+    (others_life, others_watch): (&Life, &Watch),
+    is_same_actor: bool,
+) {
+    if let Some(run) = others_life.runs.last() {
+        let (own, others) = (watch.host_at(run.time.to), others_watch.host_at(run.time.to));
+        if !is_same_actor || others.cpus > own.cpus || others.memory > own.memory {
+            life.cap = life.cap.min(HostCap::Lowest);
+        }
+    }
 }
 
 /// Separates of each container the recording that was begun first from the others, which are returned by the container's id.

@@ -30,6 +30,10 @@ pub struct EventRef {
     pub time_nano: i64,
     /// Its transaction: `e2l receipt` proves it.
     pub transaction: Digest,
+    /// Height of its block.
+    pub height: u64,
+    /// Time of its block, nanoseconds since the Unix epoch.
+    pub block_time_nano: i64,
 }
 
 /// One collector's recording of a container.

@@ -173,6 +173,8 @@ fn whole(
         action: event.action.clone(),
         time_nano: event.time_nano,
         transaction: entry.provenance.transaction,
+        height: entry.provenance.height,
+        block_time_nano: entry.provenance.block_time_nano,
     });
     let mut deciding: Vec<EventRef> = deciding.collect();
     deciding.sort_by_key(|event| event.time_nano);

@@ -14,6 +14,7 @@ mod fold;
 mod histories;
 mod key;
 mod late_starts;
+mod listed;
 #[cfg(test)]
 mod long_names;
 mod lookup;
@@ -31,7 +32,7 @@ mod told;
 mod watch_builder;
 mod watches;
 
-pub use compared::compared_life;
+pub use compared::{compared_life, continued_life};
 pub use container::{Container, EventRef, SHORT_ID};
 pub use day::{DAY, time_of};
 pub use excluded::Excluded;
@@ -44,13 +45,9 @@ use crate::member_name::actor_of;
 use crate::read_limit::MemoryUse;
 use crate::usage::{HostGap, Interval, Life, Usage, Watch};
 use crate::verify::{Shelf, Source, Unproven, Verifier, actors_of};
-use day::is_container;
 use e2l_ledger::LogEntry;
-use e2l_ledger::event::logs::Index;
 use e2l_ledger::proof::FinalHeader;
-use futures::future::try_join_all;
 use futures::lock::Mutex;
-use seen::Seen;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
@@ -98,7 +95,7 @@ pub struct Gathered {
     pub height: u64,
     /// Time of its block, nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// Whether lists led to them: then these are all that there ever were, and not only those of the period.
+    /// Whether whole lists led to them: then these are all that there ever were, and not only those of the period.
     pub is_listed: bool,
     /// The collectors that have no inventory near the period. Those of their containers that have no event in it may be missing.
     pub without_inventory: Vec<Recorder>,
@@ -177,6 +174,8 @@ pub struct Gatherer<'a, S> {
     shelf: Option<&'a dyn Shelf>,
     /// What was recorded above this height is left out, and no older answer counts.
     up_to: Option<u64>,
+    /// What was recorded in blocks after this time is left out, nanoseconds since the Unix epoch.
+    closed_nano: i64,
     excluded: Vec<Excluded>,
     /// What the current question keeps.
     memory: MemoryUse,
@@ -203,6 +202,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             chaincode,
             shelf,
             up_to: None,
+            closed_nano: i64::MAX,
             excluded: Vec::new(),
             memory: verifier.memory(),
             progress,
@@ -218,6 +218,17 @@ impl<'a, S: Source> Gatherer<'a, S> {
             up_to: Some(height),
             ..self
         }
+    }
+
+    /// Leaves out the blocks after a time, in nanoseconds since the Unix epoch, for questions that lists answer.
+    pub fn closed_at(self, closed_nano: i64) -> Self {
+        Self { closed_nano, ..self }
+    }
+
+    /// Whether an entry is within the height and the time that are asked for.
+    fn is_visible(&self, entry: &LogEntry) -> bool {
+        let origin = &entry.provenance;
+        self.up_to.is_none_or(|height| origin.height <= height) && origin.block_time_nano <= self.closed_nano
     }
 
     /// Leaves out these events, for questions that lists answer.
@@ -257,10 +268,12 @@ impl<'a, S: Source> Gatherer<'a, S> {
             .of
             .filter(|filter| self.is_listed(filter, question.period))
             .and_then(Filter::lists);
-        let (mut seen, without_inventory) = match &lists {
-            Some(lists) => (self.listed(lists, question).await?, Vec::new()),
-            None => self.of_period(question).await?,
-        };
+        let (mut without_inventory, mut is_listed) = (Vec::new(), false);
+        let mut seen;
+        match &lists {
+            Some(lists) => (seen, is_listed) = self.listed(lists, question).await?,
+            None => (seen, without_inventory) = self.of_period(question).await?,
+        }
         seen.retain(|recorder| question.counts(recorder));
         let (mut containers, others) = seen.split(|one| one.is_whole() && !one.needs_history());
         self.memory.charge(seen.size())?;
@@ -290,7 +303,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
             sum: seen.sum,
             height: as_of.0,
             time_nano: as_of.1,
-            is_listed: lists.is_some(),
+            is_listed,
             without_inventory,
             watches,
         })
@@ -314,9 +327,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
     async fn log(&self, log: &[u8]) -> Result<Vec<LogEntry>, S::Error> {
         let mut read = self.verifier.cached_log(self.chaincode, log, self.shelf).await?;
         self.check_age(&read.block)?;
-        if let Some(height) = self.up_to {
-            read.entries.retain(|entry| entry.provenance.height <= height);
-        }
+        read.entries.retain(|entry| self.is_visible(entry));
         Ok(read.entries)
     }
 
@@ -330,26 +341,5 @@ impl<'a, S: Source> Gatherer<'a, S> {
             }),
             _ => Ok(()),
         }
-    }
-
-    /// Those in lists that the contract keeps.
-    async fn listed(&self, lists: &[Index<'_>], question: Question<'_>) -> Result<Seen, S::Error> {
-        let mut seen = Seen::within(question.period);
-        let actors = self.actors(question.recorded_by);
-        let logs = lists
-            .iter()
-            .flat_map(|list| actors.iter().map(|actor| list.log(actor)));
-        let logs: Vec<Vec<u8>> = logs.collect();
-        for entry in try_join_all(logs.iter().map(|log| self.log(log)))
-            .await?
-            .iter()
-            .flatten()
-        {
-            let id = String::from_utf8_lossy(&entry.value).into_owned();
-            if is_container(&id) {
-                seen.name(Recorder::from(&*entry.provenance.sender), id);
-            }
-        }
-        Ok(seen)
     }
 }

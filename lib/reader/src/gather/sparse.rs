@@ -38,7 +38,8 @@ impl<S: Source> Gatherer<'_, S> {
         let height = self.up_to.unwrap_or(first.block.header.height);
         // Returns whether all entries were within the height.
         let mut pass = |entries: Vec<LogEntry>| {
-            let within = entries.partition_point(|entry| entry.provenance.height <= height);
+            let within =
+                entries.partition_point(|entry| entry.provenance.height <= height && self.is_visible(entry));
             let goes_on = within == entries.len();
             entries
                 .into_iter()

@@ -44,6 +44,17 @@ impl<S: Source> Gatherer<'_, S> {
             .collect())
     }
 
+    /// What each collector of `ACTOR` or `ACTOR/NAME` says of itself.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn watches_of(&self, recorded_by: &str) -> Result<Vec<(Recorder, Arc<Watch>)>, S::Error> {
+        let mut collectors = self.collectors(crate::actor_of(recorded_by)).await?;
+        collectors.retain(|collector| collector.is(recorded_by));
+        let watches = self.own_words(&collectors).await?;
+        Ok(collectors.into_iter().zip(watches).collect())
+    }
+
     /// Up to when a collector has reported, in nanoseconds since the Unix epoch. `None` if it never has.
     ///
     /// # Errors

@@ -161,6 +161,32 @@ impl Life {
         self.unknown_pauses.extend(pauses);
     }
 
+    /// When a witness contradicts this recording: in whether the container ran, in its pauses, or in its limits. The result ascends.
+    /// Only the witness's own gaps excuse a difference. `witnessed` is `None` if the witness has watched the host, and has no such container.
+    pub fn contradicted(&self, witnessed: Option<&Self>, witness: &Watch) -> Vec<Interval> {
+        let Some(witnessed) = witnessed else {
+            let watched = Vec::from_iter(
+                witness
+                    .first_word()
+                    .zip(witness.last_word())
+                    .map(|(from, to)| Interval::new(from, to)),
+            );
+            let ran = run_times(&self.runs)
+                .into_iter()
+                .flat_map(|run| run.common_with(&watched));
+            let seen = ran.flat_map(|time| time.without(witness.gaps_within(time)));
+            return seen
+                .filter(|time| time.length() > TOLD_WITHIN.unsigned_abs())
+                .collect();
+        };
+        let mut compared = self.clone();
+        compared.compare(&Watch::default(), witnessed, witness, "");
+        let doubts = compared.unknown.iter().skip(self.unknown.len());
+        let doubts = doubts.chain(compared.unknown_pauses.iter().skip(self.unknown_pauses.len()));
+        let limits = compared.other_limits.iter().map(|other| other.time);
+        merged(doubts.map(|doubt| doubt.time).chain(limits).collect())
+    }
+
     /// Counts for the highest what another actor's collector says has run, and this recording lacks. Call it after [`compare`](Self::compare).
     ///
     /// A leader decides which recording comes first. If that one knew nothing, nothing would contradict it, and the container would be hidden.

@@ -19,7 +19,8 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 /// Name of the file.
-pub const MANIFEST: &str = "manifest.json";
+/// pandas and Spark skip files whose names begin with `_`.
+pub const MANIFEST: &str = "_manifest.json";
 /// Version of the manifest's format.
 const VERSION: u32 = 1;
 

@@ -1,18 +1,112 @@
-//! A statement's file, as the command line writes and checks it.
+//! The files that a statement is written to.
 
+use super::issue::Source;
+use super::state::state;
+use crate::commands::billing::caller;
 use crate::error::{CliError, CliResult};
-use crate::output::quoted;
-use crate::proof_file::difference;
+use crate::output::{csv_header, csv_row};
 use crate::replace_file::replace_file;
-use e2l_billing::{NotValid, StatementFile, Verified};
-use e2l_ledger::proof::Anchor;
-use std::path::Path;
+use crate::session::Session;
+use e2l_billing::focus::{self, Status};
+use e2l_billing::{Record, Statement, StatementFile, page};
+use e2l_reader::Verifier;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+
+/// A file whose ending says what it holds.
+#[derive(Debug, Clone)]
+pub enum OutFile {
+    /// The statement with its proofs.
+    Json(PathBuf),
+    /// A page to print.
+    Html(PathBuf),
+    /// Rows of FOCUS.
+    Csv(PathBuf),
+}
+
+impl FromStr for OutFile {
+    type Err = &'static str;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        match Path::new(&name.to_ascii_lowercase())
+            .extension()
+            .and_then(|ending| ending.to_str())
+        {
+            Some("json") => Ok(Self::Json(name.into())),
+            Some("html") => Ok(Self::Html(name.into())),
+            Some("csv") => Ok(Self::Csv(name.into())),
+            _ => Err("the name must end in .json, .html or .csv; for a PDF, print the .html page"),
+        }
+    }
+}
+
+impl OutFile {
+    /// Writes a statement that was computed with this verifier. Returns a sentence that says so.
+    ///
+    /// # Errors
+    /// The file cannot be written, or the proofs are too large for one.
+    pub(super) async fn write(
+        &self,
+        session: &Session,
+        verifier: &Verifier<Source>,
+        (record, statement): (&Record, &Statement),
+    ) -> CliResult<String> {
+        let (path, text) = match self {
+            Self::Json(path) => {
+                let bytes = write_json(&with_proofs(verifier, (record, statement)).await?, path)?;
+                return Ok(format!(
+                    "{} has the statement with its proofs, {} KB: `e2l verify` checks it",
+                    path.display(),
+                    bytes / 1000
+                ));
+            }
+            Self::Html(path) => (path, page(statement, &state(record, statement.number))),
+            Self::Csv(path) => {
+                let status = match record.state(statement.number) {
+                    None => Status::Draft,
+                    Some(state) if state.is_cancelled => Status::Cancelled,
+                    Some(_) => Status::Issued,
+                };
+                let rows = focus::rows(statement, status, statement.issuer == caller(session));
+                let rows = String::from_iter(rows.iter().map(|row| csv_row(&focus::COLUMNS, row)));
+                (path, csv_header(&focus::COLUMNS) + &rows)
+            }
+        };
+        replace_file(path, text.as_bytes())?;
+        Ok(format!("the statement is in {}", path.display()))
+    }
+}
+
+/// A statement with all that it was computed from.
+///
+/// # Errors
+/// The proofs are too large for a file, or no peer proves an agreement.
+pub(super) async fn with_proofs(
+    verifier: &Verifier<Source>,
+    (record, statement): (&Record, &Statement),
+) -> CliResult<StatementFile> {
+    let mut receipts = Vec::new();
+    for agreement in record.agreements(statement.number) {
+        receipts.push(verifier.receipt(&agreement.transaction).await?.0);
+    }
+    let file = StatementFile::new(
+        statement.clone(),
+        &verifier.source().answers(verifier.anchor()),
+        &receipts,
+    );
+    file.map_err(|bytes| {
+        CliError::refused(
+            format!("the proofs of this statement have {} MB, more than a file may have", bytes >> 20),
+            "bill a shorter period, or leave --out out: the customer checks it at its own peer with `e2l statement show`",
+        )
+    })
+}
 
 /// Writes it; returns its size, bytes.
 ///
 /// # Errors
 /// The file cannot be written.
-pub fn write_file(file: &StatementFile, path: &Path) -> CliResult<usize> {
+pub(super) fn write_json(file: &StatementFile, path: &Path) -> CliResult<usize> {
     let json = serde_json::to_vec_pretty(file).map_err(|error| {
         CliError::usage(
             format!("cannot be written as JSON: {error}"),
@@ -21,39 +115,4 @@ pub fn write_file(file: &StatementFile, path: &Path) -> CliResult<usize> {
     })?;
     replace_file(path, &json)?;
     Ok(json.len())
-}
-
-/// Computes a statement anew from the proofs in its file, with no peer.
-///
-/// # Errors
-/// The ledger gives another statement, or the file does not prove what it gives.
-pub fn verify_file(file: &StatementFile, anchor: Anchor) -> CliResult<Verified> {
-    let verified = futures::executor::block_on(file.verify(anchor));
-    verified.map_err(|error| {
-        let why = match &error {
-            NotValid::Version(_) => {
-                return CliError::usage(
-                    error.to_string(),
-                    "use the release of e2l that has written it, or a later one",
-                );
-            }
-            NotValid::Other(computed) => {
-                let [claimed, proven] =
-                    [&file.statement, &**computed].map(|statement| serde_json::json!(statement));
-                match difference(&claimed, &proven) {
-                    Some((field, claimed, proven)) => format!(
-                        "it says that `{field}` is {}, and the ledger gives {}",
-                        quoted(claimed),
-                        quoted(proven)
-                    ),
-                    None => error.to_string(),
-                }
-            }
-            NotValid::Unproven(why) => quoted(why).to_string(),
-        };
-        CliError::refused(
-            format!("the statement is NOT valid: {why}"),
-            "do not pay it; keep the file, and ask whoever sent it",
-        )
-    })
 }

@@ -23,10 +23,7 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
         if unagreed(session, &name).await?.is_some() {
             continue;
         }
-        let live = biller(session)?;
-        let biller = live.of(&name);
-        let record = biller.record().await?;
-        let corrected = biller.corrected(&record).await?;
+        let record = biller(session)?.of(&name).record().await?;
         for (number, state) in (1_u32..).zip(&record.exchange.statements) {
             let Some((issued, _)) = record.issued(number) else {
                 continue;
@@ -35,7 +32,7 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
                 last_said(&record, number),
                 state_of(&record, number).unwrap_or_default(),
             );
-            if corrected.contains_key(&number) {
+            if record.corrected_by(number).is_some() {
                 said += ", corrected";
             }
             let style = match (state.is_accepted, state.disputed.is_empty()) {

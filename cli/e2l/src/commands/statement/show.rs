@@ -1,5 +1,6 @@
 //! Statements for people and programs.
 
+use crate::commands::billing::DATA_DECIMALS;
 use crate::commands::usage::note_unconfirmed;
 use crate::error::CliResult;
 use crate::output::{
@@ -8,8 +9,8 @@ use crate::output::{
 };
 use crate::session::Session;
 use e2l_billing::contract::Deed;
-use e2l_billing::{Record, RunPart, Statement, shortened, unit_name};
-use e2l_reader::{EventRef, Why, nano_of};
+use e2l_billing::{Record, Row, RunPart, Statement, shortened};
+use e2l_reader::{EventRef, rfc3339};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::time::Duration;
@@ -24,6 +25,7 @@ pub fn statement_of(deed: &Deed) -> Option<u32> {
         | Deed::Agree { .. }
         | Deed::Decline { .. }
         | Deed::Retract { .. }
+        | Deed::End { .. }
         | Deed::Exclude(_)
         | Deed::Include(_) => None,
         Deed::Issue(issued) => Some(issued.number),
@@ -65,6 +67,7 @@ pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) 
             | Deed::Agree { .. }
             | Deed::Decline { .. }
             | Deed::Retract { .. }
+            | Deed::End { .. }
             | Deed::Exclude(_)
             | Deed::Include(_) => continue,
         };
@@ -86,14 +89,6 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         "Statement {}/{}/{} for {}",
         shown.issuer, shown.tariff, shown.number, shown.customer
     );
-    let time = shown.time().map(|time| {
-        format!(
-            "{} to {} UTC\nFrom the ledger as of height {}",
-            stamp(time.from),
-            stamp(time.to),
-            shown.height
-        )
-    });
     let mut table = Table::new([
         Column::new("#").right(),
         Column::new("LINE").shrink(12),
@@ -102,110 +97,42 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         Column::new("PRICE").right(),
         Column::new("AMOUNT").right(),
     ]);
-    let mut notes = Vec::new();
-    for line in &shown.lines {
-        let is_range = line.lowest != line.highest;
-        table.push(vec![
-            line.number.to_string().into(),
-            Cell::new(&line.name, Style::Bold),
-            shortened(&line.quantity, DECIMALS).into(),
-            unit_name(line.per).into(),
-            (&line.price).into(),
-            Cell::new(&line.amount, if is_range { Style::Warn } else { Style::Plain }),
-        ]);
-        if is_range {
-            let end = if line.amount == line.lowest {
-                "lowest"
-            } else {
-                "highest"
-            };
-            notes.push(format!(
-                "line {} bills the {end} of {} to {}: {}",
-                line.number,
-                line.lowest,
-                line.highest,
-                line.reasons.join("; ")
-            ));
-        }
-    }
-    if shown
-        .lines
-        .iter()
-        .any(|line| line.reasons.contains(&Why::Unconfirmed.code()))
-    {
-        notes.push(
-            "A later statement corrects unconfirmed runs. `e2l collectors` shows the trouble.".to_owned(),
-        );
-    }
-    let mut number = shown.lines.len();
-    let mut added = |text: String, amount: &str, is_line: bool| {
-        number += usize::from(is_line);
-        let shown = if is_line {
-            number.to_string()
-        } else {
-            String::new()
-        };
-        let empty = || Cell::from(String::new());
-        table.push(vec![
-            shown.into(),
-            Cell::new(text, Style::Plain),
-            empty(),
-            empty(),
-            empty(),
-            amount.into(),
-        ]);
+    let total = Row {
+        text: format!("Total, {}", shown.currency),
+        amount: shown.total.clone(),
+        ..Row::default()
     };
-    for one in &shown.corrections {
-        let what = format!(
-            "correction of statement {}, line {}: {}",
-            one.statement, one.line, one.name
-        );
-        added(what, &one.amount, true);
-        notes.push(format!(
-            "line {} of statement {} was billed at {}, and now comes to {}",
-            one.line, one.statement, one.before, one.now
-        ));
+    for row in shown.rows().into_iter().chain([total]) {
+        table.push(vec![
+            row.number
+                .map(|number| number.to_string())
+                .unwrap_or_default()
+                .into(),
+            Cell::new(
+                &row.text,
+                if row.per.is_empty() {
+                    Style::Plain
+                } else {
+                    Style::Bold
+                },
+            ),
+            row.quantity.into(),
+            row.per.into(),
+            row.price.into(),
+            row.amount.into(),
+        ]);
     }
-    for extra in &shown.extras {
-        added(
-            format!("(not from the ledger) {}", extra.text),
-            &extra.amount,
-            true,
-        );
-    }
-    if shown.rounding != "0" {
-        let by = format!("({})", shortened(&shown.rounding, DECIMALS));
-        added("Rounding, included above".to_owned(), &by, false);
-    }
-    added(format!("Total, {}", shown.currency), &shown.total, false);
-    notes.push(shown.events_in_words());
-    for reporting in &shown.reporting {
-        let state = reporting
-            .until
-            .as_ref()
-            .map_or("sent no heartbeat yet".to_owned(), |until| {
-                format!(
-                    "reported up to {} UTC",
-                    nano_of(until).map(stamp).unwrap_or_default()
-                )
-            });
-        let awaited = if reporting.is_awaited {
-            ", which is before the end"
-        } else {
-            ""
-        };
-        notes.push(format!("{} has {state}{awaited}", reporting.collector));
-    }
-    notes.extend(shown.exclusions_in_words());
-    let notes = notes
-        .iter()
-        .map(|note| terminal.paint(Style::Dim, &terminal.wrap(&sanitise(note), "  ")) + "\n");
+    let notes = shown.notes().into_iter().map(|note| {
+        let style = if note.is_warning { Style::Warn } else { Style::Dim };
+        terminal.paint(style, &terminal.wrap(&sanitise(&note.text), "  ")) + "\n"
+    });
     format!(
-        "{}\n{}\n\n{}\n{}",
+        "{}\n{}\nFrom the ledger as of height {}\n\n{}\n{}",
         terminal.paint(Style::Bold, &sanitise(&title)),
-        time.unwrap_or_default(),
+        sanitise(&shown.period_in_words()),
+        shown.height,
         table.render(terminal),
-        notes.collect::<String>()
+        String::from_iter(notes)
     )
 }
 
@@ -213,15 +140,36 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
 pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("CONTAINER").shrink(10),
-        Column::new("ID"),
+        Column::new("ID").optional(3),
         Column::new("BILLED FROM (UTC)"),
         Column::new("FOR").right(),
-        Column::new("PAUSED").right(),
+        Column::new("PAUSED").right().optional(2),
+        Column::new("LIMITS").shrink(8),
         Column::new("QUANTITY").right(),
         Column::new("COLLECTOR").shrink(10).optional(1),
     ]);
-    let mut items = Vec::new();
+    let (mut items, mut changes) = (Vec::new(), Vec::new());
     for part in parts {
+        let limits = Vec::from_iter(part.limits_in_words());
+        changes.extend(
+            limits
+                .iter()
+                .zip(limits.iter().skip(1))
+                .map(|((_, before), (since, now))| {
+                    format!(
+                        "* {} UTC: the limits of {} changed from {before} to {now}",
+                        short_stamp(*since),
+                        sanitise(&part.name)
+                    )
+                }),
+        );
+        let limits_shown = limits.first().map_or_else(String::new, |(_, first)| {
+            format!("{}{first}", if limits.len() > 1 { "*" } else { "" })
+        });
+        let limits = Vec::from_iter(part.limits.iter().map(|(since, share)| {
+            let (cpus, memory) = (share.filter(|share| !share.all_cpus), share.filter(|share| !share.all_memory));
+            json!({ "since": rfc3339(*since), "is_known": share.is_some(), "nano_cpus": cpus.map(|share| share.nano_cpus), "memory": memory.map(|share| share.memory) })
+        }));
         // What a line counts by runs has no time of its own.
         let started = part.time.or(part.run.as_ref().map(|run| run.time));
         let started = started.map_or_else(|| "not known".to_owned(), |time| stamp(time.from));
@@ -239,16 +187,18 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             started.into(),
             billed.into(),
             paused.into(),
+            limits_shown.into(),
             format!("{mark}{}", shortened(&part.quantity(), DECIMALS)).into(),
             Cell::new(&part.recorder, Style::Dim),
         ]);
         items.push(json!({
-            "container": part.container, "name": part.name, "collector": part.recorder, "quantity": part.quantity(),
-            "started": part.run.as_ref().map(|run| e2l_reader::rfc3339(run.time.from)),
-            "ended": part.run.as_ref().map(|run| e2l_reader::rfc3339(run.time.to)),
-            "billed_from": part.time.map(|time| e2l_reader::rfc3339(time.from)),
+            "container": part.container, "name": part.name, "collector": part.recorder, "limits": limits,
+            "quantity": shortened(&part.quantity(), DATA_DECIMALS),
+            "started": part.run.as_ref().map(|run| rfc3339(run.time.from)),
+            "ended": part.run.as_ref().map(|run| rfc3339(run.time.to)),
+            "billed_from": part.time.map(|time| rfc3339(time.from)),
             "events": event_objects(&part.events), "capped": part.is_capped,
-            "billed_to": part.time.map(|time| e2l_reader::rfc3339(time.to)),
+            "billed_to": part.time.map(|time| rfc3339(time.to)),
         }));
     }
     let listing = Listing {
@@ -261,6 +211,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             "ended",
             "billed_from",
             "billed_to",
+            "limits",
             "events",
             "capped",
         ],
@@ -268,6 +219,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         table,
     };
     listing.print(session.format())?;
+    changes.iter().for_each(|change| session.note(change));
     if parts.iter().any(|part| part.time.is_none() && part.run.is_none()) {
         session.note("not known: further time in which the container may have run");
     }
@@ -287,6 +239,6 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
 
 /// The events behind a run, for programs.
 pub fn event_objects(events: &[EventRef]) -> Vec<Value> {
-    let object = |event: &EventRef| json!({ "action": event.action, "time": e2l_reader::rfc3339(event.time_nano), "tx_id": event.transaction });
+    let object = |event: &EventRef| json!({ "action": event.action, "time": rfc3339(event.time_nano), "tx_id": event.transaction });
     events.iter().map(object).collect()
 }

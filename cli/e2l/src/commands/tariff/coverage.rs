@@ -108,7 +108,7 @@ pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) 
     let height = session.status().await?.final_height;
     let findings = biller(session)?
         .of(name)
-        .check_version(terms, height, &others)
+        .check_version(terms, (height, unix_now_nano()), &others)
         .await?;
     for (other, selector) in others.with_same_selector(terms) {
         if !findings.overlaps.contains_key(other) {
@@ -118,7 +118,15 @@ pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) 
             ));
         }
     }
-    warn(session, &findings, "so far");
+    warn(
+        session,
+        &findings,
+        if terms.from < unix_now_nano() {
+            "so far"
+        } else {
+            "of the last days"
+        },
+    );
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! `e2l tariff exclude` and `include`: both sides agree that statements leave out some events.
 
 use crate::collector_name::collector_name;
-use crate::commands::billing::{biller, say};
+use crate::commands::billing::{DATA_DECIMALS, biller, say};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Listing, Style, Table, short_id};
 use crate::session::Session;
@@ -121,7 +121,12 @@ fn show(session: &Session, preview: &Preview) -> CliResult<()> {
     ]);
     let mut items = Vec::new();
     for (id, one) in &preview.containers {
-        let ([all, left], [with, without]) = (one.events, one.cost.each_ref().map(exact));
+        let ([all, left], [with, without]) = (
+            one.events,
+            one.cost
+                .each_ref()
+                .map(|cost| shortened(&exact(cost), DATA_DECIMALS)),
+        );
         let excluded = all.saturating_sub(left);
         table.push(vec![
             Cell::new(&one.name, Style::Bold),

@@ -1,0 +1,109 @@
+//! Numbers as people and programs write them: `1,234.50`, `1.234,50 €`, `1E-2`, `(5.00)`.
+
+use e2l_billing::{Exact, parse_exact};
+
+/// Signs of currencies, each with the codes that it can stand for.
+const SIGNS: [(&str, &str); 7] = [
+    ("€", "EUR"),
+    ("£", "GBP"),
+    ("¥", "JPY CNY"),
+    ("₹", "INR"),
+    ("₩", "KRW"),
+    ("$", "USD CAD AUD NZD SGD HKD MXN BRL ARS CLP COP TWD"),
+    ("kr", "DKK ISK NOK SEK"),
+];
+/// Separators of thousands that are never a decimal mark.
+const SPACES: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
+
+/// What stands between a number's whole part and its fraction. The other mark then separates thousands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum DecimalMark {
+    /// 1,234.50
+    Point,
+    /// 1.234,50
+    Comma,
+}
+
+impl DecimalMark {
+    /// The mark that all of a file's numbers can be read with.
+    ///
+    /// # Errors
+    /// They can be read with both, and the one that is returned differs then.
+    pub fn of<'a>(numbers: impl Iterator<Item = &'a str>) -> Result<Self, &'a str> {
+        let mut ambiguous = None;
+        for text in numbers {
+            match [Self::Point, Self::Comma].map(|mark| Number::parse(text, mark).map(|number| number.value))
+            {
+                [Some(_), None] => return Ok(Self::Point),
+                [None, Some(_)] => return Ok(Self::Comma),
+                [point, comma] if point != comma => ambiguous = ambiguous.or(Some(text)),
+                _ => {}
+            }
+        }
+        ambiguous.map_or(Ok(Self::Point), Err)
+    }
+}
+
+/// A number of a bill.
+pub struct Number {
+    pub value: Exact,
+    /// How many decimals it is written with.
+    pub decimals: u8,
+    /// The sign or code of a currency beside it.
+    pub currency: Option<String>,
+}
+
+impl Number {
+    /// `None` if the text is no number with this decimal mark.
+    pub fn parse(text: &str, mark: DecimalMark) -> Option<Self> {
+        let (point, group) = match mark {
+            DecimalMark::Point => ('.', ','),
+            DecimalMark::Comma => (',', '.'),
+        };
+        let first = text.find(|one: char| one.is_ascii_digit() || one == point)?;
+        let end = text.rfind(|one: char| one.is_ascii_digit())? + 1;
+        let (digits, around) = (text.get(first..end)?, [&text[..first], &text[end..]].concat());
+        let currency = around.replace(['-', '−', '+', '(', ')'], "").trim().to_owned();
+        let is_code = currency.len() == 3 && currency.bytes().all(|byte| byte.is_ascii_uppercase());
+        if !(currency.is_empty() || is_code || SIGNS.iter().any(|(sign, _)| *sign == currency)) {
+            return None;
+        }
+        let (digits, exponent) = digits.split_once(['e', 'E']).unwrap_or((digits, "0"));
+        let exponent = i32::from(
+            exponent
+                .parse::<i8>()
+                .ok()
+                .filter(|exponent| exponent.unsigned_abs() <= 40)?,
+        );
+        let (whole, fraction) = digits.split_once(point).unwrap_or((digits, ""));
+        let groups = Vec::from_iter(whole.split(|one| one == group || SPACES.contains(&one)));
+        if let [first, rest @ .., last] = groups.as_slice()
+            // India groups by two before the last three.
+            && (!(1..=3).contains(&first.len()) || first.starts_with('0') || last.len() != 3 || rest.iter().any(|group| !(2..=3).contains(&group.len())))
+        {
+            return None;
+        }
+        let value = parse_exact(&format!("0{}.{fraction}0", groups.concat()))?
+            * Exact::from_integer(10.into()).pow(exponent);
+        Some(Self {
+            value: if around.contains(['-', '−', '(']) {
+                -value
+            } else {
+                value
+            },
+            decimals: (i32::try_from(fraction.len()).ok()? - exponent)
+                .clamp(0, 18)
+                .try_into()
+                .ok()?,
+            currency: (!currency.is_empty()).then_some(currency),
+        })
+    }
+}
+
+/// Whether a code or sign can stand for the currency with this code.
+pub fn is_currency(written: &str, code: &str) -> bool {
+    written.eq_ignore_ascii_case(code)
+        || SIGNS
+            .iter()
+            .any(|(sign, codes)| *sign == written && codes.contains(code))
+}

@@ -1,0 +1,195 @@
+//! `e2l verify` for a statement's file: computes it again from its proofs, and says on whose keys that rests.
+
+use super::reconcile::{objects, show as show_comparison};
+use super::show::text;
+use crate::checkpoint_file;
+use crate::error::{CliError, CliResult};
+use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, short_stamp};
+use crate::proof_file::difference;
+use crate::session::Session;
+use e2l_billing::{NotValid, StatementFile, Verified};
+use e2l_ledger::proof::Anchor;
+use e2l_reader::Checkpoint;
+use serde_json::json;
+use std::io::Write;
+use std::path::Path;
+use std::sync::Arc;
+
+/// Verifies a statement against a genesis, and prints the verdict. `customer` is the session of the caller, if that is who pays.
+///
+/// # Errors
+/// The statement is false (exit 1), or nobody but its issuer vouches for it (exit 3).
+pub fn verify_statement(
+    file: &StatementFile,
+    anchor: Anchor,
+    (checkpoint, customer): (Option<&Path>, Option<&Session>),
+    format: Format,
+) -> CliResult<()> {
+    let (anchor, statement) = (Arc::new(anchor), &file.statement);
+    // Reading a checkpoint teaches the anchor who may sign at each height.
+    let checkpoint = checkpoint
+        .map(|path| checkpoint_file::require(path, &anchor))
+        .transpose()?;
+    let verified = futures::executor::block_on(file.verify(Arc::clone(&anchor)))
+        .map_err(|error| not_valid(file, &error))?;
+    if checkpoint
+        .is_some_and(|known| known.height == verified.block.height && known.header != verified.block.digest())
+    {
+        return Err(not_valid(
+            file,
+            &NotValid::Unproven("it is of another chain than your checkpoint".to_owned()),
+        ));
+    }
+    customer
+        .map(|customer| check_agreements(&verified, &anchor, customer))
+        .transpose()?;
+    if statement.customer != statement.issuer
+        && verified.signed_by.iter().all(|actor| *actor == statement.issuer)
+    {
+        return Err(CliError::not_proven(
+            format!(
+                "the statement is NOT proven: only {}, who has issued it, has signed its ledger",
+                statement.issuer
+            ),
+            "one actor can make up such a ledger alone: ask for a network in which you or a third actor run a peer",
+        ));
+    }
+    let mut out = std::io::stdout().lock();
+    if format != Format::Table {
+        let said = |said: &e2l_billing::Said| json!({ "by": said.by.to_string(), "height": said.height });
+        let verdict = json!({
+            "valid": true, "kind": "statement", "statement": statement, "issued": verified.issued.as_ref().map(said),
+            "height": verified.block.height, "signed_by": verified.signed_by, "is_own_agreement": customer.is_some(),
+            "agreed": Vec::from_iter(verified.agreements.iter().map(|(agreement, _)| said(agreement))),
+            "differences": verified.comparison.as_ref().map(|found| objects(&found.differences, &statement.currency)),
+        });
+        return Ok(writeln!(out, "{}", sanitise_json(&verdict.to_string()))?);
+    }
+    let verdict = match statement.contradictions.is_empty() {
+        true => "valid: by the proofs in the file, the ledger gives exactly this statement",
+        false => "valid, but CONTRADICTED: the ledger gives this statement, and a witness differs",
+    };
+    writeln!(out, "{verdict}\n\n{}", text(statement, Terminal::stdout()))?;
+    for (what, fact) in facts(file, &verified, (checkpoint, customer.is_some())) {
+        writeln!(out, "{what:<11} {}", sanitise(&fact))?;
+    }
+    writeln!(
+        out,
+        "\nBefore you pay, see in `e2l statement list` if it was cancelled or corrected."
+    )?;
+    if let Some(comparison) = &verified.comparison {
+        let verb = if comparison.differences.is_empty() {
+            "agrees."
+        } else {
+            "differs:\n"
+        };
+        writeln!(out, "\nThe bill that came with it {verb}")?;
+        drop(out);
+        show_comparison(comparison, &statement.currency, format)?;
+    }
+    Ok(())
+}
+
+/// What the verdict rests on.
+fn facts(
+    file: &StatementFile,
+    verified: &Verified,
+    (checkpoint, is_own): (Option<Checkpoint>, bool),
+) -> Vec<(&'static str, String)> {
+    let said = |said: &e2l_billing::Said| format!("by {}, {} UTC", said.by, short_stamp(said.time_nano));
+    let mut facts = vec![(
+        "issued",
+        verified
+            .issued
+            .as_ref()
+            .map_or_else(|| "by nobody: it is a draft".to_owned(), said),
+    )];
+    facts.extend(
+        verified
+            .agreements
+            .iter()
+            .map(|(agreement, _)| ("agreed", said(agreement))),
+    );
+    facts.push((
+        "",
+        match is_own {
+            true => "with a key of your own certificate authority".to_owned(),
+            false => "run this with the customer's --profile to check that key".to_owned(),
+        },
+    ));
+    facts.push((
+        "signed",
+        format!(
+            "block {} by the peers of {}",
+            verified.block.height,
+            verified.signed_by.join(", ")
+        ),
+    ));
+    facts.extend(checkpoint.map(|known| {
+        (
+            "checkpoint",
+            format!("block {} is of the same network", known.height),
+        )
+    }));
+    facts.push(("genesis", file.statement.network.to_string()));
+    facts
+}
+
+/// Checks that the caller's own authority has certified the key of each agreement. That is the one which has issued the caller's
+/// certificate, or one that the caller's own genesis names.
+fn check_agreements(verified: &Verified, anchor: &Anchor, customer: &Session) -> CliResult<()> {
+    let own_genesis = &customer.genesis_file().genesis.config;
+    let founded_with = Vec::from_iter(
+        own_genesis
+            .actor(customer.actor())
+            .into_iter()
+            .flat_map(|actor| actor.authorities.iter()),
+    );
+    let is_own = |authority: &&Vec<u8>| {
+        founded_with.contains(authority) || customer.signer().certificate().is_issued_by(authority)
+    };
+    for (agreement, signer) in &verified.agreements {
+        let config = anchor.config_at(agreement.height);
+        let authorities = config
+            .actor(customer.actor())
+            .into_iter()
+            .flat_map(|actor| actor.authorities.iter());
+        if !authorities
+            .filter(is_own)
+            .any(|authority| signer.is_issued_by(authority))
+        {
+            return Err(CliError::refused(
+                format!(
+                    "the statement is NOT valid: {} has agreed to its tariff, with a key that your certificate authority has not certified",
+                    agreement.by
+                ),
+                "do not pay it; keep the file, and ask whoever sent it. If you have replaced your authority since, check it with `e2l statement show`",
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn not_valid(file: &StatementFile, error: &NotValid) -> CliError {
+    let why = match error {
+        NotValid::Version(_) => {
+            return CliError::usage(
+                error.to_string(),
+                "use the release of e2l that has written it, or a later one",
+            );
+        }
+        NotValid::Other(computed) => match difference(&json!(file.statement), &json!(computed)) {
+            Some((field, claimed, proven)) => format!(
+                "it says that `{field}` is {}, and the ledger gives {}",
+                quoted(claimed),
+                quoted(proven)
+            ),
+            None => error.to_string(),
+        },
+        NotValid::Unproven(why) => quoted(why).to_string(),
+    };
+    CliError::refused(
+        format!("the statement is NOT valid: {why}"),
+        "do not pay it; keep the file, and ask whoever sent it",
+    )
+}

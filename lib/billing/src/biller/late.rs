@@ -1,0 +1,38 @@
+//! Lists the run time that a statement leaves out, because it was recorded too late.
+
+use crate::book::{Book, scopes};
+use crate::statement::LateRun;
+use crate::terms::Terms;
+use e2l_reader::{Interval, merged, rfc3339};
+
+/// The late parts of runs within `time`, and those of earlier periods that were recorded above `previous`, the height of the statement before.
+pub fn runs(versions: &[Terms], book: &Book<'_>, time: Interval, previous: Option<u64>) -> Vec<LateRun> {
+    let mut late = Vec::new();
+    for scope in scopes(versions, Interval::new(0, time.to)) {
+        for ran in book.recorded_for(scope) {
+            let runs = ran.life.runs.iter().enumerate().filter_map(|(number, run)| {
+                let event = ran.first_record(number)?;
+                let is_listed = previous.is_some_and(|previous| event.height <= previous);
+                let from = if is_listed { time.from } else { 0 };
+                let part = run.time.common(Interval::new(
+                    from,
+                    event.block_time_nano.saturating_sub(scope.terms.late()),
+                ))?;
+                Some((part, event.block_time_nano))
+            });
+            let runs = Vec::from_iter(runs);
+            let lines = scope.terms.lines.iter().filter(|_| !runs.is_empty());
+            let billed = merged(lines.flat_map(|line| book.billed(ran, scope, line)).collect());
+            for (part, recorded) in runs {
+                late.extend(part.common_with(&billed).map(|part| LateRun {
+                    container: ran.container.id.clone(),
+                    name: ran.container.name().to_owned(),
+                    since: rfc3339(part.from),
+                    until: rfc3339(part.to),
+                    recorded: rfc3339(recorded),
+                }));
+            }
+        }
+    }
+    late
+}

@@ -1,0 +1,141 @@
+//! Compares billed containers with what a tariff's witnesses have recorded. A contradiction changes no amount: people decide on it.
+
+use super::{Biller, View};
+use crate::book::{Book, Ran, Scope, scopes};
+use crate::error::BillingError;
+use crate::record::Record;
+use crate::statement::{Contradiction, Statement};
+use e2l_reader::{Container, Gathered, Interval, Recorder, Source, Watch, decimal, merged};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// What one witness has recorded.
+struct Testimony<'a> {
+    /// Its recordings of the tariff's containers, by id.
+    containers: BTreeMap<&'a str, Vec<(&'a Container, &'a Watch)>>,
+    collectors: Vec<(Recorder, Arc<Watch>)>,
+}
+
+impl Testimony<'_> {
+    /// Each collector that may know a container, with the times in which it contradicts the billed recording.
+    fn against(&self, ran: &Ran<'_>) -> Vec<(&Recorder, Vec<Interval>)> {
+        let is_same_host =
+            |watch: &Watch| watch.host().name.is_some() && watch.host().name == ran.watch.host().name;
+        // An id of containerd is a name, which other hosts may use too.
+        let is_unique = !ran.container.id.contains('/');
+        let recordings = self
+            .containers
+            .get(ran.container.id.as_str())
+            .into_iter()
+            .flatten();
+        let recordings = recordings.filter(|(_, watch)| is_unique || is_same_host(watch));
+        let mut found = Vec::from_iter(recordings.map(|(container, watch)| {
+            (
+                &container.recorder,
+                ran.life.contradicted(Some(&container.life(watch)), watch),
+            )
+        }));
+        if found.is_empty() {
+            let watching = self.collectors.iter().filter(|(_, watch)| is_same_host(watch));
+            found.extend(watching.map(|(collector, watch)| (collector, ran.life.contradicted(None, watch))));
+        }
+        found
+    }
+}
+
+impl<S: Source> Biller<'_, S> {
+    /// The contradictions of a statement's period as of the record's height. A witness may have reported after the statement's own height.
+    ///
+    /// # Errors
+    /// As for [`record`](Self::record).
+    pub async fn contradictions_now(
+        &self,
+        record: &Record,
+        statement: &Statement,
+    ) -> Result<Vec<Contradiction>, BillingError<S::Error>> {
+        let versions = self.versions(record, statement.number)?;
+        let Some(time) = statement
+            .time()
+            .filter(|_| versions.iter().any(|terms| !terms.tariff.witnesses.is_empty()))
+        else {
+            return Ok(Vec::new());
+        };
+        let read = self
+            .read(&versions, &View::new(record, statement.height, time.from))
+            .await?;
+        let book = self.book(&versions, &read, statement.height);
+        self.contradictions(
+            &scopes(&versions, time),
+            &book,
+            &View::new(record, record.height, time.from),
+        )
+        .await
+    }
+
+    /// Where the witnesses, as of a view, contradict the containers that the scopes bill.
+    pub(super) async fn contradictions(
+        &self,
+        scopes: &[Scope<'_>],
+        book: &Book<'_>,
+        view: &View,
+    ) -> Result<Vec<Contradiction>, BillingError<S::Error>> {
+        let mut found: BTreeMap<_, Vec<Interval>> = BTreeMap::new();
+        for scope in scopes {
+            for witness in &scope.terms.tariff.witnesses {
+                let selectors = scope
+                    .terms
+                    .containers
+                    .iter()
+                    .map(|filter| (witness.as_str(), filter));
+                let read = self.gather(selectors.collect(), scope.time.from, view).await?;
+                let collectors = self.gatherer(view).watches_of(witness).await;
+                let mut testimony = Testimony {
+                    containers: BTreeMap::new(),
+                    collectors: collectors.map_err(BillingError::Source)?,
+                };
+                for recording in read.iter().flat_map(Gathered::recordings) {
+                    testimony
+                        .containers
+                        .entry(&recording.0.id)
+                        .or_default()
+                        .push(recording);
+                }
+                for ran in book.recorded_for(*scope) {
+                    let billed = merged(
+                        scope
+                            .terms
+                            .lines
+                            .iter()
+                            .flat_map(|line| book.billed(ran, *scope, line))
+                            .collect(),
+                    );
+                    for (collector, times) in testimony.against(ran) {
+                        let key = (
+                            collector.to_string(),
+                            ran.container.id.clone(),
+                            ran.container.name().to_owned(),
+                        );
+                        found
+                            .entry(key)
+                            .or_default()
+                            .extend(times.into_iter().flat_map(|time| time.common_with(&billed)));
+                    }
+                }
+            }
+        }
+        let found = found.into_iter().filter(|(_, times)| !times.is_empty());
+        let found = found.map(|((witness, container, name), times)| {
+            let nano = merged(times)
+                .into_iter()
+                .map(|time| u128::from(time.length()))
+                .sum();
+            Contradiction {
+                witness,
+                container,
+                name,
+                seconds: decimal(nano, 9),
+            }
+        });
+        Ok(found.collect())
+    }
+}

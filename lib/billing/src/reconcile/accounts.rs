@@ -1,0 +1,205 @@
+//! Sorts a bill's rows and a statement's runs into accounts: one for each line and container.
+
+use super::BilledRow;
+use crate::lines::RunPart;
+use crate::money::{Exact, number, whole};
+use crate::statement::{Line, Statement};
+use billing_terms::Unit;
+use e2l_reader::SHORT_ID;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A line of the tariff in all its versions; or all lines of usage together, if the bill does not tell them apart.
+pub struct Charge<'a> {
+    /// Empty for all lines together.
+    pub name: &'a str,
+    /// `None` if its lines have different units, or different names.
+    pub unit: Option<Unit>,
+    /// The prices that a unit can have.
+    pub prices: BTreeSet<Exact>,
+    /// Whether it has free units or tiers. Then only the whole line has an amount.
+    pub has_tiers: bool,
+    /// What it comes to, exactly and as the statement has rounded it.
+    pub exact: Exact,
+    pub amount: Exact,
+    /// Decimals of that amount.
+    pub decimals: u8,
+    pub accounts: Vec<Account<'a>>,
+    /// Its rows without a container, if it has tiers and other rows have one.
+    pub general: Vec<&'a BilledRow>,
+}
+
+/// What is billed and what is due for one container, for all containers of one name, or for a whole line.
+#[derive(Default)]
+pub struct Account<'a> {
+    /// The id or the name; empty for a whole line.
+    pub container: &'a str,
+    /// How many containers it has, at least 1.
+    pub containers: usize,
+    pub rows: Vec<&'a BilledRow>,
+    pub runs: Vec<&'a RunPart>,
+    pub quantity: Exact,
+    /// Exact. With tiers it is the quantity at the line's average price.
+    pub due: Exact,
+}
+
+/// Rows that fit no account, by container, each group with the reason.
+type Invented<'a> = Vec<(String, Vec<&'a BilledRow>)>;
+/// Lines with their runs.
+type Lines<'a> = Vec<(&'a Line, &'a [RunPart])>;
+
+/// Whether a unit counts seconds.
+pub fn is_by_second(unit: Unit) -> bool {
+    matches!(
+        unit,
+        Unit::Second | Unit::CpuSecond | Unit::GbSecond | Unit::GibSecond
+    )
+}
+
+/// Returns the charges, the rows that fit none, and the remaining rows without a container.
+pub fn assign<'a>(
+    statement: &'a Statement,
+    parts: &'a [Vec<RunPart>],
+    rows: Vec<&'a BilledRow>,
+) -> (Vec<Charge<'a>>, Invented<'a>, Vec<&'a BilledRow>) {
+    let names = BTreeSet::from_iter(statement.lines.iter().map(|line| line.name.as_str()));
+    let named = |row: &BilledRow| names.get(row.line.as_deref()?).copied();
+    let of_containers = || rows.iter().filter(|row| !row.container.is_empty());
+    let has_lines = of_containers().next().is_none() || of_containers().any(|row| named(row).is_some());
+    let mut lines: BTreeMap<&str, (Lines<'_>, Vec<&BilledRow>)> = BTreeMap::new();
+    for (line, runs) in statement.lines.iter().zip(parts) {
+        let name = if has_lines || line.per == Unit::Month {
+            &line.name
+        } else {
+            ""
+        };
+        lines.entry(name).or_default().0.push((line, runs));
+    }
+    let (mut unknown, mut others) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+    for row in rows.iter().copied() {
+        let name = named(row).filter(|name| lines.contains_key(name));
+        let name = name.or((!has_lines && (!row.container.is_empty() || named(row).is_some())).then_some(""));
+        match name.and_then(|name| lines.get_mut(name)) {
+            Some((_, rows)) => rows.push(row),
+            None if row.container.is_empty() => others.push(row),
+            None => unknown
+                .entry(row.line.as_deref().unwrap_or_default())
+                .or_default()
+                .push(row),
+        }
+    }
+    let known = Vec::from_iter(names.iter().copied()).join(", ");
+    let mut invented = Vec::from_iter(
+        unknown
+            .into_iter()
+            .map(|(line, rows)| (format!("the tariff has no line `{line}`, only {known}"), rows)),
+    );
+    let charges = Vec::from_iter(
+        lines
+            .into_values()
+            .map(|(lines, rows)| charge(&lines, rows, (&mut invented, &mut others))),
+    );
+    (charges, invented, others)
+}
+
+fn charge<'a>(
+    lines: &Lines<'a>,
+    rows: Vec<&'a BilledRow>,
+    (invented, others): (&mut Invented<'a>, &mut Vec<&'a BilledRow>),
+) -> Charge<'a> {
+    let each = || lines.iter().map(|(line, _)| *line);
+    let first = each()
+        .next()
+        .filter(|first| each().all(|line| (&line.name, line.per) == (&first.name, first.per)));
+    let sum = |text: fn(&Line) -> &str| each().map(|line| number(text(line))).sum::<Exact>();
+    let prices = each().flat_map(|line| line.tiers.iter().map(|tier| &tier.price).chain([&line.price]));
+    let decimals = each()
+        .filter_map(|line| line.amount.split_once('.'))
+        .map(|(_, fraction)| fraction.len());
+    let mut charge = Charge {
+        name: first.map_or("", |first| &first.name),
+        unit: first.map(|first| first.per),
+        prices: prices.map(|price| number(price)).collect(),
+        has_tiers: each().any(|line| !line.tiers.is_empty()),
+        exact: sum(|line| &line.exact),
+        amount: sum(|line| &line.amount),
+        decimals: decimals
+            .max()
+            .and_then(|count| count.try_into().ok())
+            .unwrap_or(0),
+        accounts: Vec::new(),
+        general: Vec::new(),
+    };
+    let is_fee = charge.unit == Some(Unit::Month);
+    let (general, of_containers): (Vec<_>, Vec<_>) = rows
+        .into_iter()
+        .partition(|row| is_fee || row.container.is_empty());
+    if is_fee || of_containers.is_empty() && !general.is_empty() {
+        let runs = lines.iter().flat_map(|(_, runs)| *runs).collect();
+        charge.accounts = vec![Account {
+            container: "",
+            containers: 1,
+            rows: general,
+            runs,
+            quantity: sum(|line| &line.quantity),
+            due: charge.exact.clone(),
+        }];
+        return charge;
+    }
+    charge.accounts = accounts(lines, of_containers, invented);
+    match charge.has_tiers {
+        true => charge.general = general,
+        false => others.extend(general),
+    }
+    charge
+}
+
+/// One account for each container. The containers of a name that the bill uses share one.
+fn accounts<'a>(
+    lines: &Lines<'a>,
+    rows: Vec<&'a BilledRow>,
+    invented: &mut Invented<'a>,
+) -> Vec<Account<'a>> {
+    let used = BTreeSet::from_iter(rows.iter().map(|row| row.container.as_str()));
+    let (mut accounts, mut key_of_id) = (BTreeMap::<&str, Account<'_>>::new(), BTreeMap::new());
+    for (line, runs) in lines {
+        let quantity = number(&line.quantity);
+        let price = if quantity == whole(0) {
+            quantity
+        } else {
+            number(&line.exact) / quantity
+        };
+        for run in *runs {
+            let key = if used.contains(run.name.as_str()) {
+                &run.name
+            } else {
+                &run.container
+            }
+            .as_str();
+            let account = accounts.entry(key).or_default();
+            account.container = key;
+            account.containers += usize::from(key_of_id.insert(run.container.as_str(), key).is_none());
+            account.runs.push(run);
+            account.quantity += &run.exact;
+            account.due += &run.exact * &price;
+        }
+    }
+    let mut unknown = BTreeMap::<_, Vec<_>>::new();
+    for row in rows {
+        let text = row.container.as_str();
+        let by_id = key_of_id
+            .range(text..)
+            .next()
+            .filter(|(id, _)| **id == text || text.len() >= SHORT_ID && id.starts_with(text));
+        match accounts.get_mut(by_id.map_or(text, |(_, key)| key)) {
+            Some(account) => account.rows.push(row),
+            None => unknown.entry(text).or_default().push(row),
+        }
+    }
+    unknown.retain(|_, rows| rows.iter().any(|row| row.amount != whole(0)));
+    invented.extend(
+        unknown
+            .into_values()
+            .map(|rows| ("the ledger has no such usage".to_owned(), rows)),
+    );
+    accounts.into_values().collect()
+}
