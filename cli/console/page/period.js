@@ -66,7 +66,7 @@ const gapsTable = (gaps) => gaps?.count > 0 && folded(
 // Says what an answer about a period may lack.
 export const gapsNote = ({ gaps, began }) => [
   gapsTable(gaps),
-  gaps.without_inventory.map((collector) => note(name(collector), " has no inventory near this period. Its quiet containers may be missing.")),
-  gaps.limited.map(([collector, selector]) => note(name(collector), " records only ", quote(selector), ".")),
+  gaps?.without_inventory.map((collector) => note(name(collector), " has no inventory near this period. Its quiet containers may be missing.")),
+  gaps?.limited.map(([collector, selector]) => note(name(collector), " records only ", quote(selector), ".")),
   began && note(name(began.collector), ` has recorded since ${stamp(began.time)} ${zone()}. What had ended there before is not known.`),
 ];

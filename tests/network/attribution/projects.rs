@@ -26,6 +26,7 @@ fn each_container_is_billed_to_its_own_project() {
     host.run(&["create", "--name", "source", swarm.image(), "/bin/sh"]);
     host.run(&["commit", "--change", labels, "source", "built:1"]);
     host.run(&["rm", "source"]);
+    network.configure_collector(1, |text| format!("heartbeat_every_s = 1\n{text}"));
     let _collector = CollectorProcess::of_engine(&network, 1, &host.socket());
 
     let file = network.root().join("compose.yaml");
@@ -87,6 +88,12 @@ fn each_container_is_billed_to_its_own_project() {
         each(&[("blog", 1), ("forum", 1), ("shop", 1)])
     );
 
+    // A statement ends at the last heartbeat.
+    wait_for(
+        &network,
+        "heartbeat",
+        wait_for(&network, "heartbeat", 1).len() + 1,
+    );
     network.decide(&["chaincode", "propose", "billing"]);
     for (name, selector, starts, warning) in [
         ("shop", "project=shop", "2", ""),

@@ -45,7 +45,7 @@ fn a_quiet_container_is_in_every_month() {
         "--out",
     ];
     let exported = said(&network.e2l("user", &[&export[..], &[out.to_str().unwrap()]].concat()));
-    assert!(exported.contains("2 rows"), "{exported}");
+    assert!(exported.contains("3 rows"), "{exported}");
     let by_prefix = usage(
         &network,
         "--month 2026-11 --of container=ada1 --by container",

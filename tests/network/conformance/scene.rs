@@ -30,7 +30,7 @@ pub struct Scene<'a> {
 
 impl<'a> Scene<'a> {
     pub fn set(engine: &'a dyn TestEngine) -> Self {
-        let network = Network::with_labels(1, &["team", "fate"]);
+        let network = Network::with_labels(1, &["team", "fate", "customer"]);
         // Often, so that a comparison that finds what is not so is found.
         network.configure_collector(1, |text| {
             format!("reconcile_every_s = 1\ninventory_every_s = 1\nheartbeat_every_s = 1\n{text}")

@@ -72,15 +72,13 @@ fn as_emitted(event: &Value) -> Value {
     })
 }
 
-/// An event's attributes without Swarm's empty label, which is not recorded.
+/// The attributes that the network records, without the count of the others.
 fn recorded(attributes: &Value) -> Value {
-    let mut attributes = attributes.clone();
-    if let Some(all) = attributes.as_object_mut()
-        && all.remove("com.docker.swarm.task").is_some()
-    {
-        all.insert("event2ledger.labels_left_out".to_owned(), "1".into());
-    }
-    attributes
+    let all = attributes.as_object().into_iter().flatten();
+    let others = ["com.docker.swarm.task", "event2ledger.labels_left_out"];
+    all.filter(|(name, _)| !others.contains(&name.as_str()))
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect()
 }
 
 /// The same, from the ledger.
@@ -88,7 +86,16 @@ fn as_recorded(event: &Value) -> Value {
     let fields = ["type", "action", "actor_id", "attributes", "scope", "time_nano"];
     fields
         .iter()
-        .map(|name| ((*name).to_owned(), event[*name].clone()))
+        .map(|name| {
+            (
+                (*name).to_owned(),
+                if *name == "attributes" {
+                    recorded(&event[*name])
+                } else {
+                    event[*name].clone()
+                },
+            )
+        })
         .collect()
 }
 

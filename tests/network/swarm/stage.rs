@@ -31,7 +31,7 @@ impl Scene {
     /// Without collectors yet.
     pub fn unwatched(test: &str) -> Option<Self> {
         let swarm = Swarm::start(test)?;
-        let network = Network::with_labels(swarm.all().len(), &["weird"]);
+        let network = Network::with_labels(swarm.all().len(), &["weird", "changed"]);
         let recordings = swarm.all().iter().map(|host| host.record()).collect();
         Some(Self {
             collectors: swarm.all().iter().map(|_| None).collect(),
