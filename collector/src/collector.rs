@@ -524,7 +524,7 @@ fn peers_in_order(config: &NetworkConfig, named: &[String]) -> Vec<PeerAddress> 
 
 pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Box<dyn Source> {
     let engine = EngineOptions {
-        reconcile_every: options.reconcile_every(),
+        reconcile_every: Some(options.reconcile_every()),
         memory_max_bytes: options.memory_max_bytes,
         tasks: options.tasks(),
         gather: options.batch.gather_read(),

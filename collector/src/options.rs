@@ -33,7 +33,7 @@ pub struct CollectorOptions {
     /// Bytes of memory for an engine's events that wait for the spool. Beyond, they are lost and a gap says how many; the
     /// reading never waits.
     pub memory_max_bytes: usize,
-    /// Seconds between two comparisons of the engine's state with what was recorded; 0: only when a connection to it begins.
+    /// Seconds between two comparisons of the engine's state with what was recorded, at most a day; 0: a day.
     pub reconcile_every_s: u64,
     /// Seconds between two heartbeats on the ledger, which tell the actors that this collector still watches its engine; 0:
     /// only one at the start, which promises no other. Sources that are no engine have none.
@@ -199,9 +199,13 @@ impl CollectorOptions {
         IdentityOrigin::of(&self.certificate, &self.key, self.identity.as_ref())
     }
 
-    /// Between two comparisons of the engine's state with what was recorded; `None`: only at each connection.
-    pub fn reconcile_every(&self) -> Option<Duration> {
-        (self.reconcile_every_s > 0).then(|| Duration::from_secs(self.reconcile_every_s))
+    /// Between two comparisons of the engine's state with what was recorded. Statements rely on one each day.
+    pub fn reconcile_every(&self) -> Duration {
+        Duration::from_secs(
+            Some(self.reconcile_every_s)
+                .filter(|seconds| (1..86_400).contains(seconds))
+                .unwrap_or(86_400),
+        )
     }
 
     /// Between two heartbeats on the ledger; `None` for none.

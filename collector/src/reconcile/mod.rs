@@ -60,6 +60,14 @@ pub struct Plan {
     pub again: Vec<String>,
 }
 
+/// Whether a container's labels are recorded again: by a new list of labels, or because it has run for a week.
+fn is_relabel_due(seen: &Inspected, entry: &Container, context: &Context) -> bool {
+    // Readers take no labels that may be the image's, so a new list waits until that can be read.
+    let has_new_list = entry.labels_from != context.labels_from && !seen.labels.contains_key(IMAGE_LABELS);
+    let is_old = context.now_nano.abs_diff(entry.described_nano) >= RELABEL_EVERY.unsigned_abs();
+    has_new_list || is_old && seen.phase.is_alive() && entry.phase.is_alive()
+}
+
 /// Compares.
 pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
     let mut plan = Plan::default();
@@ -87,13 +95,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
         if let Some((seen, _)) = seen
             .as_ref()
             .zip(entry)
-            .filter(|(seen, entry)| {
-                let is_old = context.now_nano.abs_diff(entry.described_nano) >= RELABEL_EVERY.unsigned_abs();
-                entry.labels_from != context.labels_from
-                    || is_old && seen.phase.is_alive() && entry.phase.is_alive()
-            })
-            // Otherwise its image's labels would become its own.
-            .filter(|(seen, _)| !seen.labels.contains_key(IMAGE_LABELS))
+            .filter(|(seen, entry)| is_relabel_due(seen, entry, context))
         {
             let what = (RELABEL_ACTION, context.now_nano);
             plan.events.push(wording::of_container(

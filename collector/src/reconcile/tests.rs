@@ -156,6 +156,24 @@ fn nothing_is_said_of_what_was_read() {
 }
 
 #[test]
+fn a_running_container_is_described_every_week_even_if_its_image_is_unread() {
+    let (mut known, mut model) = life(&["start"], 2);
+    model
+        .state
+        .labels
+        .insert(IMAGE_LABELS.to_owned(), "unread".to_owned());
+    let later = Context {
+        now_nano: CONTEXT.now_nano + RELABEL_EVERY,
+        ..CONTEXT
+    };
+    assert_eq!(missed_by(&known, &model), []);
+    let described = plan(&known, &model.inventory(), &later).events;
+    assert_eq!(told(&described), [(RELABEL_ACTION, later.now_nano / SECOND)]);
+    known.note(&described[0]);
+    assert_eq!(plan(&known, &model.inventory(), &later).events, []);
+}
+
+#[test]
 fn a_death_that_was_not_read_is_inferred_with_the_times_and_code_of_inspection() {
     let (known, model) = life(&["start", "die"], 2);
     let events = missed_by(&known, &model);

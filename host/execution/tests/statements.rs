@@ -146,6 +146,26 @@ fn a_period_is_corrected_until_it_closes_and_afterwards_only_by_an_exclusion() {
 }
 
 #[test]
+fn what_a_collector_reports_after_the_closing_is_listed() {
+    deep(|| {
+        let mut hosting = Hosting::with(by_the_hour());
+        hosting.wait_until(month(0));
+        hosting.start("web");
+        hosting.wait_until(month(0) + 20 * DAY);
+        // The collector is cut off for 18 days.
+        hosting.now = month(1) + 2 * DAY;
+        assert_eq!(hosting.issue(month(1)).total, "480.00");
+        hosting.now = month(1) + 10 * DAY;
+        let second = hosting.issue(month(2));
+        let late = Vec::from_iter(second.late.iter().map(|run| (&run.since[..13], &run.until[..13])));
+        assert_eq!(
+            (late, second.corrections.len()),
+            (vec![("2027-02-20T23", "2027-02-28T23")], 0)
+        );
+    });
+}
+
+#[test]
 fn a_statement_reads_its_own_period_and_finds_what_runs_quietly() {
     deep(|| {
         let mut hosting = Hosting::with(by_the_hour());
@@ -156,7 +176,7 @@ fn a_statement_reads_its_own_period_and_finds_what_runs_quietly() {
         }));
         assert_eq!(statements[3].total, format!("{}.00", 31 * (24 + 2)));
         assert!(
-            statements[3].containers_read < 2 * (31 + 11),
+            statements[3].containers_read < 2 * (31 + 12),
             "{}",
             statements[3].containers_read
         );

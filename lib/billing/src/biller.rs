@@ -155,7 +155,7 @@ impl<'a, S: Source> Biller<'a, S> {
             let corrections = self
                 .corrections(record, statement.number, statement.height)
                 .await?;
-            runs.extend(corrections.into_iter().map(|(_, changed)| changed));
+            runs.extend(corrections.lines.into_iter().map(|(_, changed)| changed));
         }
         Ok(runs)
     }
@@ -250,8 +250,14 @@ impl<'a, S: Source> Biller<'a, S> {
         let read = self.read(&versions, &view).await?;
         let book = self.book(&versions, &read, billed.height);
         let sums = lines(&scopes, &book);
-        let corrections = self.corrections(record, number, billed.height).await?;
-        let corrections = Vec::from_iter(corrections.into_iter().map(|(correction, _)| correction));
+        let mut earlier = self.corrections(record, number, billed.height).await?;
+        earlier.late.extend(late::runs(
+            &versions,
+            &book,
+            billed.time,
+            record.before(number).map(|before| before.height),
+        ));
+        let corrections = Vec::from_iter(earlier.lines.into_iter().map(|(correction, _)| correction));
         let sum = |of: fn(&Sum) -> &Exact| sums.iter().map(of).sum::<Exact>();
         let others = corrections
             .iter()
@@ -282,13 +288,11 @@ impl<'a, S: Source> Biller<'a, S> {
             net: fixed(&net, decimals),
             taxes,
             total: fixed(&total, decimals),
-            uncertain: fixed(&sum(|line| &line.uncertain), decimals),
-            late: late::runs(
-                &versions,
-                &book,
-                billed.time,
-                record.before(number).map(|before| before.height),
+            uncertain: fixed(
+                &(sum(|line| &line.uncertain) + earlier.uncertain).max(whole(0)),
+                decimals,
             ),
+            late: earlier.late,
             contradictions: self.contradictions(&scopes, &book, &view).await?,
             containers_read: BTreeSet::from_iter(recordings.iter().map(|one| &one.id)).len() as u64,
             events_read: recordings.iter().map(|one| one.events()).sum(),

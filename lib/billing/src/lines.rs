@@ -35,6 +35,8 @@ pub struct RunPart {
     pub is_capped: bool,
     /// See [`Life::unconfirmed_since`]. `None` if that is after the billed time.
     pub unconfirmed_since: Option<i64>,
+    /// The line's `minimum_seconds`, in nanoseconds.
+    pub minimum: i64,
     /// The line's price of one unit, without its tiers.
     pub price: Exact,
 }
@@ -94,9 +96,12 @@ pub fn lines(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Sum> {
         .collect()
 }
 
-/// A line's rounded amount, in the tariff's currency.
-pub fn amount(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Exact {
-    rounded(&cost(&billed(by_tier(scope, priced, book), scope), priced), scope)
+/// A line's rounded amount in the tariff's currency, and how much of that the record does not prove.
+pub fn amount(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Exact, Exact) {
+    let (least, most) = by_tier(scope, priced, book);
+    let [proven, amount] =
+        [&least, billed((&least, &most), scope)].map(|quantities| rounded(&cost(quantities, priced), scope));
+    (amount.clone(), (amount - proven).max(whole(0)))
 }
 
 /// The runs behind each line, in the order of the lines.
@@ -150,6 +155,7 @@ pub fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPa
                     .filter(|since| *since < scope.time.to),
                 is_capped: uncapped != quantity && billed(uncapped.in_units(&priced.measure), scope) > exact,
                 exact,
+                minimum: priced.measure.minimum,
                 price: priced.price.clone(),
             });
         }

@@ -25,6 +25,8 @@ pub struct Comparison {
     pub differences: Vec<Difference>,
     /// How much the bill's rounding adds to the statement's amounts.
     pub rounding: Exact,
+    /// The names of the statement's taxes that the bill does not have. A bill may be net.
+    pub missing_taxes: Vec<String>,
 }
 
 /// What a bill has otherwise than the ledger.
@@ -123,17 +125,20 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> 
             .zip(period)
             .is_some_and(|(time, period)| time.to < period.from || time.from > period.to)
     };
-    let (outside, rows): (Vec<_>, Vec<_>) = bill
-        .rows
-        .iter()
-        .partition(|row| !row.container.is_empty() && is_outside(row));
-    // A spreadsheet drops the zeros at the end of an amount.
+    let (outside, rows): (Vec<_>, Vec<_>) =
+        without_sums(statement, bill).partition(|row| !row.container.is_empty() && is_outside(row));
+    // A spreadsheet drops the zeros at the end of an amount, and floating point adds digits that mean nothing.
     let decimals = statement
         .total
         .split_once('.')
         .map_or(0, |(_, fraction)| fraction.len());
     let precision = Precision {
-        amount: bill.precision.amount.max(decimals.try_into().unwrap_or(0)),
+        amount: bill
+            .precision
+            .amount
+            .max(decimals.try_into().unwrap_or(0))
+            .min(Precision::EXACT.amount),
+        quantity: bill.precision.quantity.min(Precision::EXACT.quantity),
         ..bill.precision
     };
     let (charges, invented, mut others) = accounts::assign(statement, parts, rows);
@@ -154,11 +159,9 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> 
     for charge in &charges {
         rounding += compare(charge, precision, &mut others, &mut differences);
     }
-    differences.extend(compare_others(
-        statement,
-        others,
-        &(last_digit(precision.amount) + distance(&rounding)),
-    ));
+    let tolerance = last_digit(precision.amount) + distance(&rounding);
+    let missing_taxes = compare_taxes(statement, &mut others, &tolerance, &mut differences);
+    differences.extend(compare_others(statement, others));
     differences.sort_by_cached_key(|one| {
         (
             one.rows.is_empty(),
@@ -170,7 +173,67 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> 
     Comparison {
         differences,
         rounding,
+        missing_taxes,
     }
+}
+
+/// A bill's rows without its totals. Those name no container and no line, and have the sum of two or more rows above them.
+fn without_sums<'a>(statement: &'a Statement, bill: &'a Bill) -> impl Iterator<Item = &'a BilledRow> {
+    let (mut sum, mut count) = (whole(0), 0);
+    bill.rows.iter().filter(move |row| {
+        let is_line = || {
+            statement
+                .lines
+                .iter()
+                .any(|line| Some(&line.name) == row.line.as_ref())
+        };
+        let is_sum = count > 1
+            && row.container.is_empty()
+            && row.quantity.is_none()
+            && row.amount == sum
+            && !is_line();
+        if !is_sum {
+            sum += &row.amount;
+            count += 1;
+        }
+        !is_sum
+    })
+}
+
+/// Takes the rows of the taxes, by amount or by name, and returns the names of those that have none. A tax may differ by less than
+/// `tolerance`, because the net sum does.
+fn compare_taxes(
+    statement: &Statement,
+    rows: &mut Vec<&BilledRow>,
+    tolerance: &Exact,
+    differences: &mut Vec<Difference>,
+) -> Vec<String> {
+    let mut missing = Vec::new();
+    for tax in statement
+        .taxes
+        .iter()
+        .filter(|tax| number(&tax.amount) != whole(0))
+    {
+        if take(rows, &number(&tax.amount), tolerance) {
+            continue;
+        }
+        match rows
+            .iter()
+            .position(|row| row.line.as_ref().is_some_and(|line| line.contains(&tax.name)))
+        {
+            None => missing.push(tax.name.clone()),
+            Some(place) => {
+                let mut found = Difference::of_rows(
+                    What::Amount,
+                    &[rows.remove(place)],
+                    &format!("the statement has {}", tax.amount),
+                );
+                found.amount -= number(&tax.amount);
+                differences.push(found);
+            }
+        }
+    }
+    missing
 }
 
 /// Compares the rows of one line. Returns what rounding has added to its amount.
@@ -180,6 +243,20 @@ fn compare(
     others: &mut Vec<&BilledRow>,
     differences: &mut Vec<Difference>,
 ) -> Exact {
+    let rows = || {
+        charge
+            .accounts
+            .iter()
+            .flat_map(|account| &account.rows)
+            .chain(&charge.general)
+    };
+    // With tiers a bill may list only the units that cost something.
+    if charge.has_tiers
+        && distance(&(rows().map(|row| &row.amount).sum::<Exact>() - &charge.exact))
+            < last_digit(precision.amount)
+    {
+        return whole(0);
+    }
     let (mut rounded, mut allowed) = (whole(0), whole(0));
     for account in &charge.accounts {
         // A fee may be in a row of any name.
@@ -208,18 +285,13 @@ fn compare(
     rounded += charge.general.iter().map(|row| &row.amount).sum::<Exact>();
     allowed += last_digit(precision.amount) * whole(charge.general.len());
     if rounded != whole(0) && distance(&rounded) >= allowed {
-        let rows = charge
-            .accounts
-            .iter()
-            .flat_map(|account| &account.rows)
-            .chain(&charge.general);
         let explained = format!(
             "with its free units and tiers the line comes to {}",
             shown(&charge.amount)
         );
         differences.push(Difference {
             amount: rounded,
-            ..Difference::of_rows(What::Amount, &Vec::from_iter(rows.copied()), &explained)
+            ..Difference::of_rows(What::Amount, &Vec::from_iter(rows().copied()), &explained)
         });
         return whole(0);
     }
@@ -265,7 +337,7 @@ impl Check<'_> {
         } else {
             account.rows.clone()
         };
-        let count = whole(rows.len());
+        let count = whole(self.needed(&rows));
         let Some(quantity) = self.billed_quantity(&rows) else {
             return (
                 rest,
@@ -275,7 +347,7 @@ impl Check<'_> {
         rest -= self.check_prices(&rows) + self.check_amounts(&rows);
         let (more, tolerance) = (
             quantity - &account.quantity,
-            self.quantity_digit() * &count + self.seconds(|_| whole(1)),
+            self.quantity_digit() * whole(self.rounded(&rows)) + self.seconds(|_| whole(1)),
         );
         if more != whole(0) && distance(&more) >= tolerance {
             let what = if more > whole(0) {
@@ -291,6 +363,37 @@ impl Check<'_> {
             rest -= self.note(what, &rows, explained, more * self.price());
         }
         (rest, digit * count + tolerance * self.price())
+    }
+
+    /// How many of the rows the runs can fill. Further rows must not widen what counts as rounding.
+    fn needed(&self, rows: &[&BilledRow]) -> usize {
+        let ran: u64 = self
+            .account
+            .runs
+            .iter()
+            .filter_map(|part| part.time)
+            .map(Interval::length)
+            .sum();
+        let shortest = rows.iter().map(|row| row.time.map_or(0, Interval::length)).min();
+        let filled = shortest
+            .filter(|_| self.charge.unit.is_some())
+            .and_then(|length| ran.checked_div(length));
+        let filled = filled.and_then(|filled| usize::try_from(filled).ok());
+        filled.map_or(rows.len(), |filled| {
+            rows.len().min(filled + 2 * self.account.runs.len())
+        })
+    }
+
+    /// How many of the rows may have a rounded quantity: those that use their last digit, and one for each run.
+    fn rounded(&self, rows: &[&BilledRow]) -> usize {
+        let scale = last_digit(self.precision.quantity) * whole(10);
+        let uses_digit = |row: &&&BilledRow| {
+            row.quantity
+                .as_ref()
+                .is_some_and(|quantity| !(quantity / &scale).is_integer())
+        };
+        self.needed(rows)
+            .min(rows.iter().filter(uses_digit).count() + self.account.runs.len())
     }
 
     /// Whether all rows together bill more than the ledger gives.
@@ -333,7 +436,10 @@ impl Check<'_> {
     fn seconds(&self, weight: impl Fn(&RunPart) -> Exact) -> Exact {
         let runs = self.account.runs.iter().filter(|_| self.precision.whole_seconds);
         let each = runs.filter_map(|part| {
-            Some(&part.exact * weight(part) * whole(2_000_000_000) / whole(part.time?.length().max(1)))
+            Some(
+                &part.exact * weight(part) * whole(2_000_000_000)
+                    / whole(part.time?.length().max(part.minimum.unsigned_abs()).max(1)),
+            )
         });
         // The exact sum of many such fractions would have a huge denominator.
         each.map(|amount| round(&amount, 12, Rounding::HalfUp)).sum()
@@ -416,8 +522,8 @@ fn doubled<'a>(rows: &[&'a BilledRow], containers: usize) -> (Vec<&'a BilledRow>
     })
 }
 
-/// Compares the amounts that belong to no container. A tax may differ by less than `tolerance`, because the net sum does.
-fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>, tolerance: &Exact) -> Vec<Difference> {
+/// Compares the amounts that belong to no container.
+fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>) -> Vec<Difference> {
     let lacking = |what, line: &str, amount: Exact, explained: &str| Difference {
         line: line.to_owned(),
         amount: -amount,
@@ -438,7 +544,7 @@ fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>, tolerance: &
             ));
         }
     }
-    // A bill may leave out a fee or a tax, but not a credit that its issuer has signed.
+    // A bill may leave out a fee, but not a credit that its issuer has signed.
     for extra in &statement.extras {
         if !take(&mut rows, &number(&extra.amount), &whole(0)) && number(&extra.amount) < whole(0) {
             found.push(lacking(
@@ -448,9 +554,6 @@ fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>, tolerance: &
                 "the statement's credit is missing",
             ));
         }
-    }
-    for tax in &statement.taxes {
-        take(&mut rows, &number(&tax.amount), tolerance);
     }
     let extra = |row| {
         Difference::of_rows(

@@ -49,7 +49,7 @@ pub struct Statement {
     pub taxes: Vec<TaxAmount>,
     /// What is to be paid.
     pub total: String,
-    /// How much of the lines' amounts is for usage that the record does not prove.
+    /// How much of the lines and corrections is for usage that the record does not prove.
     pub uncertain: String,
     /// Run time that is not billed, because it was recorded too late.
     pub late: Vec<LateRun>,
@@ -145,7 +145,7 @@ pub struct TaxAmount {
     pub amount: String,
 }
 
-/// A part of a run that lies more than `late_days` before the block that first records the run.
+/// A part of a run that lies more than `late_days` before the block that first records the run, or that was reported after its period had closed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LateRun {
@@ -157,8 +157,6 @@ pub struct LateRun {
     pub since: String,
     /// When it ends.
     pub until: String,
-    /// The time of that block.
-    pub recorded: String,
 }
 
 /// A billed container that a witness has recorded otherwise, or not at all although it has watched the same host.

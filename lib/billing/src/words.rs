@@ -41,12 +41,16 @@ pub struct Note {
 impl Statement {
     /// Its period in the tariff's time zone.
     pub fn period_in_words(&self) -> String {
-        let zone = self.time_zone.as_ref().map_or("UTC", |(name, _)| name);
         format!(
-            "{} to {} {zone}",
+            "{} to {} {}",
             self.local(&self.since),
-            self.local(&self.until)
+            self.local(&self.until),
+            self.zone()
         )
+    }
+
+    fn zone(&self) -> &str {
+        self.time_zone.as_ref().map_or("UTC", |(name, _)| name)
     }
 
     /// An RFC 3339 moment in the tariff's time zone.
@@ -183,7 +187,7 @@ impl Statement {
             .any(|line| line.reasons.contains(&Why::Unconfirmed.code()))
         {
             remarks.push(
-                "A later statement corrects unconfirmed runs. `e2l collectors` shows the trouble.".to_owned(),
+                "A later statement corrects runs that are confirmed in time. `e2l collectors` shows the trouble.".to_owned(),
             );
         }
         for one in &self.corrections {
@@ -193,11 +197,11 @@ impl Statement {
             ));
         }
         let late = self.late.iter().map(|run| {
-            let [since, until, recorded] =
-                [&run.since, &run.until, &run.recorded].map(|moment| self.local(moment));
             format!(
-                "not billed: {} from {since} to {until}, because it was first recorded on {recorded:.10}",
-                run.name
+                "not billed, because it was recorded too late: {} from {} to {}",
+                run.name,
+                self.local(&run.since),
+                self.local(&run.until)
             )
         });
         remarks.extend(first_few(late, "late runs"));
@@ -212,7 +216,7 @@ impl Statement {
                 .until
                 .as_ref()
                 .map_or("sent no heartbeat yet".to_owned(), |until| {
-                    format!("reported up to {}", self.local(until))
+                    format!("reported up to {} {}", self.local(until), self.zone())
                 });
             let awaited = if reporting.is_awaited {
                 ", which is before the end"

@@ -2,8 +2,8 @@
 
 use crate::kept;
 use e2l_billing::{
-    Bill, BilledRow, Biller, Comparison, Exact, Precision, RunPart, Statement, TierPart, What, exact,
-    parse_exact, reconcile, shortened,
+    Bill, BilledRow, Biller, Comparison, Exact, Precision, RunPart, Statement, TaxAmount, TierPart, What,
+    exact, parse_exact, reconcile, shortened,
 };
 use e2l_reader::{EVENTS_CONTRACT, Interval};
 use futures::executor::block_on;
@@ -99,7 +99,11 @@ fn by_minute(rows: &mut Vec<BilledRow>) {
 #[test]
 fn an_honest_bill_has_no_difference_however_it_is_written() {
     let issued = Issued::new();
-    let ways: [(&str, Way<'_>); 7] = [
+    let ways: [(&str, Way<'_>); 8] = [
+        ("only totals", &|rows| {
+            rows.iter_mut()
+                .for_each(|row| (row.container, row.line) = (String::new(), None))
+        }),
         ("as it is", &|_| {}),
         ("a row for each minute", &by_minute),
         ("other names of lines", &|rows| {
@@ -206,6 +210,60 @@ fn each_mistake_is_one_difference_with_its_amount() {
 }
 
 #[test]
+fn neither_a_minimum_nor_many_rows_nor_floats_change_what_is_rounding() {
+    let mut issued = Issued::new();
+    let short = &mut issued.1[0][1];
+    short.time = short
+        .time
+        .map(|time| Interval::new(time.from, time.from + SECOND / 10));
+    assert_eq!(
+        issued.differences(CENTS, &|rows| set_quantity(&mut rows[1], "600")),
+        [(What::Longer, "5.4".to_owned())]
+    );
+    let one_more_minute = |rows: &mut Vec<BilledRow>| {
+        by_minute(rows);
+        rows.iter_mut().for_each(|row| row.time = None);
+        rows.extend(vec![rows[0].clone(); 2]);
+        set_quantity(rows.last_mut().unwrap(), "-50");
+    };
+    assert_eq!(
+        issued.differences(CENTS, &one_more_minute),
+        [(What::Longer, "0.1".to_owned())]
+    );
+    let floats = Precision { amount: 17, ..CENTS };
+    assert_eq!(
+        issued.differences(floats, &|rows| rows[0].amount += number("0.00000000000000003")),
+        []
+    );
+}
+
+#[test]
+fn a_total_is_no_charge_and_a_tax_is_compared_by_its_name() {
+    let mut issued = Issued::new();
+    issued.0.taxes = vec![TaxAmount {
+        name: "VAT".to_owned(),
+        percent: "10".to_owned(),
+        amount: "1.88".to_owned(),
+    }];
+    assert_eq!(issued.compare(CENTS, &|_| {}).missing_taxes, ["VAT"]);
+    let with_sums = |rows: &mut Vec<BilledRow>| {
+        for (line, amount) in [("Net", "18.81"), ("VAT, 10%", "1.98"), ("Total", "20.79")] {
+            rows.push(BilledRow {
+                container: String::new(),
+                line: Some(line.to_owned()),
+                quantity: None,
+                amount: number(amount),
+                ..rows[0].clone()
+            });
+        }
+    };
+    assert_eq!(
+        issued.differences(CENTS, &with_sums),
+        [(What::Amount, "0.1".to_owned())]
+    );
+}
+
+#[test]
 fn free_units_belong_to_the_whole_line() {
     let mut issued = Issued::new();
     let tier = |above: &str, quantity: &str, price: &str| TierPart {
@@ -231,6 +289,10 @@ fn free_units_belong_to_the_whole_line() {
         })
     };
     assert_eq!(issued.differences(CENTS, &credited), []);
+    assert_eq!(
+        issued.differences(CENTS, &|rows| set_quantity(&mut rows[0], "800")),
+        []
+    );
 }
 
 /// Comparing each row with each run takes many minutes.

@@ -304,7 +304,7 @@ fn finance_settles_bills_and_cannot_change_the_network() {
         argument: vec![0; 32],
     };
     let request =
-        e2l_ledger::SignedRequest::sign(members.digest(), 1, [1; 16], office.height() + 100, call, &books);
+        e2l_ledger::SignedRequest::sign(members.digest(), 0, [1; 16], office.height() + 100, call, &books);
     let envelope = e2l_ledger::Canonical::encode(&e2l_ledger::Envelope::Request(request));
     let refused = office.0.runtime.block_on(async {
         members

@@ -349,11 +349,13 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
                 "one side asks to exclude events: see `e2l tariff show {name}`"
             ));
         }
-        notes.extend(
-            exchange
-                .until_nano
-                .map(|until| format!("{name} bills nothing from {} UTC on", short_stamp(until))),
-        );
+        if let Some(until) = exchange.until_nano {
+            let calendar = calendar(&biller(session)?.of(&name).record().await?);
+            notes.push(format!(
+                "{name} bills nothing from {:.10} on",
+                calendar.show(until)
+            ));
+        }
         for (version, state) in (1_u32..).zip(&exchange.versions) {
             let (said, style) = match state {
                 _ if state.is_agreed => ("agreed", Style::Good),

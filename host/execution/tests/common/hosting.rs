@@ -89,6 +89,8 @@ pub struct Hosting {
     peer: Mutex<Peer>,
     /// The time of the next block.
     pub now: i64,
+    /// How many messages the actors have sent.
+    said: u8,
     /// Each collector's last batch.
     batches: BTreeMap<Host, (u64, Digest)>,
     /// The containers that run, each with the time of its last description.
@@ -118,6 +120,7 @@ impl Hosting {
             members,
             peer: Mutex::new(peer),
             now: CREATED,
+            said: 0,
             batches: BTreeMap::new(),
             running: BTreeMap::new(),
         };
@@ -149,13 +152,14 @@ impl Hosting {
             tariff: "hosting".to_owned(),
             deed,
         };
+        self.said += 1;
         let admin = if actor == "provider" {
             &self.members.admin
         } else {
             &self.members.others[1]
         };
         let said = call("billing", "say", &serde_json::to_vec(&message).unwrap());
-        self.block(Orderer::new(&self.members).request_by(admin, 0, self.height() + 10, said))
+        self.block(Orderer::new(&self.members).request_by(admin, self.said, self.height() + 10, said))
     }
 
     /// A collector records events in one block.

@@ -1,17 +1,25 @@
 //! What has become known about earlier statements. A period closes `late_days` after its end, and only an exclusion opens it again.
 
-use super::{Biller, View, billed, decimals};
+use super::{Biller, View, billed, decimals, late};
 use crate::book::scopes;
 use crate::error::BillingError;
-use crate::lines::{RunPart, amount, parts_of, priced};
-use crate::money::{fixed, whole};
+use crate::lines::{RunPart, amount, parts, parts_of, priced};
+use crate::money::{Exact, fixed, whole};
 use crate::record::Record;
-use crate::statement::Correction;
-use e2l_reader::Source;
+use crate::statement::{Correction, LateRun};
+use e2l_reader::{Gathered, Interval, Source};
 use std::collections::BTreeMap;
 
-/// A correction, and the runs whose quantity has changed.
-type Corrected = (Correction, Vec<RunPart>);
+/// What a statement says about earlier ones.
+#[derive(Default)]
+pub(super) struct Corrections {
+    /// Each correction, with the runs whose quantity has changed.
+    pub lines: Vec<(Correction, Vec<RunPart>)>,
+    /// How much of their amounts the record does not prove.
+    pub uncertain: Exact,
+    /// Run time that was reported only after its period had closed.
+    pub late: Vec<LateRun>,
+}
 
 impl<S: Source> Biller<'_, S> {
     /// The corrections of statement `number`, as of a height.
@@ -20,12 +28,13 @@ impl<S: Source> Biller<'_, S> {
         record: &Record,
         number: u32,
         height: u64,
-    ) -> Result<Vec<Corrected>, BillingError<S::Error>> {
+    ) -> Result<Corrections, BillingError<S::Error>> {
+        let mut corrections = Corrections::default();
         let Some((previous, said)) = record
             .before(number)
             .and_then(|before| record.issued(before.number))
         else {
-            return Ok(Vec::new());
+            return Ok(corrections);
         };
         let has_other_exclusions = record.exclusions_at(previous.height) != record.exclusions_at(height);
         let open_after = if has_other_exclusions {
@@ -33,50 +42,52 @@ impl<S: Source> Biller<'_, S> {
         } else {
             said.time_nano
         };
-        let mut corrections = Vec::new();
         for earlier in record.valid_before(number) {
-            corrections.extend(
-                self.changes(record, earlier, [previous.height, height], open_after)
-                    .await?,
-            );
+            self.correct(
+                record,
+                earlier,
+                ([previous.height, height], open_after),
+                &mut corrections,
+            )
+            .await?;
         }
         Ok(corrections)
     }
 
-    /// The lines of a statement that differ between two heights; none if its period has closed by `open_after`.
-    async fn changes(
+    /// Adds the lines of a statement that differ between two heights, unless its period has closed by `open_after`.
+    async fn correct(
         &self,
         record: &Record,
         number: u32,
-        heights: [u64; 2],
-        open_after: i64,
-    ) -> Result<Vec<Corrected>, BillingError<S::Error>> {
+        (heights, open_after): ([u64; 2], i64),
+        found: &mut Corrections,
+    ) -> Result<(), BillingError<S::Error>> {
         let versions = self.versions(record, number)?;
-        let Some(billed) = billed(record, self.issued(record, number)?, &versions) else {
-            return Ok(Vec::new());
-        };
-        let scopes = scopes(&versions, billed.time);
-        let Some(late) = scopes.iter().map(|scope| scope.terms.late()).max() else {
-            return Ok(Vec::new());
-        };
+        let time = billed(record, self.issued(record, number)?, &versions)
+            .map_or(Interval::new(0, 0), |billed| billed.time);
+        let scopes = scopes(&versions, time);
         // A statement that was issued after its period had closed has billed all that was known then.
         let issued_nano = record.issued(number).map_or(0, |(_, said)| said.time_nano);
-        let closed_nano = billed.time.to.saturating_add(late).max(issued_nano);
-        if closed_nano <= open_after {
-            return Ok(Vec::new());
-        }
+        let closed = scopes
+            .iter()
+            .map(|scope| time.to.saturating_add(scope.terms.late()).max(issued_nano))
+            .max();
+        let Some(closed_nano) = closed.filter(|closed| *closed > open_after) else {
+            return Ok(());
+        };
         let view = |height| View {
             closed_nano,
-            ..View::new(record, height, billed.time.from)
+            ..View::new(record, height, time.from)
         };
         let read = [
             self.read(&versions, &view(heights[0])).await?,
             self.read(&versions, &view(heights[1])).await?,
         ];
         let books = [0, 1].map(|at| self.book(&versions, &read[at], heights[at]));
-        let changes = priced(&scopes).zip(1..).filter_map(|((scope, priced), line)| {
-            let [before, now] = books.each_ref().map(|book| amount(scope, priced, book));
-            (before != now).then(|| {
+        for ((scope, priced), line) in priced(&scopes).zip(1..) {
+            let [(before, was_uncertain), (now, uncertain)] =
+                books.each_ref().map(|book| amount(scope, priced, book));
+            if before != now {
                 let correction = Correction {
                     statement: number,
                     line,
@@ -85,13 +96,28 @@ impl<S: Source> Biller<'_, S> {
                     now: fixed(&now, scope.terms.tariff.decimals()),
                     amount: fixed(&(now - before), decimals(&versions)),
                 };
-                (
+                found.lines.push((
                     correction,
                     changed(books.each_ref().map(|book| parts_of(scope, priced, book))),
-                )
-            })
-        });
-        Ok(changes.collect())
+                ));
+                found.uncertain += uncertain - was_uncertain;
+            }
+        }
+        // Only a collector that had not reported the whole period can have more.
+        if read[1]
+            .iter()
+            .flat_map(Gathered::watches)
+            .any(|(_, watch)| watch.last_word().is_some_and(|last| last < time.to))
+        {
+            let all = self
+                .read(&versions, &View::new(record, heights[1], time.from))
+                .await?;
+            let all = self.book(&versions, &all, heights[1]);
+            found.late.extend(late::after_closing(
+                [&books[1], &all].map(|book| parts(&scopes, book)),
+            ));
+        }
+        Ok(())
     }
 }
 

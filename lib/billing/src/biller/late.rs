@@ -1,9 +1,11 @@
 //! Lists the run time that a statement leaves out, because it was recorded too late.
 
 use crate::book::{Book, scopes};
+use crate::lines::RunPart;
 use crate::statement::LateRun;
 use crate::terms::Terms;
 use e2l_reader::{Interval, merged, rfc3339};
+use std::collections::BTreeMap;
 
 /// The late parts of runs within `time`, and those of earlier periods that were recorded above `previous`, the height of the statement before.
 pub fn runs(versions: &[Terms], book: &Book<'_>, time: Interval, previous: Option<u64>) -> Vec<LateRun> {
@@ -18,21 +20,56 @@ pub fn runs(versions: &[Terms], book: &Book<'_>, time: Interval, previous: Optio
                     from,
                     event.block_time_nano.saturating_sub(scope.terms.late()),
                 ))?;
-                Some((part, event.block_time_nano))
+                Some(part)
             });
             let runs = Vec::from_iter(runs);
             let lines = scope.terms.lines.iter().filter(|_| !runs.is_empty());
             let billed = merged(lines.flat_map(|line| book.billed(ran, scope, line)).collect());
-            for (part, recorded) in runs {
+            for part in runs {
                 late.extend(part.common_with(&billed).map(|part| LateRun {
                     container: ran.container.id.clone(),
                     name: ran.container.name().to_owned(),
                     since: rfc3339(part.from),
                     until: rfc3339(part.to),
-                    recorded: rfc3339(recorded),
                 }));
             }
         }
+    }
+    late
+}
+
+/// The run time that the lines of a period have with all blocks, and had not when the period closed.
+pub fn after_closing(parts: [Vec<Vec<RunPart>>; 2]) -> Vec<LateRun> {
+    let [closed, all] = parts.map(|lines| {
+        let mut times = BTreeMap::<_, (String, Vec<Interval>)>::new();
+        for part in lines.into_iter().flatten() {
+            times
+                .entry(part.container)
+                .or_insert((part.name, Vec::new()))
+                .1
+                .extend(part.time);
+        }
+        times
+    });
+    let mut late = Vec::new();
+    for (container, (name, times)) in all {
+        let known = merged(
+            closed
+                .get(&container)
+                .map(|(_, times)| times.clone())
+                .unwrap_or_default(),
+        );
+        late.extend(
+            merged(times)
+                .into_iter()
+                .flat_map(|time| time.without(&known))
+                .map(|time| LateRun {
+                    container: container.clone(),
+                    name: name.clone(),
+                    since: rfc3339(time.from),
+                    until: rfc3339(time.to),
+                }),
+        );
     }
     late
 }

@@ -54,7 +54,7 @@ impl<S: Source> Biller<'_, S> {
             let read = self.read(&versions, view).await?;
             let book = self.book(&versions, &read, record.height);
             let total: Exact = priced(&scopes)
-                .map(|(scope, line)| amount(scope, line, &book))
+                .map(|(scope, line)| amount(scope, line, &book).0)
                 .sum();
             preview.total[case] = fixed(&total, decimals(&versions));
             for recording in recordings(&read) {

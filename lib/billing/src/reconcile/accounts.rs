@@ -63,8 +63,27 @@ pub fn assign<'a>(
 ) -> (Vec<Charge<'a>>, Invented<'a>, Vec<&'a BilledRow>) {
     let names = BTreeSet::from_iter(statement.lines.iter().map(|line| line.name.as_str()));
     let named = |row: &BilledRow| names.get(row.line.as_deref()?).copied();
-    let of_containers = || rows.iter().filter(|row| !row.container.is_empty());
-    let has_lines = of_containers().next().is_none() || of_containers().any(|row| named(row).is_some());
+    let has_containers = rows.iter().any(|row| !row.container.is_empty());
+    let has_lines = rows
+        .iter()
+        .any(|row| row.container.is_empty() != has_containers && named(row).is_some());
+    let fees = statement
+        .lines
+        .iter()
+        .filter(|line| line.per == Unit::Month)
+        .map(|line| &line.amount);
+    let amounts = fees
+        .chain(statement.corrections.iter().map(|one| &one.amount))
+        .chain(statement.extras.iter().map(|one| &one.amount));
+    let amounts = BTreeSet::from_iter(
+        amounts
+            .chain(statement.taxes.iter().map(|tax| &tax.amount))
+            .map(|amount| number(amount)),
+    );
+    // In a bill without any container, all that is not one of those amounts is usage.
+    let is_usage = |row: &BilledRow| {
+        !row.container.is_empty() || named(row).is_some() || !has_containers && !amounts.contains(&row.amount)
+    };
     let mut lines: BTreeMap<&str, (Lines<'_>, Vec<&BilledRow>)> = BTreeMap::new();
     for (line, runs) in statement.lines.iter().zip(parts) {
         let name = if has_lines || line.per == Unit::Month {
@@ -77,7 +96,7 @@ pub fn assign<'a>(
     let (mut unknown, mut others) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
     for row in rows.iter().copied() {
         let name = named(row).filter(|name| lines.contains_key(name));
-        let name = name.or((!has_lines && (!row.container.is_empty() || named(row).is_some())).then_some(""));
+        let name = name.or((!has_lines && is_usage(row)).then_some(""));
         match name.and_then(|name| lines.get_mut(name)) {
             Some((_, rows)) => rows.push(row),
             None if row.container.is_empty() => others.push(row),

@@ -39,7 +39,7 @@ impl Precision {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(into = "WrittenRow", try_from = "WrittenRow")]
 pub struct BilledRow {
-    /// Its number in the file, from 1 on.
+    /// Its number in the file, as a spreadsheet shows it.
     pub row: u64,
     /// The container's id, its beginning, or its name; empty for another amount.
     pub container: String,

@@ -8,7 +8,7 @@ use crate::read_limit::ENTRY;
 use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
 use e2l_ledger::Digest;
-use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT};
+use e2l_ledger::attributes::{IMAGE_LABELS, LABELS_FROM, REFUSED_AT};
 use e2l_ledger::event::labels::{Placement, RESERVED, is_always_recorded};
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
@@ -117,7 +117,7 @@ impl Container {
         if self.described.is_empty() && event.attributes.contains_key("image") {
             self.described = Attributes::of(&event.attributes);
             self.size += self.described.size();
-        } else if event.attributes.contains_key(LABELS_FROM) {
+        } else if event.attributes.contains_key(LABELS_FROM) && !event.attributes.contains_key(IMAGE_LABELS) {
             // A label that is known keeps its value, also after the actors have dropped it: earlier days are billed by it.
             let mut all = event.attributes.clone();
             all.retain(|name, _| !is_always_recorded(name));

@@ -9,9 +9,9 @@ use e2l_ledger::event::labels::RELABEL_EVERY;
 use e2l_ledger::event::logs::Index;
 use futures::future::try_join_all;
 
-/// A container that runs at some moment is filed in a block that is at most this much older, nanoseconds. The contract files it once
-/// a day, and a collector's clock may be a day ahead.
-const FILED_WITHIN: i64 = RELABEL_EVERY + 2 * DAY;
+/// A container that runs at some moment is filed in a block that is at most this much older, nanoseconds. A collector compares at
+/// least once a day, its clock may be a day ahead, and the contract files a container once a day.
+const FILED_WITHIN: i64 = RELABEL_EVERY + 3 * DAY;
 /// Entries of a list's first page. Most lists are shorter.
 const FIRST_PAGE: u64 = 16;
 

@@ -89,7 +89,7 @@ impl BillFile {
             .split_first()
             .ok_or(("it is empty".to_owned(), "ask for a new copy"))?;
         let places = places(header, &format.columns)?;
-        let rows = Vec::from_iter((1..).zip(records).map(|(number, cells)| Cells {
+        let rows = Vec::from_iter((2..).zip(records).map(|(number, cells)| Cells {
             number,
             cells,
             places: &places,
@@ -202,12 +202,7 @@ fn places(
         match found.iter().find(|found| !found.is_empty()).map(Vec::as_slice) {
             Some([place]) => drop(places.insert(what, *place)),
             Some(_) => return Err((format!("several columns may have the {what}"), next)),
-            None if what == "amount"
-                || named.map_or(
-                    what == "container" && !header.contains(&"xdigest".to_owned()),
-                    |name| !name.is_empty(),
-                ) =>
-            {
+            None if what == "amount" || named.is_some_and(|name| !name.is_empty()) => {
                 return Err((format!("there is no column `{}` for the {what}", names[0]), next));
             }
             None => {}
@@ -218,7 +213,7 @@ fn places(
 
 /// One row of a file.
 struct Cells<'a> {
-    /// From 1 on, without the row of names.
+    /// The names of the columns are row 1.
     number: u64,
     cells: &'a [String],
     places: &'a BTreeMap<&'static str, usize>,

@@ -105,6 +105,12 @@ pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
     unread(&file, &statement)
         .iter()
         .for_each(|warning| session.warn(warning));
+    for tax in &comparison.missing_taxes {
+        session.warn(&format!(
+            "the bill has no {}: only its net sum was compared",
+            quoted(tax)
+        ));
+    }
     match comparison.differences.len() {
         0 => {
             let rows = match file.bill.rows.len() {
@@ -247,13 +253,12 @@ pub fn show(comparison: &Comparison, currency: &str, format: Format) -> CliResul
         Column::new("TOO MUCH").right(),
     ]);
     for one in found {
-        let amount = exact(&one.amount);
         table.push(vec![
             rows_in_words(&one.rows).into(),
             Cell::new(one.what.as_str(), Style::Bad),
             Cell::new(short_id(&one.container), Style::Accent),
             sanitise(&one.line).into(),
-            format!("{} {currency}", shortened(&amount, DECIMALS)).into(),
+            format!("{} {currency}", money(&one.amount)).into(),
         ]);
     }
     let listing = Listing {
@@ -270,19 +275,18 @@ pub fn show(comparison: &Comparison, currency: &str, format: Format) -> CliResul
         items: &objects(found, currency),
         table,
     };
-    listing.print(format)?;
+    if format != Format::Table || !found.is_empty() {
+        listing.print(format)?;
+    }
     if format == Format::Table {
         found.iter().try_for_each(explain)?;
     }
-    let money = |amount: &Exact| shortened(&exact(amount), DECIMALS);
     if !found.is_empty() {
-        say_wrapped(
-            Style::Dim,
-            &format!(
-                "too much in all: {} {currency}",
-                money(&found.iter().map(|one| &one.amount).sum())
-            ),
-        );
+        let sum = money(&found.iter().map(|one| &one.amount).sum());
+        let (how, sum) = sum
+            .strip_prefix('-')
+            .map_or(("much", &*sum), |sum| ("little", sum));
+        say_wrapped(Style::Dim, &format!("too {how} in all: {sum} {currency}"));
     }
     if money(&comparison.rounding) != "0" {
         say_wrapped(
@@ -294,6 +298,18 @@ pub fn show(comparison: &Comparison, currency: &str, format: Format) -> CliResul
         );
     }
     Ok(())
+}
+
+/// An amount in cents; with more decimals if it is less than one.
+fn money(amount: &Exact) -> String {
+    match shortened(&exact(amount), 2).as_str() {
+        "0" => shortened(&exact(amount), DECIMALS),
+        cents => cents
+            .split_once('.')
+            .map_or(format!("{cents}.00"), |(whole, fraction)| {
+                format!("{whole}.{fraction:0<2}")
+            }),
+    }
 }
 
 /// `3`, `3, 7`, or `3 and 29 more`.

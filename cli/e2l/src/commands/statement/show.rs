@@ -138,6 +138,10 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
 
 /// Writes the runs behind a line.
 pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
+    if parts.is_empty() && session.format() == Format::Table {
+        session.note("no run adds to this line; a monthly fee is billed by the part of the month");
+        return Ok(());
+    }
     let mut table = Table::new([
         Column::new("CONTAINER").shrink(10),
         Column::new("ID").optional(3),
@@ -163,9 +167,12 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
                     )
                 }),
         );
-        let limits_shown = limits.first().map_or_else(String::new, |(_, first)| {
-            format!("{}{first}", if limits.len() > 1 { "*" } else { "" })
-        });
+        let limits_shown = match limits.as_slice() {
+            [] => "",
+            [(_, only)] => only,
+            _ => "changed *",
+        }
+        .to_owned();
         let limits = Vec::from_iter(part.limits.iter().map(|(since, share)| {
             let (cpus, memory) = (share.filter(|share| !share.all_cpus), share.filter(|share| !share.all_memory));
             json!({ "since": rfc3339(*since), "is_known": share.is_some(), "nano_cpus": cpus.map(|share| share.nano_cpus), "memory": memory.map(|share| share.memory) })

@@ -128,7 +128,10 @@ fn facts(
     facts.extend(checkpoint.map(|known| {
         (
             "checkpoint",
-            format!("block {} is of the same network", known.height),
+            format!(
+                "block {}: the same network; only `statement show` compares chains",
+                known.height
+            ),
         )
     }));
     facts.push(("genesis", file.statement.network.to_string()));
