@@ -70,13 +70,13 @@ pub mod engine_event;
 pub mod frame;
 #[path = "../../../collector/src/gap.rs"]
 pub mod gap;
+#[path = "../../../collector/src/labels.rs"]
+pub mod labels;
 #[path = "../../../collector/src/recent.rs"]
 pub mod recent;
 #[path = "../../../collector/src/spool/record.rs"]
 pub mod record;
 #[path = "../../../chaincode/collector/src/rules.rs"]
 pub mod rules;
-#[path = "../../../collector/src/shortening.rs"]
-pub mod shortening;
 #[path = "../../../collector/src/statement.rs"]
 pub mod statement;

@@ -14,12 +14,12 @@ mod targets;
 mod truth;
 
 // Where the borrowed modules look for each other.
-use borrowed::{
-    built, entry_value, error, gap, output, recent, replace_file, shortening, source_tree, strict_json, tar,
-    toolchain,
-};
 #[cfg(test)]
-use borrowed::{proof_file, statement};
+use borrowed::proof_file;
+use borrowed::{
+    built, entry_value, error, gap, labels, output, recent, replace_file, source_tree, statement,
+    strict_json, tar, toolchain,
+};
 
 pub use seeds::{Seed, seeds};
 pub use targets::collector::{engine_event, spool};
