@@ -228,7 +228,7 @@ class Reader:
         return item() if self.tag(2) else None
 
     def member(self):
-        return self.text(), self.tag(5), self.text()
+        return self.text(), self.tag(len(ROLES)), self.text()
 
     def tag(self, count):
         tag = self.u8()

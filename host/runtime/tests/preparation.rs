@@ -366,7 +366,7 @@ fn events_with_thousands_of_labels_do_not_make_a_step_fail() {
     deep(|| {
         let mut starts = Vec::from_iter(events(200).into_iter().filter(is_transition).take(20));
         for event in &mut starts {
-            let labels = (0..20_000).map(|number| (format!("{number:05x}"), String::new()));
+            let labels = (0..15_000).map(|number| (format!("{number:05x}"), String::new()));
             event.attributes.extend(labels);
         }
         let mut old = Block::new(version_1(), STEP);

@@ -299,17 +299,30 @@ impl<'a, S: Source> Biller<'a, S> {
             events: count_events(recordings.iter().copied(), &sums),
             lines: sums.into_iter().map(|sum| sum.line).collect(),
             excluded: view.excluded,
-            reporting: Words::of(&read, &versions).reporting(billed.time.to),
+            reporting: Words::of(read.iter().flat_map(Gathered::watches), &versions)
+                .reporting(billed.time.to),
         })
     }
 
-    /// Up to when all collectors have reported that matter.
+    /// Up to when the collectors of the customer's containers have reported. Without such containers, all whose recordings count.
     async fn reported(&self, versions: &[Terms], view: &View) -> Result<i64, BillingError<S::Error>> {
         let read = self.read(versions, view).await?;
-        let reported = Words::of(&read, versions).all();
+        let mut reported = Words::of(read.iter().flat_map(Gathered::watches), versions).all();
+        if let Some(newest) = versions.last().filter(|_| read.iter().all(Gathered::is_empty)) {
+            let watches = self
+                .gatherer(view)
+                .watches_of(&newest.tariff.recorded_by)
+                .await
+                .map_err(BillingError::Source)?;
+            reported = Words::of(
+                watches.iter().map(|(collector, watch)| (collector, &**watch)),
+                versions,
+            )
+            .all();
+        }
         reported.ok_or_else(|| {
             BillingError::Question(format!(
-                "no collector has recorded both a recent container of tariff {} and a heartbeat, so it is not known how far they have reported: name the end with --month or --until",
+                "no collector of tariff {} has sent a heartbeat, so it is not known how far they have reported: name the end with --month or --until",
                 self.name
             ))
         })

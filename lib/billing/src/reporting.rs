@@ -2,7 +2,7 @@
 
 use crate::statement::Reporting;
 use crate::terms::Terms;
-use e2l_reader::{DAY, Gathered, Recorder, rfc3339};
+use e2l_reader::{DAY, Recorder, Watch, rfc3339};
 use std::collections::BTreeMap;
 
 /// When each collector whose recordings count has reported last. A collector that is a day or more behind the newest report is not waited for: it may
@@ -15,8 +15,7 @@ pub struct Words<'a> {
 }
 
 impl<'a> Words<'a> {
-    pub fn of(read: &'a [Gathered], versions: &[Terms]) -> Self {
-        let all = read.iter().flat_map(Gathered::watches);
+    pub fn of(all: impl Iterator<Item = (&'a Recorder, &'a Watch)>, versions: &[Terms]) -> Self {
         let counts = |recorder: &Recorder| {
             let mut counting = versions.iter().map(|terms| &terms.tariff.recorded_by);
             counting.any(|recorded_by| recorder.is(recorded_by))

@@ -218,7 +218,7 @@ class Code(Int):
         return v
 
 
-ROLE = Enum(*[NONE] * 5)
+ROLE = Enum(*[NONE] * len(ROLES))
 MEMBER = Struct(("actor", STR), ("role", ROLE), ("name", STR))
 SIGNATURE = Struct(("certificate", DIGEST), ("algorithm", Enum(NONE, NONE)), ("bytes", Fixed(64)))
 CALL = Struct(("chaincode", STR), ("function", STR), ("argument", BYTES))

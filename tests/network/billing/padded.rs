@@ -143,21 +143,6 @@ fn a_proposed_version_does_not_hide_that_two_tariffs_bill_the_same() {
 
 #[test]
 #[ignore = "long"]
-fn a_tariff_that_could_never_find_its_container_is_refused() {
-    let office = Office::set(&[], Scene::set());
-    let file = office.file(
-        "tariff.toml",
-        &TARIFF.replace("project=shop", "container=default/web"),
-    );
-    office.is_refused(
-        "provider",
-        &["tariff", "propose", file.to_str().unwrap()],
-        "would bill nothing",
-    );
-}
-
-#[test]
-#[ignore = "long"]
 fn a_line_that_the_issuer_has_not_counted_can_be_disputed() {
     let office = false_statement();
     let dispute = |line| {
@@ -214,11 +199,14 @@ async fn lists_read_a_padded_tariff_only_once_and_only_if_it_is_agreed() {
 
 #[test]
 #[ignore = "long"]
-fn an_issuer_is_warned_of_a_label_that_padding_can_push_out() {
+fn a_line_cannot_select_by_a_label_that_is_not_recorded() {
     let office = Office::set(&[], Scene::set());
     let tariff = office.file("tariff.toml", &format!("{TARIFF}of = \"label:gpu=yes\""));
-    let said = office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
-    assert!(said.contains("`gpu` is not in the genesis"), "{said}");
+    office.is_refused(
+        "provider",
+        &["tariff", "propose", tariff.to_str().unwrap()],
+        "have not agreed on the label `gpu`",
+    );
 }
 
 #[test]

@@ -20,16 +20,20 @@ fn next(office: &mut Office, command: &str) -> Value {
         .take()
 }
 
-/// Another collector of the provider says that `web` has never run. Returns the height of that.
-fn contradict(scene: &Scene) -> u64 {
+/// Another collector of the provider invents a run within the billed time. Returns the height of that.
+fn invent(scene: &Scene) -> u64 {
     let members = Members::of(&scene.network).unwrap();
     let mut thief = TestCollector::issued(&scene.network, &members, "provider", "stolen").unwrap();
     let heartbeat = |ago| Event {
         actor_id: thief.member().to_string(),
         ..scene.word("heartbeat", ago, &[])
     };
-    let created = scene.life("web", 3600, 1800, &[PROJECT]).remove(0);
-    let events = vec![heartbeat(7200), created, heartbeat(0)];
+    let events = [
+        vec![heartbeat(7200)],
+        scene.life("invented", 3600, 1800, &[PROJECT]),
+        vec![heartbeat(0)],
+    ]
+    .concat();
     let done = scene.runtime.block_on(thief.submit(events)).unwrap();
     scene.network.wait_until_final(done.height);
     done.height
@@ -37,7 +41,7 @@ fn contradict(scene: &Scene) -> u64 {
 
 #[test]
 #[ignore = "long"]
-fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
+fn both_sides_can_exclude_what_a_thief_has_invented() {
     let scene = Scene::set();
     let mut office = Office::set(
         &[
@@ -51,7 +55,7 @@ fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
     office.does("user", &["statement", "accept", "provider/shop/1"]);
     office.0.now = now_nano();
     office.record(Vec::new());
-    let height = contradict(&office.0).to_string();
+    let height = invent(&office.0).to_string();
 
     let exclude = ["tariff", "exclude", "provider/shop", "provider/stolen", &height];
     office.is_refused("developer", &exclude, "only provider and user");
@@ -60,15 +64,14 @@ fn both_sides_can_exclude_what_a_thief_has_said_about_another_host() {
         .0
         .network
         .json("user", &[&exclude[..], &["--dry-run"]].concat());
-    assert_eq!(costs[0]["without"], "18.105");
-    assert_ne!(costs[0]["with"], "18.105");
-    // One side's wish changes nothing, so this statement refunds the first one.
-    let refund = office
+    assert_eq!([&costs[0]["with"], &costs[0]["without"]], ["18.105", "0"]);
+    // One side's wish changes nothing, so this statement bills the run.
+    let billed = office
         .0
         .network
         .json("provider", &["statement", "issue", "--allow-unexcluded"])["statement"]
         .take();
-    let refunded = refund["total"].as_str().unwrap().strip_prefix('-').unwrap();
+    let refunded = format!("-{}", billed["total"].as_str().unwrap());
 
     office.does("user", &exclude);
     assert_eq!(next(&mut office, "issue")["total"], refunded);

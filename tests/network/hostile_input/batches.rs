@@ -341,7 +341,7 @@ fn requests(cases: &mut Cases, admin: &Arc<Identity>) {
         "a collector's request",
         by_collector,
         Forbidden,
-        "only admins submit requests",
+        "only admins and finance submit requests",
     );
     let by_admin = sign(network, 100, admin);
     let names = "as its sender, its certificate is that of";

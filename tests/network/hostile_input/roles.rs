@@ -9,50 +9,38 @@ use e2l_ledger::{Role, Signer};
 use e2l_tests::{Network, TestCollector, event};
 use tonic::Code;
 
-const EVERY_ROLE: [Role; 5] = [
+const EVERY_ROLE: [Role; 6] = [
     Role::Peer,
     Role::Collector,
     Role::Admin,
+    Role::Finance,
     Role::Client,
     Role::Auditor,
 ];
-const READERS: &str = "only clients, admins, auditors and peers may read the ledger";
+const READERS: &str = "only clients, admins, finance, auditors and peers may read the ledger";
+const READING_ROLES: [Role; 5] = [
+    Role::Client,
+    Role::Admin,
+    Role::Finance,
+    Role::Auditor,
+    Role::Peer,
+];
 const PEERS: &str = "only the network's peers may call this";
 
 /// Method, roles that may call it, what the others are told.
 const METHODS: [(&str, &[Role], &str); 12] = [
     (
         "Ledger/Submit",
-        &[Role::Collector, Role::Admin],
-        "only collectors and admins may submit",
+        &[Role::Collector, Role::Admin, Role::Finance],
+        "only collectors, admins and finance may submit",
     ),
     ("Ledger/SenderHead", &EVERY_ROLE, ""),
     ("Ledger/Status", &EVERY_ROLE, ""),
-    (
-        "Ledger/Events",
-        &[Role::Client, Role::Admin, Role::Auditor, Role::Peer],
-        READERS,
-    ),
-    (
-        "Ledger/Query",
-        &[Role::Client, Role::Admin, Role::Auditor, Role::Peer],
-        READERS,
-    ),
-    (
-        "Ledger/GetBlock",
-        &[Role::Client, Role::Admin, Role::Auditor, Role::Peer],
-        READERS,
-    ),
-    (
-        "Ledger/Chaincodes",
-        &[Role::Client, Role::Admin, Role::Auditor, Role::Peer],
-        READERS,
-    ),
-    (
-        "Ledger/GetState",
-        &[Role::Client, Role::Admin, Role::Auditor, Role::Peer],
-        READERS,
-    ),
+    ("Ledger/Events", &READING_ROLES, READERS),
+    ("Ledger/Query", &READING_ROLES, READERS),
+    ("Ledger/GetBlock", &READING_ROLES, READERS),
+    ("Ledger/Chaincodes", &READING_ROLES, READERS),
+    ("Ledger/GetState", &READING_ROLES, READERS),
     ("Peering/Raft", &[Role::Peer], PEERS),
     ("Peering/Forward", &[Role::Peer], PEERS),
     ("Peering/Announce", &[Role::Peer], PEERS),
@@ -133,7 +121,7 @@ async fn votes_and_envelopes_of_those_who_may_not_bring_them_are_not_looked_at()
             reply.is(
                 &what,
                 Code::PermissionDenied,
-                "only collectors and admins may submit",
+                "only collectors, admins and finance may submit",
             );
             stage.is_unmoved(&what).await;
         }

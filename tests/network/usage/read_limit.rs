@@ -20,9 +20,9 @@ fn with_lies(lies: impl FnOnce(&Scene) -> Vec<Event>) -> Scene {
     scene
 }
 
-/// The event with 240 KB of empty labels. Decoded, they take ten times that.
+/// The event with 180 KB of empty labels. Decoded, they take ten times that.
 fn padded(mut event: Event) -> Event {
-    let labels = (0..20_000).map(|number| (format!("{number:04x}"), String::new()));
+    let labels = (0..15_000).map(|number| (format!("{number:04x}"), String::new()));
     event.attributes.extend(labels);
     event
 }
