@@ -38,7 +38,7 @@ fn a_label_is_dropped_only_on_purpose_and_its_statements_stay_valid() {
     assert!(
         office
             .does("user", &["proposal", "show", id.trim()])
-            .contains("never select by tenant")
+            .contains("select by tenant would bill nothing")
     );
     for actor in ["provider", "developer"] {
         on_purpose(actor, &["proposal", "approve", id.trim()]);

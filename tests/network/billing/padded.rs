@@ -215,7 +215,7 @@ fn an_issuer_undoes_the_deeds_of_a_thief_who_has_used_up_its_limit() {
     let office = agreed_tariff();
     let free = TARIFF
         .replace("version = 1", "version = 2")
-        .replace("2026-01-01", "2999-01-01");
+        .replace("2026-01-01", "2200-01-01");
     office.does(
         "provider",
         &[

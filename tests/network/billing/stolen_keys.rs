@@ -139,7 +139,8 @@ fn an_exclusion_keeps_the_collectors_other_events_and_binds_the_issuer() {
 /// An office with one true run, and then one invented run. Returns the height of the second.
 fn office_with_invented_run() -> (Office, String) {
     let scene = Scene::set();
-    let invented = scene.life("invented", 3600, 100, &[PROJECT]);
+    let padding = "x".repeat(40_000);
+    let invented = scene.life("invented", 3600, 100, &[PROJECT, ("padding", &padding)]);
     let mut office = Office::set(&[scene.life("web", 3600, 1800, &[PROJECT])], scene);
     office.agree_on(TARIFF);
     let first = office.height() + 1;
@@ -195,11 +196,12 @@ fn events_that_are_too_large_to_read_can_be_excluded() {
         "provider",
         &heights,
         "--read-limit",
-        "1KiB",
+        "32KiB",
     ];
     for actor in ["provider", "user"] {
         let refused = office.0.network.e2l(actor, &exclude);
         assert_eq!(refused.status.code(), Some(3), "{}", said(&refused));
+        assert!(said(&refused).contains("--no-preview"), "{}", said(&refused));
         office.does(actor, &[&exclude[..], &["--no-preview"]].concat());
     }
     let draft = office.0.network.json("user", &["statement", "draft"]);

@@ -121,7 +121,7 @@ fn a_swarm_label_does_not_load_a_whole_history() {
         &scene,
         LIMIT,
         "events -n 1 -o json",
-        (0, &["unconfirmed", "not compared"]),
+        (3, &["4 MiB", "--read-limit"]),
     );
     expect(&scene, "64MiB", "events -n 1 -o json", (0, &["contradicted"]));
 }

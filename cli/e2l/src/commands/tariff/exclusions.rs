@@ -61,7 +61,9 @@ pub async fn exclude(
         )
     })?;
     if is_previewed {
-        preview(session, &biller, &record, &exclusion).await?;
+        preview(session, &biller, &record, &exclusion)
+            .await
+            .map_err(|error| error.and_next("nothing was sent; --no-preview excludes the events unseen"))?;
     }
     let record = if is_dry_run {
         session.note("dry run: nothing was sent");
