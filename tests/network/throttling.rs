@@ -23,10 +23,10 @@ fn wait_for_stat(network: &Network, name: &str, least: u64) {
 }
 
 /// Starts a container with 200 KB of labels.
-fn run_padded(engine: &PrivateEngine, options: &[&str]) -> String {
+fn run_padded(engine: &PrivateEngine) -> String {
     let [a, b] = ["a", "b"].map(|name| format!("--label={name}={}", "x".repeat(100_000)));
     let run = ["run", "-d", "--network=none", "--label=customer=noisy", &a, &b];
-    engine.run(&[&run, options, &[engine.image(), "/bin/sleep", "300"]].concat())
+    engine.run(&[&run[..], &[engine.image(), "/bin/sleep", "300"]].concat())
 }
 
 /// Runs an ordinary container to its end, and removes it.
@@ -84,7 +84,10 @@ async fn a_flood_is_throttled_when_another_host_has_used_half_of_the_quota() {
     let _collector = start_collector(&network, &engine);
     wait_for_stat(&network, "quota_used_percent", 51);
 
-    let noisy = run_padded(&engine, &["--health-cmd=/bin/sleep 0", "--health-interval=1ms"]);
+    let noisy = run_padded(&engine);
+    for _ in 0..80 {
+        engine.run(&["exec", &noisy, "/bin/sleep", "0"]);
+    }
     let quiet = run_quiet(&engine);
     wait_for_stat(&network, "skipped", 30);
     engine.run(&["rm", "-f", &noisy]);
@@ -119,8 +122,8 @@ fn a_flood_while_the_peers_are_away_loses_no_event_of_another_container() {
         .iter()
         .for_each(|actor| network.kill_peer(actor));
 
-    // These are 40 MB of events, for a spool of 32 MiB.
-    let noisy = run_padded(&engine, &[]);
+    // With their labels these would be 40 MB of events, for a spool of 32 MiB.
+    let noisy = run_padded(&engine);
     engine.rename_again_and_again(&noisy, 200);
     let quiet = run_quiet(&engine);
 
