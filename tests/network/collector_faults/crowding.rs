@@ -98,13 +98,13 @@ fn a_backlog_that_is_larger_than_the_disk_drains_when_the_ledger_goes_on() {
     let _disk = SmallDisk::mount(&network.collector_home(1).join("spool")).unwrap();
     let _collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
     wait_for_log(&network, "submitting");
-    let labels = Vec::from_iter(agreed.iter().map(|label| format!("{label}={}", "x".repeat(3300))));
+    let labels = Vec::from_iter(agreed.iter().map(|label| format!("{label}={}", "x".repeat(500))));
     let id = create(&engine, &Vec::from_iter(labels.iter().map(String::as_str)));
     first_event(&network, &id);
     for actor in Network::actors() {
         network.stop_peer(actor);
     }
-    engine.rename_again_and_again(&id, 500);
+    engine.rename_again_and_again(&id, 2500);
     wait_for_log(&network, "is full");
     network.start_peers();
     wait_for_log(&network, "has room again");
