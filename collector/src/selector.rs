@@ -14,7 +14,7 @@ const MAX_BYTES: usize = 512;
 pub struct Selector(Vec<Filter>);
 
 impl Selector {
-    /// Whether it leaves any container out.
+    /// Whether the selector has a filter. Without one, it selects every container.
     pub fn is_limited(&self) -> bool {
         !self.0.is_empty()
     }

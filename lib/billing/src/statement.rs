@@ -47,7 +47,7 @@ pub struct Statement {
     pub net: String,
     /// The tariff's taxes on that sum.
     pub taxes: Vec<TaxAmount>,
-    /// What is to be paid.
+    /// The amount due with taxes, as a decimal in the currency of the tariff.
     pub total: String,
     /// How much of the lines and corrections is for usage that the record does not prove.
     pub uncertain: String,

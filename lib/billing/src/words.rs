@@ -25,7 +25,7 @@ pub struct Row {
     pub per: &'static str,
     /// Price of one unit.
     pub price: String,
-    /// What is to be paid.
+    /// The amount charged, as a decimal.
     pub amount: String,
 }
 

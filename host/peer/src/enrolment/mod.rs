@@ -84,7 +84,7 @@ impl Enrolment {
     /// Ends the one token whose hexadecimal id begins so.
     ///
     /// # Errors
-    /// There is none or several, or the change cannot be saved.
+    /// `id` matches no token or several, or the register cannot be saved.
     pub fn withdraw(&self, id: &str) -> Result<(Digest, TokenRecord), Refusal> {
         self.change(|register| register.withdraw(id))
     }

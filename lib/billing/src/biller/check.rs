@@ -12,7 +12,7 @@ use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_reader::{End, Interval, Key, Source};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a check of a tariff has found.
+/// The result of checking a tariff against the recorded usage.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Findings {
     /// The names of the lines that match no container.

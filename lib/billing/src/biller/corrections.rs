@@ -1,4 +1,4 @@
-//! What has become known about earlier statements. A period closes `late_days` after its end, and only an exclusion opens it again.
+//! Corrections of earlier statements. A period closes `late_days` after its end, and only an exclusion opens it again.
 
 use super::{Biller, View, billed, decimals, late};
 use crate::book::scopes;

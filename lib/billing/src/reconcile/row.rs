@@ -51,7 +51,7 @@ pub struct BilledRow {
     pub quantity: Option<Exact>,
     /// Price of a unit.
     pub price: Option<Exact>,
-    /// What is to be paid.
+    /// The amount that the row charges.
     pub amount: Exact,
 }
 

@@ -169,7 +169,7 @@ impl Filter {
         }
     }
 
-    /// Whether a container with these attributes is one of them. Always false for the keys `container` and `host`.
+    /// Whether this filter selects a container with these attributes. Always false for the keys `container` and `host`.
     pub fn matches<'a>(&self, attribute: impl Fn(&str) -> Option<&'a str>) -> bool {
         let value = self.value.as_str();
         match &self.key {

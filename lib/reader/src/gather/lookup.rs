@@ -25,7 +25,7 @@ pub struct Match {
     pub time_nano: i64,
 }
 
-/// What a text leads to. Both lists have the newest match first.
+/// The matches of a name or an id prefix. Both lists have the newest match first.
 #[derive(Debug, Default)]
 pub struct Lookup {
     /// The objects whose id begins with the text.
