@@ -45,10 +45,11 @@ mkdir -p "$out"
 # A trial network has the contracts that the program brings, under their digests.
 env -u E2L_CHAINCODE "$bin/e2l" network init "$work/trial" --actors a >/dev/null 2>&1
 python3 scripts/components.py "$work/trial/actors/a/peer" "$out"
+"$bin/e2l" verify-page >"$out/verify.html"
 cp -r deploy/{compose,swarm,prometheus} "$out/"
 rm "$out"/*/README.md
 mkdir -p "$tree/share/e2l"
-cp -r "$out"/{contracts,prometheus,sbom.cdx.json} LICENSE CHANGELOG.md "$tree/share/e2l/"
+cp -r "$out"/{contracts,prometheus,sbom.cdx.json,verify.html} LICENSE CHANGELOG.md "$tree/share/e2l/"
 tar -C "$work" --sort=name --owner=0 --group=0 --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
     gzip -n >"$out/$name-linux-$architecture.tar.gz" &
 archiving=$!

@@ -16,8 +16,8 @@ use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name
 use crate::renewal::{Reason, Renewal};
 use crate::saved_changes::SavedChanges;
 use crate::source::{
-    Alive, ContainerdSource, DockerSource, EngineOptions, Given, ReplaySource, Resume, Source, SourceError,
-    SourceSpec, SyntheticSource,
+    Alive, ContainerdSource, DockerSource, EngineOptions, Given, ReplaySource, Resume, SampleSource, Source,
+    SourceError, SourceSpec, SyntheticSource,
 };
 use crate::spool::{BatchLimits, Directory, Opening, Owner, Spool, Verdict};
 use crate::stats::SharedStats;
@@ -540,6 +540,7 @@ pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Bo
             Box::new(ContainerdSource::new(socket, selection, engine, stats.clone()))
         }
         SourceSpec::Replay(path) => Box::new(ReplaySource::new(path, options.replay_pace)),
+        SourceSpec::Sample(first_day) => Box::new(SampleSource::new(*first_day)),
         SourceSpec::Synthetic => Box::new(SyntheticSource::new(options.synthetic.clone(), stats.clone())),
     }
 }

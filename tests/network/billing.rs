@@ -139,7 +139,7 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
         &["statement", "issue", "--add", "Credit=-1.00", "--out", out],
     );
     // 1,800 s and a minute; two starts, whose 0.21 is exact; less the credit.
-    for part in ["18.60", "0.21", "(not from the ledger) Credit", "17.81"] {
+    for part in ["18.60", "0.21", "Credit (added by the issuer)", "17.81"] {
         assert!(issued.contains(part), "no `{part}` in {issued}");
     }
 
@@ -253,7 +253,7 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     office.does("provider", &["statement", "cancel", "provider/shop/2"]);
     let show = ["statement", "show", "provider/shop/2", "--out", out];
     office.does("user", &show);
-    office.is_refused("user", &verify, "provider/admin/admin has taken it back");
+    office.is_refused("user", &verify, "provider/admin/admin has cancelled it");
 }
 
 /// Every change of what a statement says is noticed, whoever signs it.

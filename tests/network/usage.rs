@@ -138,11 +138,7 @@ fn what_ran_is_added_up_by_what_it_belongs_to() {
         // Before the period.
         scene.life("old", 30_000, 20_000, &[("team", "red")]),
     ];
-    let done = scene
-        .runtime
-        .block_on(scene.provider.submit(events.concat()))
-        .unwrap();
-    assert!(done.codes.iter().all(|code| *code == 0), "{:?}", done.codes);
+    scene.record(&events.concat());
 
     assert_eq!(scene.seconds(&[]), of(&[("shop", "2700"), ("-", "10")]));
     assert_eq!(
@@ -207,8 +203,9 @@ fn two_recordings_of_one_container_are_not_added_up() {
         scene.life("web", 1000, 400, &[]),
         scene.life("web", 1000, 500, &[]),
     );
-    scene.runtime.block_on(scene.provider.submit(first)).unwrap();
-    scene.runtime.block_on(scene.user.submit(second)).unwrap();
+    scene.record(&first);
+    let done = scene.runtime.block_on(scene.user.submit(second)).unwrap();
+    scene.network.wait_until_final(done.height);
     let both = scene
         .network
         .json("developer", &["usage", "--since", "3h", "--by", "container"]);
@@ -260,20 +257,17 @@ fn other_tools_get_the_same_totals_from_an_export() {
         scene.life("web", 400_000, 100_000, &[]),
         scene.life("db", 50_000, 49_000, &[]),
     ];
-    scene
-        .runtime
-        .block_on(scene.provider.submit(events.concat()))
-        .unwrap();
+    scene.record(&events.concat());
     let out = scene.network.root().join("export");
     let directory = out.to_str().unwrap();
-    let export = |what: &str, format: &str| {
+    let export = |scene: &Scene, what: &str, format: &str| {
         let done = scene
             .network
             .e2l("user", &["export", what, "--format", format, "--out", directory]);
         assert!(done.status.success(), "{}", said(&done));
         said(&done)
     };
-    let first = export("usage", "parquet");
+    let first = export(&scene, "usage", "parquet");
     assert!(!first.contains(" 0 of them new"), "{first}");
     let (code, totals) = run_python("totals.py", &[&out]);
     assert_eq!(code, Some(0), "{totals}");
@@ -287,19 +281,19 @@ fn other_tools_get_the_same_totals_from_an_export() {
         ),
         "{totals}"
     );
-    let again = export("usage", "parquet");
+    let again = export(&scene, "usage", "parquet");
     assert!(again.contains(" 0 of them new or changed"), "{again}");
 
     // A late event changes days that were exported before, also those on which it is not filed.
     let late = scene.life("worker", 400_000, 100_000, &[]);
-    scene.runtime.block_on(scene.provider.submit(late)).unwrap();
-    export("usage", "parquet");
+    scene.record(&late);
+    export(&scene, "usage", "parquet");
     let (_, totals) = run_python("totals.py", &[&out]);
     assert!(totals.contains(r#""worker", "300000.000000000""#), "{totals}");
 
     let since_1970 = scene.life("no-clock", scene.now / SECOND - 1, 10, &[]);
-    scene.runtime.block_on(scene.provider.submit(since_1970)).unwrap();
-    export("usage", "parquet");
+    scene.record(&since_1970);
+    export(&scene, "usage", "parquet");
     assert!(!out.join("usage/year=1971").exists());
 
     let (manifest, genesis) = (
@@ -326,7 +320,7 @@ fn other_tools_get_the_same_totals_from_an_export() {
     assert_eq!(verify().status.code(), Some(1), "{}", said(&verify()));
 
     for (what, format) in [("events", "csv"), ("runs", "jsonl")] {
-        export(what, format);
+        export(&scene, what, format);
     }
     let other = scene
         .network
@@ -338,7 +332,7 @@ fn other_tools_get_the_same_totals_from_an_export() {
 fn what_makes_no_sense_gets_a_clear_sentence() {
     let mut scene = Scene::set();
     let life = scene.life("web", 100, 50, &[]);
-    scene.runtime.block_on(scene.provider.submit(life)).unwrap();
+    scene.record(&life);
     let cases: [(&[&str], i32, &str); 9] = [
         (&["--recorded-by", "provider/col"], 1, "has recorded nothing"),
         (&["--month", "2026-13"], 2, "is not a month"),

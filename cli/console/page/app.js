@@ -1,6 +1,7 @@
 // Shows the view of the page's address, and tells its cards when the ledger has grown.
 import * as bills from "./bills.js";
 import * as container from "./container.js";
+import * as cost from "./cost.js";
 import { h, heading, nodes } from "./draw.js";
 import * as find from "./find.js";
 import { KEYED } from "./key.js";
@@ -11,7 +12,7 @@ import * as services from "./services.js";
 import { isLocal, setLocal, zone } from "./time.js";
 import * as usage from "./usage.js";
 
-const VIEWS = { services, container, usage, bills, ledger: ledgerView, find };
+const VIEWS = { cost, services, container, usage, bills, ledger: ledgerView, find };
 const [view, news, search, zoneButton] = ["view", "news", "search", "zone"].map((id) => document.getElementById(id));
 // Ends the readings of the view that is shown.
 let shown = new AbortController();
@@ -45,9 +46,10 @@ function show() {
   document.title = `${view.querySelector("h1").textContent} - event2ledger`;
 }
 
-// Replaces the view by advice if the console refuses this browser's key.
+// Says whose console this is. If it refuses this browser's key, the view is replaced by advice.
 async function checkKey() {
-  const answer = await fetch(`${KEYED}/genesis.json`, { method: "HEAD" }).catch(() => null);
+  const answer = await fetch(`${KEYED}/trusted.json`).catch(() => null);
+  if (answer?.ok) document.getElementById("viewer").replaceChildren("Viewing as ", h("b", {}, (await answer.json()).at(-1)));
   if (answer?.status !== 403) return;
   shown.abort();
   news.hidden = true;
@@ -95,3 +97,4 @@ addEventListener("popstate", show);
 document.addEventListener("visibilitychange", follow);
 show();
 follow();
+checkKey();

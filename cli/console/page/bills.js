@@ -1,5 +1,6 @@
 // Tariffs, and statements that this page computes again from the ledger.
-import { command, containerLink, count, facts, folded, h, heading, link, name, note, numbers, quote, table, transactionLink } from "./draw.js";
+import { command, containerLink, count, facts, folded, h, heading, link, name, note, numbers, quote, share, table, transactionLink } from "./draw.js";
+import { KEYED } from "./key.js";
 import { panel } from "./panel.js";
 import { ask } from "./reader.js";
 import { stamp, zone } from "./time.js";
@@ -7,32 +8,15 @@ import { stamp, zone } from "./time.js";
 const RUNS_SHOWN = 2000;
 const events = ({ recorded_by, first, last }) => ["the events of ", name(recorded_by), first === last ? ` at height ${first}` : ` at heights ${first}-${last}`];
 const excluded = (exclusion) => h("p", {}, "Both sides have excluded ", events(exclusion), ".");
-const DEEDS = {
-  propose: ({ version }) => `proposed version ${version}`,
-  agree: ({ version }) => `agreed to version ${version}`,
-  decline: ({ version }) => `declined version ${version}`,
-  retract: ({ version }) => `retracted version ${version}`,
-  end: ({ until_nano }) => `ended the tariff from ${stamp(until_nano / 1e6)} on`,
-  exclude: (exclusion) => ["asked to exclude ", events(exclusion)],
-  include: (exclusion) => ["took back the exclusion of ", events(exclusion)],
-  issue: ({ number }) => `issued statement ${number}`,
-  cancel: ({ statement }) => `cancelled statement ${statement}`,
-  accept: ({ statement }) => `accepted statement ${statement}`,
-  dispute: ({ statement, line, reason }) => [`disputed line ${line} of statement ${statement}: `, quote(reason)],
-  answer: ({ statement, line, text }) => [`answered on line ${line} of statement ${statement}: `, quote(text)],
-  withdraw: ({ statement, line }) => `withdrew the objection to line ${line} of statement ${statement}`,
-};
+const STATE_CLASSES = { disputed: "bad", answered: "warn", cancelled: "warn" };
 
-function state({ accepted, disputed, cancelled }) {
-  if (cancelled) return h("span", { class: "warn" }, "cancelled");
-  if (disputed.length) return h("span", { class: "bad" }, `line ${disputed.join(", ")} disputed`);
-  return accepted ? "accepted" : "issued";
-}
+// `text` is a state as `e2l statement list` has it, such as "disputed: line 2".
+export const state = (text) => h("span", { class: STATE_CLASSES[text.split(":")[0]] }, text);
+export const quantity = (row) => [row.quantity, row.per && h("span", { class: "soft" }, ` ${row.per}${row.quantity === "1" ? "" : "s"}`)];
 
 const exchange = (said) => table([
   [`Time (${zone()})`, (one) => stamp(one.time), "minor"],
-  ["Actor", (one) => one.by],
-  ["What", (one) => Object.entries(one.deed).map(([kind, fields]) => DEEDS[kind](fields)), "wraps"],
+  ["What", (one) => quote(`${one.by} ${one.words}`), "wraps"],
   ["Transaction", (one) => transactionLink(one.tx_id), "minor"],
 ], said);
 
@@ -67,14 +51,14 @@ function tariff(one) {
       ["Statement", ({ number }) => link(`/bills/${one.tariff}/${number}`, `${one.tariff}/${number}`)],
       ["State", (row) => [state(row.state), row.corrected_by && `, corrected by statement ${row.corrected_by}`]],
       [`Until (${zone()})`, (row) => stamp(row.until), "minor"],
-      ["Its issuer asks for", (row) => [name(row.total), ` ${one.currency}`], "right"],
-    ], one.statements, "No statement was issued yet."),
+      ["Total", (row) => [name(row.total), ` ${one.currency}`], "right"],
+    ], one.statements, ["No statement was issued yet. Its issuer runs ", h("code", {}, `e2l statement issue ${one.tariff}`), "."]),
     versions.map((terms) => prices(terms, terms.version === one.agreed)),
     one.open && command(`e2l tariff agree ${one.tariff} --version ${one.open}`),
     one.until && note(`It bills nothing from ${stamp(one.until)} ${zone()} on.`),
     one.excluded.map(excluded),
     one.requested.map(([exclusion, awaited]) => h("p", { class: "warn" }, name(awaited), " is asked to exclude ", events(exclusion), ".")),
-    folded("Everything that was said", () => exchange(one.said)));
+    folded("History", () => exchange(one.said)));
 }
 
 function tariffs({ tariffs, is_deployed }) {
@@ -83,45 +67,84 @@ function tariffs({ tariffs, is_deployed }) {
   return [tariffs.map(tariff), note("Open a statement to have its total computed from the ledger.")];
 }
 
-const runsOf = (runs) => [
-  table([
-    ["Container", (run) => containerLink(run.container, run.name)],
-    [`From (${zone()})`, (run) => stamp(run.since) || "not known"],
-    ["Until", (run) => stamp(run.until)],
-    ["Limits", (run) => run.limits.map(([since, words], place) => (place ? `; from ${stamp(since)} ${words}` : words)), "wraps"],
-    ["Quantity", (run) => run.quantity, "right"],
-  ], runs.slice(0, RUNS_SHOWN), "No run adds to this line."),
-  runs.length > RUNS_SHOWN && note(`These are the first ${RUNS_SHOWN}. \`e2l statement show --line\` lists all.`),
-];
-
-const amounts = (rows, { currency }) => table([
-  ["Line", (row) => [row.number && `${row.number}. `, name(row.text)]],
-  [`Amount (${currency})`, (row) => row.amount, "right"],
-  ["Quantity × price", (row) => [row.quantity, row.price && ` × ${row.price}`, row.per && (row.price ? ` per ${row.per}` : ` ${row.per}s`)]],
-], rows);
-
-const answers = (id, { issuer, customer }, { disputed }) => [
-  h("h3", {}, `To answer as ${customer}`),
-  command(`e2l statement accept ${id} --actor ${customer}`),
-  command(`e2l statement dispute ${id} --actor ${customer} --line 1 --reason "..."`),
-  disputed.length > 0 && h("h3", {}, `To answer as ${issuer}`),
-  disputed.map((line) => command(`e2l statement answer ${id} --actor ${issuer} --line ${line} --text "..."`)),
-];
-
-function statement({ statement: one, state: standing, runs, rows, notes, said }) {
-  const isAbout = ({ deed }) => Object.values(deed).some((fields) => (fields.statement ?? fields.number) === one.number);
+// The containers with the largest quantity come first, each with its runs in the order of time.
+function runsOf(runs) {
+  const sum = (runs) => runs.reduce((sum, run) => sum + Math.abs(run.quantity), 0);
+  const containers = [...Map.groupBy(runs, (run) => run.container).values()].map((runs) => [sum(runs), runs]);
+  const sorted = containers.sort(([a], [b]) => b - a).flatMap(([, runs]) => runs);
   return [
-    numbers([[`${one.total} ${one.currency}`, `${one.issuer} bills ${one.customer}`], [state(standing), "state"]]),
-    facts([
-      ["Period", `${stamp(Date.parse(one.since))} to ${stamp(Date.parse(one.until))} ${zone()}`],
-      ["Basis", `Block ${one.height}`],
-    ]),
-    amounts(rows, one),
+    table([
+      ["Container", (run) => containerLink(run.container, run.name)],
+      [`From (${zone()})`, (run) => stamp(run.since) || "not known"],
+      ["Until", (run) => stamp(run.until), "minor"],
+      ["Limits", (run) => run.limits.map(([since, words], place) => (place ? `; from ${stamp(since)} ${words}` : words)), "wraps minor"],
+      ["Quantity", (run) => run.quantity, "right"],
+    ], sorted.slice(0, RUNS_SHOWN)),
+    runs.length > RUNS_SHOWN && note(`These are the first ${RUNS_SHOWN}. \`e2l statement show --line\` lists all.`),
+  ];
+}
+
+// One body for each row. Below its amounts stand its dispute and its runs.
+function amounts({ statement, rows, sums, runs, disputes }) {
+  const body = (row, kind) => {
+    const [dispute, parts] = [disputes[row.number], runs[row.number - 1] ?? []];
+    const below = [
+      dispute?.map(([actor, text]) => h("p", {}, h("b", {}, actor), ": ", quote(`“${text}”`))),
+      parts.length > 0 && folded(count(parts.length, "run"), () => runsOf(parts)),
+    ].filter(Boolean);
+    return h("tbody", { class: [kind, dispute && "disputed"].filter(Boolean).join(" ") },
+      h("tr", {},
+        h("td", { class: "soft" }, row.number),
+        h("td", { class: "wraps" }, quote(row.text), dispute && h("span", { class: "badge" }, "disputed")),
+        [quantity(row), row.price, row.amount].map((cell) => h("td", { class: "right" }, cell))),
+      below.length > 0 && h("tr", {}, h("td"), h("td", { class: "below", colspan: 4 }, below)));
+  };
+  const head = ["#", "Line", "Quantity", "Unit price", `Amount (${statement.currency})`]
+    .map((title, column) => h("th", { class: column > 1 && "right", scope: "col" }, title));
+  return h("div", { class: "scroll" }, h("table", { class: "amounts" },
+    h("thead", {}, h("tr", {}, head)), rows.map((row) => body(row)), sums.map((row) => body(row, "sum"))));
+}
+
+// The commands with which the viewer can answer.
+function answers(id, { statement: { issuer, customer }, state, disputes, viewer }) {
+  const lines = Object.keys(disputes);
+  const commands = [
+    viewer === issuer && lines.map((line) => `answer ${id} --line ${line} --text "..."`),
+    viewer === customer && /^(issued|answered)/.test(state) && [`accept ${id}`, `dispute ${id} --line 1 --reason "..."`],
+    viewer === customer && state.startsWith("disputed") && lines.map((line) => `withdraw ${id} --line ${line}`),
+  ].filter(Boolean).flat();
+  return commands.length > 0 && [h("h3", {}, "To answer"), commands.map((text) => command(`e2l statement ${text} --actor ${viewer}`))];
+}
+
+// The console's program writes the bill with its proofs. A frame prints it.
+function buttons(id) {
+  const href = `${KEYED}/api/v1/bill?${new URLSearchParams({ statement: id })}`;
+  const print = ({ target }) => {
+    target.parentNode.querySelector("iframe")?.remove();
+    target.after(h("iframe", { class: "skip", title: "The bill", src: href, onload: ({ target }) => target.contentWindow.print() }));
+  };
+  return h("div", { class: "bar push" },
+    h("button", { type: "button", onclick: print }, "Print"),
+    h("a", { class: "button", href, download: `bill-${id.replaceAll("/", "-")}.html` }, "Download with proof"));
+}
+
+function statement(id, answer) {
+  const { statement: one, services, notes, said } = answer;
+  const party = (actor, legal) => (legal ? [name(legal.name), ` (${actor})`] : actor);
+  const sum = services.reduce((sum, [, amount]) => sum + Number(amount), 0);
+  return [
+    h("div", { class: "bar" }, numbers([[`${one.total} ${one.currency}`, "total"], [state(answer.state), "state"]]), buttons(id)),
+    facts([["From", party(one.issuer, one.invoice?.seller)], ["To", party(one.customer, one.invoice?.buyer)], ["Period", quote(answer.period)]]),
+    amounts(answer),
     notes.map(({ is_warning, text }) => (is_warning ? h("p", { class: "warn" }, quote(text)) : note(quote(text)))),
-    runs.map((parts, index) => parts.length > 0 && folded(`${count(parts.length, "run")} behind line ${index + 1}`, () => runsOf(parts))),
-    h("h3", {}, "What was said"),
-    exchange(said.filter(isAbout)),
-    !standing.cancelled && !standing.accepted && answers(`${one.issuer}/${one.tariff}/${one.number}`, one, standing),
+    services.length > 0 && [h("h3", {}, "By service"), table([
+      ["Service", ([group]) => name(group)],
+      [`Before tax (${one.currency})`, ([, amount]) => amount, "right"],
+      ["Share", ([, amount]) => share(Number(amount), sum), "wide"],
+    ], services)],
+    h("h3", {}, "History"),
+    exchange(said),
+    answers(id, answer),
   ];
 }
 
@@ -129,8 +152,9 @@ export function render({ path: [, issuer, tariff, number], signal }) {
   const card = (title, question, draw) => panel(title, { signal, draw, load: (options) => ask(question, options) });
   const question = tariff ? { ask: "tariff", tariff: `${issuer}/${tariff}` } : { ask: "bills" };
   if (!number) return [heading("Bills"), card("Tariffs and statements, as their issuers signed them", question, tariffs)];
+  const id = `${issuer}/${tariff}/${number}`;
   return [
-    heading(["Statement ", quote(`${issuer}/${tariff}/${number}`)]),
-    card("Computed again from the ledger", { ask: "statement", tariff: `${issuer}/${tariff}`, number: Number(number) }, statement),
+    heading(["Statement ", quote(id)]),
+    card("Computed again from the ledger", { ask: "statement", tariff: `${issuer}/${tariff}`, number: Number(number) }, (answer) => statement(id, answer)),
   ];
 }

@@ -1,4 +1,5 @@
 // The life of one container, service or collector, with its events.
+import { ofContainer } from "./cost.js";
 import { blockLink, command, count, facts, folded, h, heading, name, note, quote, shortId, table, transactionLink } from "./draw.js";
 import { panel } from "./panel.js";
 import { ask } from "./reader.js";
@@ -97,6 +98,8 @@ export function render({ path: [, id = ""], signal }) {
   const title = h("span", {}, name(shortId(id)));
   return [
     heading(title),
+    // Services and collectors have no cost of their own.
+    /^([0-9a-f]{64}|[^/]+\/[^/]+)$/.test(id) && ofContainer(id, signal),
     panel("Life and events", { signal, live: true, load: (options) => load(id, options), draw: (answer) => report(answer, title) }),
   ];
 }

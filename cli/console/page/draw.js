@@ -1,7 +1,9 @@
 // Makes the page's elements. Texts of strangers are never markup: they become text nodes.
 
 // Characters of a stranger's text that are shown.
-const LONGEST = 300;
+const LONGEST = 400;
+// The same for a name, and how many of them are from its end.
+const [LONGEST_NAME, NAME_END] = [64, 24];
 
 export const nodes = (children) => [children].flat(Infinity).filter((child) => child != null && child !== false);
 
@@ -22,8 +24,12 @@ function harmless(text) {
   return cut.replace(/[\p{Cc}\p{Cs}\p{Bidi_Control}]/gu, "\ufffd");
 }
 
-// A stranger's text on one line.
-export const name = (text) => h("bdi", { class: "name", title: harmless(text ?? "") }, harmless(text || "-"));
+// A stranger's name. A long one is cut in the middle, because the names of one service differ at their ends.
+export function name(text) {
+  const cut = text?.length > LONGEST_NAME ? `${text.slice(0, LONGEST_NAME - NAME_END)}…${text.slice(-NAME_END)}` : text;
+  return h("bdi", { class: "name", title: harmless(text ?? "") }, harmless(cut || "-"));
+}
+
 // A stranger's text that may wrap.
 export const quote = (text) => h("bdi", { class: "quote" }, harmless(text));
 export const note = (...children) => h("p", { class: "soft" }, children);

@@ -1,6 +1,7 @@
 // Blocks and transactions, who takes part, what is proposed, and what went wrong.
 import { blockLink, command, containerLink, count, facts, h, heading, link, name, note, quote, table, transactionLink } from "./draw.js";
 import { panel } from "./panel.js";
+import { collectors, peers } from "./peers.js";
 import { ask, told } from "./reader.js";
 import { stamp, zone } from "./time.js";
 
@@ -9,10 +10,15 @@ const RESUME = "the administrators, to resume the ledger";
 
 const digest = (text) => h("code", {}, text);
 const signers = (block) => `${block.endorsed_by.join(", ")} (${block.endorsed_by.length} of ${block.voters})`;
-const what = (one) =>
-  (one.action ? [name(one.action), " ", containerLink(one.subject, one.name)] : name(one.function && `${one.chaincode}.${one.function}`));
+
+function what({ what, sender }) {
+  if (!what) return "a transaction that was refused unread";
+  if (what.container) return [containerLink(what.container, what.name), " ", quote(what.words)];
+  return [what.tariff && [link(`/bills/${what.tariff}`, name(what.tariff)), ": "], quote(`${sender.split("/")[0]} ${what.words}`)];
+}
+
 const sender = (one) => (one.sender ? name(one.sender) : "not checked");
-const result = (one) => h("span", { class: one.code !== "VALID" && "bad" }, one.code);
+const result = (one) => h("span", { class: one.code !== "VALID" && "bad" }, one.code.toLowerCase().replaceAll("_", " "));
 
 const transaction = (one) => [
   facts([
@@ -37,7 +43,7 @@ function block({ blocks: [one], newest }, height) {
       ["Signed by", signers(one)],
     ]),
     h("h3", {}, count(one.transactions, "transaction"), one.transactions > one.shown.length && `, the first ${one.shown.length} shown`),
-    table([["Id", (row) => transactionLink(row.id)], ["What", what], ["Signed by", sender, "minor"], ["Result", result]], one.shown),
+    table([["Id", (row) => transactionLink(row.id)], ["What", what, "wraps"], ["Signed by", sender, "minor"], ["Result", result]], one.shown),
   ];
 }
 
@@ -97,6 +103,9 @@ export function render({ path: [, part, id], signal }) {
   }
   return [
     heading("Ledger"),
+    h("div", { class: "grid" },
+      panel("Peers", { signal, live: true, load: () => told("status"), draw: peers }),
+      panel("Collectors", { signal, live: true, load: () => told("collectors"), draw: collectors })),
     card("Newest blocks", { ask: "blocks", count: BLOCKS_SHOWN }, blocks, true),
     card("Network", { ask: "network" }, network, true),
     h("div", { class: "grid" },

@@ -1,109 +1,62 @@
-// What runs now, what ran today, and how the network is.
+// What this month costs, what needs the viewer, and what runs now.
 import { action, exitCode } from "./container.js";
-import { containerLink, h, heading, link, name, note, numbers, quote, share, table } from "./draw.js";
+import { thisMonth } from "./cost.js";
+import { command, containerLink, h, link, name, note, numbers, quote, table } from "./draw.js";
 import { panel } from "./panel.js";
-import { gapsNote } from "./period.js";
-import { ask, knowBlock, told } from "./reader.js";
-import { DAY, MINUTE, clock, dayOf, span, stamp, zone } from "./time.js";
-import { groupLink, time, totals } from "./usage.js";
+import { collectorLink, health, isTroubled, lastHeard } from "./peers.js";
+import { ask, told } from "./reader.js";
+import { clock, dayOf, span, stamp, zone } from "./time.js";
 
 const ROWS = 6;
-// A peer may be this many blocks behind the others just because it was asked a moment earlier.
-const NEAR = 20;
 
-const moment = (at) => (dayOf(at) === dayOf(Date.now()) ? clock(at) : stamp(at));
-const alarm = (who, text) => h("p", { class: "bad" }, name(who), ": ", quote(text));
-
-const peerAlarm = (who, { severity, code, message, help }) =>
-  h("p", { class: severity === "warning" ? "warn" : "bad" }, name(who), ": ", quote(`${severity} [${code}] ${message}. See ${help}`));
+const moment = (at) => (dayOf(at) === dayOf(Date.now()) ? clock(at) : stamp(at, 16));
 
 const running = ({ count, youngest, overdue }) => [
-  numbers([[count.toLocaleString("en"), count === 1 ? "container" : "containers"]]),
-  table([
+  count > 0 ? numbers([[count.toLocaleString("en"), count === 1 ? "container" : "containers"]]) : [
+    note("No container runs. Start one on a host with a collector, and it appears here."),
+    command("docker run -d --name web busybox sleep 600"),
+  ],
+  count > 0 && table([
     ["Container", (one) => containerLink(one.container, one.name)],
     ["Collector", (one) => name(one.collector), "minor"],
     ["Running for", (one) => (one.started ? span(Date.now() - one.started) : "not known"), "right"],
-  ], youngest, "No container is known to run."),
+  ], youngest),
   count > youngest.length && note(link("/services?last=1h", `and ${count - youngest.length} more`)),
   overdue.length > 0 && h("p", { class: "warn" }, "No recent inventory from ", quote(overdue.slice(0, ROWS).join(", ")),
     overdue.length > ROWS && ` and ${overdue.length - ROWS} more`, ". More may run there."),
 ];
 
-const today = ({ lines, total, by, ...answer }) => [
-  totals(total),
-  table([
-    [by === "service" ? "Service" : "Image", (line) => groupLink(by, line)],
-    ["Run time", (line) => time(line), "right"],
-    ["Share", (line) => share(line.run_seconds_most, total.run_seconds_most), "wide"],
-  ], lines.slice(0, ROWS), "Nothing has run today."),
-  lines.length > 0 && note(link("/usage?last=today&by=container", "By container, with failures")),
-  gapsNote(answer),
-];
-
-// Without a Swarm there are no services. Images take their place.
-async function loadToday(options, by = "service") {
-  const { answer, verified } = await ask({ ask: "usage", by, since: dayOf(Date.now()), until: Date.now() }, options);
-  if (by === "service" && answer.groups === 1 && answer.lines[0].group === "-") return loadToday(options, "image");
-  return { answer: { ...answer, by }, verified };
-}
-
-async function previewToday(signal) {
-  const since = dayOf(Date.now());
-  const { answer } = await told(`today?offset=${(since % DAY) / MINUTE}`, signal);
-  knowBlock(answer.height);
-  // This happens at midnight, and in the last hour of a day with 25 hours.
-  if (Date.parse(answer.since) !== since) throw new Error("The answer is about another day.");
-  return answer;
-}
-
 const latest = (events) => table([
   [`Time (${zone()})`, (event) => moment(event.time_nano / 1e6)],
   ["Event", (event) => [action(event), Boolean(exitCode(event)) && ` (exit ${exitCode(event)})`]],
   ["Of", (event) => containerLink(event.actor_id, event.attributes.name)],
-], events, "No container or service has changed lately.");
+], events, "When a container starts or stops, that shows here within seconds.");
 
-// Compares a peer with the others, as `e2l peer status --all` does.
-function standing(peer, all) {
-  if (peer.error) return h("span", { class: "bad" }, "does not answer");
-  const isSettled = (one) => one.applied_height === peer.final_height && one.final_height === peer.final_height;
-  const comparable = isSettled(peer) ? all.filter((other) => other !== peer && isSettled(other)) : [];
-  const differing = comparable.filter((other) => other.header !== peer.header).map((other) => other.actor);
-  if (differing.length) return h("span", { class: "bad" }, "DIFFERS from ", name(differing.join(", ")));
-  if (all.some((other) => other.final_height > peer.final_height + NEAR)) return h("span", { class: "warn" }, "is behind");
-  return comparable.length ? "agrees" : name(peer.ledger);
+// The bills are verified, but only the peer knows which hosts are silent. So the card has no mark.
+async function loadTasks(options) {
+  const [bills, hosts] = await Promise.all([ask({ ask: "tasks" }, options), told("collectors", options.signal)]);
+  return { answer: { bills: bills.answer, hosts: hosts.answer.filter(isTroubled) } };
 }
 
-const peers = (all) => [
-  table([
-    ["Actor", (peer) => name(peer.actor)],
-    ["Role", (peer) => name(peer.raft_role), "minor"],
-    ["Final block", (peer) => peer.final_height, "right"],
-    ["Ledger", (peer) => standing(peer, all)],
-  ], all, "No peer is known."),
-  all.map((peer) => peer.alarms?.map((one) => peerAlarm(peer.actor, one))),
-];
-
-const collectors = (all) => [
-  table([
-    ["Collector", (one) => containerLink(one.collector, one.collector.replace("/collector/", "/"))],
-    ["State", (one) => h("span", { class: ["silent", "in trouble"].includes(one.state) && "bad" }, one.state)],
-    ["Heard", (one) => `${span(Date.now() - one.last_time_nano / 1e6)} ago`, "right minor"],
-  ], all, "No collector has recorded anything yet."),
-  all.filter((one) => one.troubles).map((one) => alarm(one.collector, one.troubles)),
-];
+function tasks({ bills, hosts }) {
+  const task = (title, about, detail) => h("div", { class: "task" }, h("b", {}, title), h("div", {}, about), note(quote(detail)));
+  const all = [
+    ...bills.map((one) => task(one.title, link(`/bills/${one.name}`, name(one.name)), one.detail)),
+    ...hosts.map((one) => task(`A host is ${one.state}`, collectorLink(one), one.state === "silent" ? `Its collector was last heard ${lastHeard(one)}.` : one.troubles)),
+  ];
+  return all.length ? [all.slice(0, ROWS), all.length > ROWS && note(`and ${all.length - ROWS} more`)]
+    : note("Nothing. A bill to accept, a dispute or a silent host would show here.");
+}
 
 export function render({ signal }) {
   const live = (title, load, draw, more) => panel(title, { signal, load, draw, live: true, ...more });
-  const now = live("Running now", (options) => ask({ ask: "running", count: ROWS }, options), running);
   return [
-    heading("Overview"),
+    h("h1", {}, "Container bills that every party can verify"),
+    h("p", { class: "soft lead" }, "What ran, what it costs and what is owed, from one ledger that none of the parties can change alone."),
+    h("div", { class: "grid uneven" }, thisMonth(signal), live("Needs you", loadTasks, tasks, { unmarked: "" })),
     h("div", { class: "grid" },
-      now,
-      // Today's usage reads every event of two days, so the quick cards go first.
-      live(`Today (${zone()})`, loadToday, today, { after: now.loaded, preview: previewToday(signal) }),
-      live("Latest events", (options) => ask({ ask: "latest", count: 9 }, options), latest),
-      h("div", {},
-        live("Peers and their alarms", () => told("status"), peers),
-        live("Collectors", () => told("collectors"), collectors))),
+      live("Running now", (options) => ask({ ask: "running", count: ROWS }, options), running),
+      live("Latest events", (options) => ask({ ask: "latest", count: ROWS + 2 }, options), latest)),
+    live("Peers", () => told("status"), health),
   ];
 }

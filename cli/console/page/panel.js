@@ -3,7 +3,7 @@ import { facts, h, name, nodes, note } from "./draw.js";
 import { KEYED } from "./key.js";
 import { SECOND, span, stamp, zone } from "./time.js";
 
-// A live panel rests this long between two readings, and at least four times as long as its last reading computed.
+// A live panel rests this long between two readings unless it says otherwise, and at least four times as long as its last reading computed.
 const REST = SECOND;
 // It also reads again after this time without a new block: peers fail and clocks go on without one.
 const IDLE = 10 * SECOND;
@@ -43,11 +43,11 @@ function showProof({ height, newest, time, block, endorsed_by, voters, busy }) {
 }
 
 // Updates a card's mark in place, so that it keeps the keyboard's focus.
-function setMark(mark, verified) {
+function setMark(mark, verified, otherwise) {
   const flaw = verified?.height < verified?.newest && "outdated";
   mark.disabled = !verified;
   mark.className = `verdict ${flaw ? `${flaw} warn` : verified ? "mark" : "soft"}`;
-  mark.textContent = verified ? `${flaw || "verified"} · block ${verified.height}` : "not verified";
+  mark.textContent = verified ? `${flaw || "verified"} · block ${verified.height}` : otherwise;
   mark.onclick = () => showProof(verified);
 }
 
@@ -72,9 +72,8 @@ function replace(body, content) {
 }
 
 // `load` gets the options for `ask`, and returns its result or that of `told`. `draw` makes elements of the answer.
-// The card's `loaded` is a promise for its first reading. With `after` that reading waits for another promise.
-// `preview` is a promise for the same answer from the console's program, with its `height` and `time`. It is shown until then.
-export function panel(title, { signal, load, draw, live = false, after, preview }) {
+// The card's `loaded` is a promise for its first reading. `unmarked` stands in place of the mark if the answer is not verified.
+export function panel(title, { signal, load, draw, live = false, leastRest = REST, unmarked = "as the peers report it" }) {
   const mark = h("button", { type: "button", class: "verdict soft", disabled: true }, "reading…");
   const body = h("div", {}, h("div", { class: "waits", role: "progressbar", "aria-label": "Reading and verifying" }));
   const card = h("section", { class: "card" }, h("div", { class: "title" }, h("h2", {}, title), mark), body);
@@ -87,11 +86,11 @@ export function panel(title, { signal, load, draw, live = false, after, preview 
       const { answer, verified } = await load({ signal, progress });
       if (signal.aborted) return;
       replace(body, [draw(answer), recordedBy(verified?.recorded_by)]);
-      setMark(mark, verified);
-      rest = Math.max(REST, 4 * (verified?.busy ?? 0));
+      setMark(mark, verified, unmarked);
+      rest = Math.max(leastRest, 4 * (verified?.busy ?? 0));
     } catch (error) {
       replace(body, failure(error));
-      setMark(mark, null);
+      setMark(mark, null, "");
     }
     if (live) Promise.all([grown, sleep(rest)]).then(readAgain);
   }
@@ -101,15 +100,7 @@ export function panel(title, { signal, load, draw, live = false, after, preview 
     if (!signal.aborted) read();
   }
 
-  function showPreview(answer) {
-    if (!body.querySelector(".waits")) return;
-    const source = note(`As of block ${answer.height}, ${stamp(Date.parse(answer.time))} ${zone()}. `, h("code", {}, "e2l"), " has checked this; the page has not yet.");
-    body.prepend(h("div", { class: "preview" }, draw(answer), source));
-  }
-
   const progress = (bytes) => (mark.textContent = `verifying… ${Math.round(bytes / 1e6)} MB`);
-  // If the preview fails, the page's own reading says why.
-  preview?.then(showPreview, () => {});
-  card.loaded = Promise.resolve(after).then(() => read(progress));
+  card.loaded = read(progress);
   return card;
 }

@@ -1,10 +1,18 @@
 // The period and the filter of a view. Both stand in the view's address.
 import { folded, count, h, link, name, note, quote, table } from "./draw.js";
-import { DAY, HOUR, dayOf, parse, stamp, typed, zone } from "./time.js";
+import { DAY, HOUR, dayOf, monthOf, parse, stamp, typed, zone } from "./time.js";
 
-const ago = (length) => (now) => now - length;
-// When each preset begins.
-const PRESETS = new Map([["1h", ago(HOUR)], ["today", dayOf], ["24h", ago(DAY)], ["7d", ago(7 * DAY)], ["30d", ago(30 * DAY)]]);
+const ago = (length) => (now) => [now - length, now];
+// The beginning and the end of each preset.
+const PRESETS = new Map([
+  ["1h", ago(HOUR)],
+  ["today", (now) => [dayOf(now), now]],
+  ["24h", ago(DAY)],
+  ["7d", ago(7 * DAY)],
+  ["30d", ago(30 * DAY)],
+  ["this-month", (now) => [monthOf(now), now]],
+  ["last-month", (now) => [monthOf(now, -1), monthOf(now)]],
+]);
 // The ledger's nanoseconds end in the year 2262.
 const LATEST = 9e12;
 
@@ -24,14 +32,16 @@ export const addressOf = (since, until) => addressWith({ since: Math.floor(since
 export function periodOf(query, usual) {
   if (!query.has("since")) {
     const last = PRESETS.has(query.get("last")) ? query.get("last") : usual;
-    return { since: PRESETS.get(last)(Date.now()), until: Date.now(), last };
+    const [since, until] = PRESETS.get(last)(Date.now());
+    return { since, until, last };
   }
   const [since, until] = [Number(query.get("since")), Number(query.get("until") ?? Date.now())];
   if (!(0 <= since && since < until && until < LATEST)) throw new Error("The period in this address does not end after it begins.");
   return { since, until };
 }
 
-export function periodPicker({ since, until, last }, go) {
+// With `isByDay` it offers no hours.
+export function periodPicker({ since, until, last }, go, isByDay = false) {
   const field = (label, moment) =>
     h("input", { type: "datetime-local", step: 1, required: true, "aria-label": `${label} (${zone()})`, value: typed(moment) });
   const [from, to] = [field("From", since), field("Until", until)];
@@ -40,9 +50,9 @@ export function periodPicker({ since, until, last }, go) {
     event.preventDefault();
     go(addressOf(parse(from.value), parse(to.value)));
   };
-  const presets = [...PRESETS.keys()].map((preset) => h("a", {
+  const presets = [...PRESETS.keys()].filter((preset) => !(isByDay && /\dh$/.test(preset))).map((preset) => h("a", {
     href: addressWith({ last: preset, since: null, until: null }), "aria-current": preset === last && "true",
-  }, preset));
+  }, preset.replace("-", " ")));
   return h("form", { class: "period push", onsubmit, oninput },
     h("nav", { "aria-label": "Period" }, presets), from, to, h("button", {}, "Show"));
 }
@@ -68,5 +78,8 @@ export const gapsNote = ({ gaps, began }) => [
   gapsTable(gaps),
   gaps?.without_inventory.map((collector) => note(name(collector), " has no inventory near this period. Its quiet containers may be missing.")),
   gaps?.limited.map(([collector, selector]) => note(name(collector), " records only ", quote(selector), ".")),
-  began && note(name(began.collector), ` has recorded since ${stamp(began.time)} ${zone()}. What had ended there before is not known.`),
+  began && note(name(began.collector), ` began to record at ${stamp(began.time)} ${zone()}.`),
 ];
+
+// In place of a view of a period in which nothing ran.
+export const nothingRan = () => note("No container is known to have run in this period. Choose a longer one, or start a container on a host with a collector.");

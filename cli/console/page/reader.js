@@ -35,9 +35,6 @@ export function ask(question, { signal, progress }) {
   });
 }
 
-// The console's program has verified this block, so older answers are outdated.
-export const knowBlock = (height) => (highest = Math.max(highest, height));
-
 // Asks the console's program. The page verifies nothing of the answer.
 export async function told(path, signal) {
   const response = await fetch(`${KEYED}/api/v1/${path}`, { signal });

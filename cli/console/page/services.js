@@ -1,7 +1,7 @@
 // When the containers of each service ran.
 import { containerLink, count, h, heading, link, name, note } from "./draw.js";
 import { panel } from "./panel.js";
-import { addressOf, addressWith, filterNote, gapsNote, periodOf, periodPicker } from "./period.js";
+import { addressOf, addressWith, filterNote, gapsNote, nothingRan, periodOf, periodPicker } from "./period.js";
 import { ask } from "./reader.js";
 import { axis, draggable, hasFailed, legend, mostAtOnce, timeline } from "./timeline.js";
 
@@ -35,7 +35,7 @@ function groupLabel(group, containers, period) {
 }
 
 export function timelines({ containers, ...answer }, period, of, go) {
-  if (!containers.length) return [note("No container is known to have run in this period."), gapsNote(answer)];
+  if (!containers.length) return [nothingRan(), gapsNote(answer)];
   const line = (containers, height) =>
     draggable(timeline(containers, period, height), period, (since, until) => go(addressOf(since, until)));
   const groups = [...Map.groupBy(containers, (one) => of ?? one.group)].sort((a, b) => b[1].length - a[1].length);

@@ -23,6 +23,13 @@ export function dayOf(moment, later = 0) {
   return new Date(date.getFullYear(), date.getMonth(), date.getDate() + later).getTime();
 }
 
+// The beginning of a moment's month, or of the month `later` months after it.
+export function monthOf(moment, later = 0) {
+  const date = shown(moment);
+  const [year, month] = [date.getUTCFullYear(), date.getUTCMonth() + later];
+  return isLocal() ? new Date(year, month, 1).getTime() : Date.UTC(year, month, 1);
+}
+
 // How far the chosen zone is ahead of UTC at a moment.
 export const offsetAt = (moment) => shown(moment) - new Date(moment);
 

@@ -6,11 +6,11 @@ use std::ffi::OsStr;
 use std::path::Path;
 use tokio::process::Command;
 
-/// Runs `e2l chaincode` for an actor of a network's directory; returns what it prints.
+/// Runs `e2l` for an actor of a network's directory; returns what it prints.
 ///
 /// # Errors
 /// It cannot be started, or fails: then what it says, and its next step.
-pub(crate) async fn chaincode_as(network: &Path, actor: &str, arguments: &[&OsStr]) -> CliResult<String> {
+pub(crate) async fn run_as(network: &Path, actor: &str, arguments: &[&OsStr]) -> CliResult<String> {
     let program = std::env::current_exe().map_err(|error| {
         CliError::usage(
             format!("this program has no path: {error}"),
@@ -20,7 +20,6 @@ pub(crate) async fn chaincode_as(network: &Path, actor: &str, arguments: &[&OsSt
     let done = Command::new(&program)
         .args(["--actor", actor, "--network"])
         .arg(network)
-        .arg("chaincode")
         .args(arguments)
         // Ctrl-C reaches us alone: what is half done would leave a proposal behind that nobody wants.
         .process_group(0)

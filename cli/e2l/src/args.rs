@@ -111,6 +111,9 @@ pub enum Command {
         /// The shell
         shell: clap_complete::Shell,
     },
+    /// Write verify.html, the page that checks bills offline, to standard output
+    #[command(hide = true)]
+    VerifyPage,
     /// Write man pages into a directory
     Man {
         /// The directory; made if it does not exist

@@ -87,20 +87,6 @@ impl ContractFile {
         };
         Component::admit(self.bytes()?.into_owned(), &place)
     }
-
-    /// A file that has it, for another program; one is written into `directory` if there is none.
-    ///
-    /// # Errors
-    /// It cannot be written.
-    pub fn path(&self, directory: &Path) -> CliResult<PathBuf> {
-        let path = match self {
-            Self::Named(path) => return Ok(path.clone()),
-            Self::BuiltIn => directory.join("eventdb.wasm"),
-            Self::Billing => directory.join("billing.wasm"),
-        };
-        std::fs::write(&path, self.bytes()?).map_err(|error| CliError::file("write", &path, &error))?;
-        Ok(path)
-    }
 }
 
 #[cfg(test)]

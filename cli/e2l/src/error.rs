@@ -162,7 +162,7 @@ impl From<ClientError> for CliError {
             ClientError::Address { .. } => (Exit::Usage, "correct the address in the genesis or profile"),
             ClientError::Unreachable { .. } | ClientError::NoPeer { .. } => (
                 Exit::Usage,
-                "`e2l peer status --all` shows which peers answer, and whether the ledger moves; start those that do not run (the demo's: `e2l demo`). If all have moved, set `joined` in your profile.toml",
+                "start the peers (the demo's with `e2l demo`); `e2l peer status --all` shows which ones answer",
             ),
             ClientError::CertificateRefused { .. } => (
                 Exit::Usage,

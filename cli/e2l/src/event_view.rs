@@ -47,13 +47,14 @@ impl EventView {
             Column::new(if live { "UTC" } else { "TIME (UTC)" }).reserve(room(8)),
             Column::new("TYPE").optional(2).reserve(room(9)),
             Column::new("ACTION").shrink(8).reserve(room(8)),
-            Column::new("NAME").shrink(8).reserve(room(16)),
+            Column::new("NAME").names().reserve(room(22)),
             Column::new("ID").shrink(12).reserve(room(12)),
             Column::new("DETAILS").shrink(10).reserve(room(24)),
-            Column::new("COLLECTOR").shrink(10).optional(1).reserve(room(20)),
-            Column::new("HEIGHT").right().reserve(room(7)),
+            Column::new("COLLECTOR").names().optional(1).reserve(room(20)),
+            Column::new("HEIGHT").right().optional(4).reserve(room(7)),
             Column::new("ENDORSED")
                 .shrink(8)
+                .optional(3)
                 .reserve(room(if live { 30 } else { 6 })),
         ]
     }
@@ -107,7 +108,10 @@ fn is_sealed(event: &EventRecord) -> bool {
 }
 
 fn name(event: &EventRecord) -> &str {
-    event.attributes.get("name").map_or("", String::as_str)
+    match event.attributes.get("name") {
+        _ if event.r#type == "collector" => &event.sender,
+        name => name.map_or("", String::as_str),
+    }
 }
 
 /// Began, changed or ended.
@@ -134,7 +138,7 @@ pub fn life_table(events: &[EventRecord]) -> Table {
         Column::new("TIME (UTC)"),
         Column::new("ACTION").shrink(8),
         Column::new("DETAILS").shrink(12),
-        Column::new("COLLECTOR").shrink(10).optional(1),
+        Column::new("COLLECTOR").names().optional(1),
         Column::new("HEIGHT").right(),
         Column::new("TRANSACTION").shrink(12),
     ]);

@@ -101,6 +101,7 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
     let settings = || cli.global.resolve(&around);
     match &cli.command {
         Command::Completions { shell } => shell::completions(*shell),
+        Command::VerifyPage => shell::verify_page(),
         Command::Man { directory } => shell::man(directory),
         Command::Network(NetworkCommand::Init(args)) => network::init(args, cli.global.format(&around)?),
         Command::Network(NetworkCommand::Prepare(args)) => {

@@ -10,6 +10,7 @@ mod intake;
 mod invention;
 mod left_out;
 mod replay;
+mod sample;
 mod spec;
 mod synthetic;
 mod unknown;
@@ -20,6 +21,7 @@ pub use engine_event::{EngineEvent, LineError, Said};
 pub use identity::EngineIdentity;
 pub use left_out::LeftOut;
 pub use replay::{ReplayPace, ReplaySource};
+pub use sample::SampleSource;
 pub use spec::{SourceSpec, SourceSpecError};
 pub use synthetic::{SyntheticOptions, SyntheticSource};
 

@@ -1,5 +1,6 @@
 //! The value of `--source`.
 
+use e2l_ledger::event::Day;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -22,6 +23,8 @@ pub enum SourceSpec {
     Replay(PathBuf),
     /// Invented events.
     Synthetic,
+    /// The demo's sample shop, from a day on.
+    Sample(Day),
 }
 
 /// The text names no source.
@@ -57,6 +60,7 @@ impl FromStr for SourceSpec {
             Some(("podman", path)) if !path.is_empty() => Ok(Self::Podman(Some(path.into()))),
             Some(("containerd", path)) if !path.is_empty() => Ok(Self::Containerd(Some(path.into()))),
             Some(("replay", path)) if !path.is_empty() => Ok(Self::Replay(path.into())),
+            Some(("sample", day)) if let Some(day) = Day::parse(day) => Ok(Self::Sample(day)),
             _ => Err(SourceSpecError(text.to_owned())),
         }
     }
@@ -87,6 +91,7 @@ impl fmt::Display for SourceSpec {
             Self::Containerd(Some(path)) => write!(f, "containerd:{}", path.display()),
             Self::Replay(path) => write!(f, "replay:{}", path.display()),
             Self::Synthetic => f.write_str("synthetic"),
+            Self::Sample(day) => write!(f, "sample:{day}"),
         }
     }
 }
@@ -106,6 +111,7 @@ mod tests {
             "containerd:/run/c.sock",
             "replay:a.jsonl",
             "synthetic",
+            "sample:2026-12-01",
         ] {
             let spec: SourceSpec = text.parse().unwrap();
             assert_eq!(spec.to_string(), text);

@@ -15,6 +15,7 @@ fn by_the_hour() -> Tariff {
     Tariff {
         lines: vec![line],
         taxes: Vec::new(),
+        invoice: None,
         ..tariff
     }
 }

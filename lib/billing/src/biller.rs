@@ -2,6 +2,7 @@
 
 mod check;
 mod corrections;
+mod cost;
 mod exchange;
 mod late;
 mod preview;
@@ -11,8 +12,10 @@ mod validity;
 mod witnesses;
 
 pub use check::Findings;
+pub use cost::{ContainerCost, Cost};
 pub use preview::{Affected, Preview};
 
+use crate::allocation::{allocate, largest};
 use crate::book::{Book, scopes};
 use crate::error::BillingError;
 use crate::lines::{RunPart, Sum, lines, parts};
@@ -108,10 +111,10 @@ impl<'a, S: Source> Biller<'a, S> {
             }
         };
         if until <= since {
-            return Err(BillingError::Question(format!(
-                "nothing is left to bill before {}",
-                rfc3339(since)
-            )));
+            return Err(BillingError::request(
+                format!("nothing is left to bill before {}", rfc3339(since)),
+                "name a later end, or wait until the collectors have reported more",
+            ));
         }
         let billed = Billed {
             time: Interval::new(since, until),
@@ -128,8 +131,7 @@ impl<'a, S: Source> Biller<'a, S> {
     ) -> Result<(Billed, &'r [Extra]), BillingError<S::Error>> {
         let issued = self.issued(record, number)?;
         let billed = billed(record, issued, &self.versions(record, number)?);
-        let billed =
-            billed.ok_or_else(|| BillingError::Question(format!("statement {number} bills no time")))?;
+        let billed = billed.ok_or_else(|| BillingError::no_period(number))?;
         Ok((billed, &issued.extras))
     }
 
@@ -188,28 +190,40 @@ impl<'a, S: Source> Biller<'a, S> {
         let recorded_by = actor_of(&terms.tariff.recorded_by);
         match actors_of(self.verifier.anchor()).contains(recorded_by) {
             true => Ok(()),
-            false => Err(BillingError::Tariff(format!(
-                "tariff {}: `{recorded_by}`, whose recordings are to count, is no actor of the network",
-                self.name
-            ))),
+            false => Err(BillingError::tariff(
+                format!(
+                    "tariff {}: `{recorded_by}` in `recorded_by` is no actor of the network",
+                    self.name
+                ),
+                "its issuer must propose a version that names an actor",
+            )),
         }
     }
 
     fn issued<'r>(&self, record: &'r Record, number: u32) -> Result<&'r Issued, BillingError<S::Error>> {
         let issued = record.issued(number).map(|(issued, _)| issued);
-        let issued = issued
-            .ok_or_else(|| BillingError::Question(format!("{} has no statement {number}", self.name)))?;
+        let issued = issued.ok_or_else(|| {
+            BillingError::request(
+                format!("{} has no statement {number}", self.name),
+                "`e2l statement list` shows the statements",
+            )
+        })?;
         match issued.rules {
             RULES => Ok(issued),
-            other => Err(BillingError::Question(format!(
-                "statement {number} was computed by version {other} of the rules, and this release has version {RULES}: use a later release"
-            ))),
+            other => Err(BillingError::request(
+                format!(
+                    "statement {number} was computed by version {other} of the rules, and this release has version {RULES}"
+                ),
+                "use a later release",
+            )),
         }
     }
 
     fn versions(&self, record: &Record, number: u32) -> Result<Vec<Terms>, BillingError<S::Error>> {
         let agreed = record.agreed(number);
-        agreed.map_err(|error| BillingError::Tariff(format!("tariff {}: {error}", self.name)))
+        agreed.map_err(|error| {
+            BillingError::tariff(format!("tariff {}: {error}", self.name), "use a later release")
+        })
     }
 
     /// The containers that were read as of a height.
@@ -223,7 +237,10 @@ impl<'a, S: Source> Biller<'a, S> {
 
     fn nobody_agreed(&self, record: &Record) -> BillingError<S::Error> {
         let customer = &record.exchange.customer;
-        BillingError::Tariff(format!("{customer} has not agreed to tariff {}", self.name))
+        BillingError::tariff(
+            format!("{customer} has not agreed to tariff {}", self.name),
+            format!("{customer} agrees with `e2l tariff agree {}`", self.name),
+        )
     }
 
     async fn statement(
@@ -234,7 +251,9 @@ impl<'a, S: Source> Biller<'a, S> {
         extras: &[Extra],
     ) -> Result<Statement, BillingError<S::Error>> {
         for extra in extras {
-            extra.check().map_err(BillingError::Question)?;
+            extra
+                .check()
+                .map_err(|what| BillingError::request(what, "write it like `Credit=-5.00`"))?;
         }
         let versions = self.versions(record, number)?;
         let scopes = scopes(&versions, billed.time);
@@ -276,12 +295,22 @@ impl<'a, S: Source> Biller<'a, S> {
             tariff: self.name.name.clone(),
             tariff_version: versions.last().map_or(0, |terms| terms.tariff.version),
             number,
+            invoice: versions.last().and_then(|terms| terms.tariff.invoice.clone()),
             since: rfc3339(billed.time.from),
             until: rfc3339(billed.time.to),
             time_zone: last.time_zone.clone().zip(last.time_zone_rule.clone()),
             height: billed.height,
             rules: RULES,
             currency: last.currency.clone(),
+            services: largest(
+                allocate(
+                    &scopes,
+                    &book,
+                    sums.iter().map(|line| line.amount.clone()),
+                    decimals,
+                ),
+                decimals,
+            ),
             corrections,
             rounding: money::exact(&(sum(|line| &line.amount) - sum(|line| &line.exact))),
             extras: extras.to_vec(),
@@ -321,10 +350,10 @@ impl<'a, S: Source> Biller<'a, S> {
             .all();
         }
         reported.ok_or_else(|| {
-            BillingError::Question(format!(
-                "no collector of tariff {} has sent a heartbeat, so it is not known how far they have reported: name the end with --month or --until",
-                self.name
-            ))
+            BillingError::request(
+                format!("no collector of tariff {} has sent a heartbeat, so it is not known how far they have reported", self.name),
+                "name the end with --month or --until",
+            )
         })
     }
 }

@@ -1,6 +1,6 @@
 //! A statement in a file, with all proofs that it rests on.
 
-use crate::{Bill, Biller, BillingError, Comparison, Record, Said, Statement, TariffName, reconcile};
+use crate::{Bill, Biller, BillingError, Comparison, Record, Said, Statement, TariffName, bill, reconcile};
 use billing_terms::Message;
 use e2l_ledger::proof::{Anchor, Receipt};
 use e2l_ledger::{Canonical, Certificate, Header};
@@ -56,6 +56,16 @@ pub struct Verified {
     pub agreements: Vec<(Said, Certificate)>,
     /// In what the bill that the file brings differs from the ledger; `None` if it brings none.
     pub comparison: Option<Comparison>,
+    /// The tariff's record up to that block.
+    pub record: Record,
+}
+
+impl Verified {
+    /// Whether only the issuer's own peer has signed the ledger. One actor can make up such a ledger, so the statement is not proven.
+    pub fn rests_on_issuer(&self) -> bool {
+        let issuer = &self.record.name.issuer;
+        self.record.exchange.customer != *issuer && self.signed_by.iter().all(|actor| actor == issuer)
+    }
 }
 
 /// Why a statement in a file is not to be believed.
@@ -64,9 +74,20 @@ pub enum NotValid {
     /// The file is of another release.
     #[error("the file has version {0}, and this release reads version {VERSION}")]
     Version(u32),
-    /// It says something else than the ledger gives: the statement that it should be.
-    #[error("the ledger gives another statement")]
+    /// The statement in the file differs from this one, which follows from the proofs.
+    #[error("its data differ from what the signed events and the agreed tariff give: a total of {} {}", .0.total, .0.currency)]
     Other(Box<Statement>),
+    /// The visible page of a bill differs from the one that follows from its proofs.
+    #[error("its page was changed{}", match shown == proven {
+        true => String::new(),
+        false => format!(": it shows `{shown}` in place of `{proven}`"),
+    })]
+    Page {
+        /// The text of the first line that differs.
+        shown: String,
+        /// The text that belongs there.
+        proven: String,
+    },
     /// Anything else.
     #[error("{0}")]
     Unproven(String),
@@ -100,6 +121,31 @@ impl StatementFile {
     pub fn with_bill(self, bill: Bill) -> Self {
         let bill = Some(bill);
         Self { bill, ..self }
+    }
+
+    /// Writes it as a bill: an HTML page that carries the file. `record` must be the one that its proofs have.
+    pub fn to_html(&self, record: &Record) -> String {
+        bill::write(self, record)
+    }
+
+    /// Reads the file that a bill carries; `None` if the text is no bill. Check the bill with [`verify_html`](Self::verify_html).
+    ///
+    /// # Errors
+    /// The bill's data are malformed.
+    pub fn from_html(html: &str) -> Option<Result<Self, serde_json::Error>> {
+        bill::data_of(html).map(serde_json::from_str)
+    }
+
+    /// Like [`verify`](Self::verify), and checks that `html` is exactly the bill that follows from the proofs.
+    ///
+    /// # Errors
+    /// As for `verify`; the page was changed.
+    pub async fn verify_html(&self, html: &str, anchor: Arc<Anchor>) -> Result<Verified, NotValid> {
+        let verified = self.verify(anchor).await?;
+        match bill::difference(html, &self.to_html(&verified.record)) {
+            None => Ok(verified),
+            Some((shown, proven)) => Err(NotValid::Page { shown, proven }),
+        }
     }
 
     /// Whether a text is such a file, whatever is in it.
@@ -159,15 +205,15 @@ impl StatementFile {
         let agreements = record
             .agreements(shown.number)
             .enumerate()
-            .map(|(at, said)| Some((said.clone(), self.signer(at, said, anchor)?)));
+            .map(|(at, said)| Some((said.clone(), self.signer(at, said, anchor)?)))
+            .collect::<Option<_>>();
         Ok(Verified {
             issued,
             block: oldest.header,
             signed_by: oldest.endorsed_by,
-            agreements: agreements
-                .collect::<Option<_>>()
-                .ok_or_else(|| wrong("it lacks the customer's signature of the tariff"))?,
+            agreements: agreements.ok_or_else(|| wrong("it lacks the customer's signature of the tariff"))?,
             comparison,
+            record,
         })
     }
 
@@ -205,7 +251,7 @@ pub async fn confirm<'r>(
     };
     if let Some(cancelled) = record.cancelled(shown.number) {
         let why = format!(
-            "{} has taken it back, at height {}",
+            "{} has cancelled it, at height {}",
             cancelled.by, cancelled.height
         );
         return Err(NotValid::Unproven(why));

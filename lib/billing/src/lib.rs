@@ -7,11 +7,13 @@
 //! - [`Statement`]: what is to be paid, line by line.
 //! - [`Biller`]: computes statements from verified reading.
 //! - [`Coverage`]: which of an issuer's tariffs bill a container, and when.
-//! - [`StatementFile`]: a statement with all that proves it.
+//! - [`StatementFile`]: a statement with all that proves it, as JSON or as an invoice in HTML.
 //! - [`reconcile`]: compares somebody else's bill with a statement.
 //!
 //! Money is counted in exact fractions and rounded once, at the end of a line.
 
+mod allocation;
+mod bill;
 mod biller;
 mod book;
 mod coverage;
@@ -20,31 +22,32 @@ mod file;
 pub mod focus;
 mod lines;
 mod money;
-mod page;
 mod quantity;
 mod reasons;
 mod reconcile;
 mod record;
 mod reporting;
 mod selection;
+mod state;
 mod statement;
 mod terms;
 mod words;
 
-pub use biller::{Affected, Biller, Draft, Findings, Preview, Until};
+pub use biller::{Affected, Biller, ContainerCost, Cost, Draft, Findings, Preview, Until};
 pub use coverage::Coverage;
 pub use error::BillingError;
 pub use file::{NotValid, StatementFile, Verified, confirm};
 pub use lines::RunPart;
-pub use money::{Exact, exact, parse as parse_exact, shortened};
-pub use page::page;
+pub use money::{Exact, exact, fixed, parse as parse_exact, shortened};
 pub use reconcile::{Bill, BilledRow, Comparison, Difference, Precision, What, reconcile};
-pub use record::{Record, Said, TariffName};
+pub use record::{Record, Said, TariffName, statement_of};
+pub use state::State;
 pub use statement::{
-    Contradiction, Correction, EventCounts, LateRun, Line, Reporting, Statement, TaxAmount, TierPart,
+    Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, Reporting, ServiceAmount, Statement,
+    TaxAmount, TierPart,
 };
 pub use terms::{Terms, unit_name};
-pub use words::{Note, Row};
+pub use words::{Note, Row, deed_in_words};
 
 /// What the contract keeps, and the names of its logs.
 pub use billing_terms as contract;

@@ -104,6 +104,11 @@ pub fn amount(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Exact, Exa
     (amount.clone(), (amount - proven).max(whole(0)))
 }
 
+/// A line's exact amount in the tariff's currency.
+pub fn exact_amount(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Exact {
+    cost(&billed(by_tier(scope, priced, book), scope), priced)
+}
+
 /// The runs behind each line, in the order of the lines.
 pub fn parts(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Vec<RunPart>> {
     priced(scopes)
@@ -190,14 +195,14 @@ fn has_changed_limit(ran: &Ran<'_>, scope: Scope<'_>, priced: &Priced) -> bool {
 }
 
 /// Of a lowest and a highest value, the one that a version bills.
-fn billed<T>((least, most): (T, T), scope: Scope<'_>) -> T {
+pub fn billed<T>((least, most): (T, T), scope: Scope<'_>) -> T {
     match scope.terms.tariff.bills {
         Bills::Lowest => least,
         Bills::Highest => most,
     }
 }
 
-fn rounded(exact: &Exact, scope: Scope<'_>) -> Exact {
+pub fn rounded(exact: &Exact, scope: Scope<'_>) -> Exact {
     round(exact, scope.terms.tariff.decimals(), scope.terms.tariff.rounding)
 }
 

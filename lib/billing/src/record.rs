@@ -69,6 +69,19 @@ pub struct Record {
     exclusion_changes: Vec<(u64, Exclusion)>,
 }
 
+/// The number of the statement that a message is about; `None` if it is about the tariff.
+pub fn statement_of(deed: &Deed) -> Option<u32> {
+    match deed {
+        Deed::Issue(issued) => Some(issued.number),
+        Deed::Accept { statement, .. }
+        | Deed::Cancel { statement }
+        | Deed::Dispute { statement, .. }
+        | Deed::Answer { statement, .. }
+        | Deed::Withdraw { statement, .. } => Some(*statement),
+        _ => None,
+    }
+}
+
 /// Whether `wide` excludes every event that `narrow` does.
 fn covers(wide: &Exclusion, narrow: &Exclusion) -> bool {
     let names = [narrow.recorded_by.as_str(), actor_of(&narrow.recorded_by)];
@@ -116,6 +129,13 @@ impl Record {
                 time_nano: place.block_time_nano,
             });
         }
+    }
+
+    /// The messages about a statement.
+    pub fn said_about(&self, number: u32) -> impl DoubleEndedIterator<Item = &Said> {
+        self.said
+            .iter()
+            .filter(move |said| statement_of(&said.deed) == Some(number))
     }
 
     /// The exclusions that only one side wants, each with the actor who has not agreed.

@@ -1,6 +1,6 @@
 //! A statement, as it is written.
 
-use billing_terms::{Exclusion, Extra, Issued, Unit};
+use billing_terms::{Exclusion, Extra, Invoice, Issued, Unit};
 use e2l_ledger::{Digest, Domain};
 use e2l_reader::{DAY, Interval, nano_of};
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,9 @@ pub struct Statement {
     pub tariff_version: u32,
     /// 1, 2, 3 and so on.
     pub number: u32,
+    /// The legal details in that version; omitted if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invoice: Option<Invoice>,
     /// The first moment that it bills, RFC 3339.
     pub since: String,
     /// The first moment after that.
@@ -37,6 +40,8 @@ pub struct Statement {
     pub currency: String,
     /// One for each line of the tariff, and of each version that held.
     pub lines: Vec<Line>,
+    /// The sum of the lines, divided by service: the largest first, and at most 20.
+    pub services: Vec<ServiceAmount>,
     /// What has become known since about earlier statements.
     pub corrections: Vec<Correction>,
     /// What rounding has added to the exact amounts.
@@ -133,6 +138,30 @@ pub struct TierPart {
     pub price: String,
 }
 
+/// One part of the sum of a statement's lines.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ServiceAmount {
+    /// What it is charged for.
+    pub group: CostGroup,
+    /// A decimal number.
+    pub amount: String,
+}
+
+/// What a cost is allocated to.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CostGroup {
+    /// The containers of a service, such as `shop/db`.
+    Service(String),
+    /// The containers that belong to no service.
+    NoService,
+    /// The monthly fees.
+    Fees,
+    /// All groups that are too small to be listed.
+    Others,
+}
+
 /// A tax on the net sum.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -204,30 +233,16 @@ pub struct Reporting {
 }
 
 impl Statement {
+    /// Its name, and its invoice number: `ISSUER/TARIFF/NUMBER`.
+    pub fn name(&self) -> String {
+        format!("{}/{}/{}", self.issuer, self.tariff, self.number)
+    }
+
     /// Its digest, which the issuer puts on the ledger.
     pub fn digest(&self) -> Digest {
         // Text, numbers and lists always have a form in JSON.
         let json = serde_json::to_vec(self).unwrap_or_default();
         Domain::Value.hash(&json)
-    }
-
-    /// Says for people how many events there are, how many count, and why the others are left out.
-    pub fn events_in_words(&self) -> String {
-        let plural = if self.containers_read == 1 { "" } else { "s" };
-        let mut words = format!(
-            "{} events of {} container{plural}",
-            self.events_read, self.containers_read
-        );
-        let events = self.events;
-        words += &format!(": {} counted", events.counted);
-        let left_out = [
-            (events.routine, "health checks or exec"),
-            (events.not_billed, "of containers not billed here"),
-        ];
-        for (count, why) in left_out.iter().filter(|(count, _)| *count > 0) {
-            words += &format!(", {count} left out ({why})");
-        }
-        words
     }
 
     /// What it bills; `None` if that is no time.

@@ -1,11 +1,12 @@
 //! A statement in words. The terminal, the printed page and the console all show these rows and notes.
 
-use crate::money::{parse, shortened, whole};
-use crate::statement::{Line, Statement};
+use crate::money::{Exact, fixed, number, parse, shortened, whole};
+use crate::statement::{CostGroup, Line, Statement};
 use crate::terms::unit_name;
-use billing_terms::Calendar;
+use billing_terms::{Calendar, Deed};
 use e2l_reader::{Why, nano_of};
 use serde::Serialize;
+use std::fmt;
 
 /// Decimals of a quantity that people see.
 const DECIMALS: u8 = 6;
@@ -29,6 +30,17 @@ pub struct Row {
     pub amount: String,
 }
 
+impl Row {
+    fn sum(number: Option<u32>, text: String, amount: &str) -> Self {
+        Self {
+            number,
+            text,
+            amount: amount.to_owned(),
+            ..Self::default()
+        }
+    }
+}
+
 /// A sentence below a statement's table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Note {
@@ -38,62 +50,110 @@ pub struct Note {
     pub text: String,
 }
 
+impl fmt::Display for CostGroup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Service(name) => name,
+            Self::NoService => "Containers without a service",
+            Self::Fees => "Monthly fees",
+            Self::Others => "All others",
+        })
+    }
+}
+
+/// Describes a message as the rest of a sentence that begins with its sender: `accepted statement 2`.
+pub fn deed_in_words(deed: &Deed) -> String {
+    match deed {
+        Deed::Propose(tariff) => format!("proposed version {}", tariff.version),
+        Deed::Agree { version, .. } => format!("agreed to version {version}"),
+        Deed::Decline { version } => format!("declined version {version}"),
+        Deed::Retract { version } => format!("retracted version {version}"),
+        Deed::End { until_nano } => format!("ended it from {} UTC on", Calendar::default().show(*until_nano)),
+        Deed::Exclude(exclusion) => format!("asked to exclude the events of {exclusion}"),
+        Deed::Include(exclusion) => format!("took back the exclusion of the events of {exclusion}"),
+        Deed::Issue(issued) => format!("issued statement {}", issued.number),
+        Deed::Cancel { statement } => format!("cancelled statement {statement}"),
+        Deed::Accept { statement, .. } => format!("accepted statement {statement}"),
+        Deed::Dispute {
+            statement,
+            line,
+            reason,
+        } => format!("disputed line {line} of statement {statement}: {reason}"),
+        Deed::Answer {
+            statement,
+            line,
+            text,
+        } => format!("answered on line {line} of statement {statement}: {text}"),
+        Deed::Withdraw { statement, line } => {
+            format!("withdrew the dispute of line {line} of statement {statement}")
+        }
+    }
+}
+
 impl Statement {
-    /// Its period in the tariff's time zone.
+    /// Its period in the tariff's time zone. A period of whole days is named by its first and last day.
     pub fn period_in_words(&self) -> String {
-        format!(
-            "{} to {} {}",
-            self.local(&self.since),
-            self.local(&self.until),
-            self.zone()
-        )
+        let (since, until, zone) = (self.local(&self.since), self.local(&self.until), self.zone());
+        let is_days = [&since, &until]
+            .iter()
+            .all(|moment| moment.ends_with(" 00:00:00"));
+        match self.time().filter(|_| is_days) {
+            Some(time) => format!(
+                "{since:.10} to {:.10} ({zone})",
+                self.calendar().show(time.to - 1)
+            ),
+            None => format!("{since} to {until} {zone}"),
+        }
     }
 
     fn zone(&self) -> &str {
         self.time_zone.as_ref().map_or("UTC", |(name, _)| name)
     }
 
-    /// An RFC 3339 moment in the tariff's time zone.
-    fn local(&self, moment: &str) -> String {
-        let calendar = Calendar::of(self.time_zone.as_ref().map(|(_, rule)| rule.as_str())).ok();
-        calendar
-            .zip(nano_of(moment))
-            .map_or_else(|| moment.to_owned(), |(calendar, nano)| calendar.show(nano))
+    /// The tariff's calendar; that of UTC if its rule is malformed.
+    pub(crate) fn calendar(&self) -> Calendar {
+        Calendar::of(self.time_zone.as_ref().map(|(_, rule)| rule.as_str())).unwrap_or_default()
     }
 
-    /// Its lines, corrections, extras and taxes, without the total.
+    /// An RFC 3339 moment in the tariff's time zone.
+    fn local(&self, moment: &str) -> String {
+        nano_of(moment).map_or_else(|| moment.to_owned(), |nano| self.calendar().show(nano))
+    }
+
+    /// Its lines, corrections and extras.
     pub fn rows(&self) -> Vec<Row> {
-        let mut rows = Vec::from_iter(self.lines.iter().flat_map(|line| self.rows_of(line)));
-        let mut numbers = (1..).skip(self.lines.len());
-        let row = |number, text: String, amount: &str| Row {
-            number,
-            text,
-            amount: amount.to_owned(),
-            ..Row::default()
-        };
-        for one in &self.corrections {
+        let lines = self.lines.iter().flat_map(|line| self.rows_of(line));
+        let corrections = self.corrections.iter().map(|one| {
             let text = format!(
                 "Correction of statement {}, line {}: {}",
                 one.statement, one.line, one.name
             );
-            rows.push(row(numbers.next(), text, &one.amount));
-        }
-        for extra in &self.extras {
-            rows.push(row(
-                numbers.next(),
-                format!("(not from the ledger) {}", extra.text),
-                &extra.amount,
-            ));
-        }
-        rows.extend((!self.taxes.is_empty()).then(|| row(None, "Net".to_owned(), &self.net)));
-        for tax in &self.taxes {
-            rows.push(row(
-                numbers.next(),
-                format!("{}, {}%", tax.name, tax.percent),
+            (text, &one.amount)
+        });
+        let extras = self
+            .extras
+            .iter()
+            .map(|extra| (format!("{} (added by the issuer)", extra.text), &extra.amount));
+        let others = corrections.chain(extras).zip((1..).skip(self.lines.len()));
+        lines
+            .chain(others.map(|((text, amount), number)| Row::sum(Some(number), text, amount)))
+            .collect()
+    }
+
+    /// The rows below those: the subtotal and the taxes if there are any, and last the total.
+    pub fn sums(&self) -> Vec<Row> {
+        let subtotal = (!self.taxes.is_empty()).then(|| Row::sum(None, "Subtotal".to_owned(), &self.net));
+        let numbers = (1..).skip(self.lines.len() + self.corrections.len() + self.extras.len());
+        let taxes = self.taxes.iter().zip(numbers);
+        let taxes = taxes.map(|(tax, number)| {
+            Row::sum(
+                Some(number),
+                format!("{} ({}%)", tax.name, tax.percent),
                 &tax.amount,
-            ));
-        }
-        rows
+            )
+        });
+        let total = Row::sum(None, format!("Total, {}", self.currency), &self.total);
+        subtotal.into_iter().chain(taxes).chain([total]).collect()
     }
 
     fn rows_of(&self, line: &Line) -> Vec<Row> {
@@ -151,14 +211,14 @@ impl Statement {
         let mut warnings = first_few(contradictions, "contradictions");
         if parse(&self.uncertain).is_some_and(|amount| amount != whole(0)) {
             warnings.push(format!(
-                "{} {} of the net sum are for usage that the record does not prove",
+                "{} {} of this bill are for usage that may have happened, but is not proven.",
                 self.uncertain, self.currency
             ));
         }
         for line in self.lines.iter().filter(|line| line.changed_limits > 0) {
             let (number, plural) = (line.number, if line.changed_limits == 1 { "" } else { "s" });
             warnings.push(format!(
-                "line {number}: the limit of {} container{plural} has changed; the line's runs show how",
+                "Line {number}: the limit of {} container{plural} has changed. The line's runs show how.",
                 line.changed_limits
             ));
         }
@@ -166,21 +226,7 @@ impl Statement {
     }
 
     fn remarks(&self) -> Vec<String> {
-        let mut remarks = Vec::new();
-        for line in self.lines.iter().filter(|line| line.lowest != line.highest) {
-            let end = if line.amount == line.lowest {
-                "lowest"
-            } else {
-                "highest"
-            };
-            remarks.push(format!(
-                "line {} bills the {end} of {} to {}: {}",
-                line.number,
-                line.lowest,
-                line.highest,
-                line.reasons.join("; ")
-            ));
-        }
+        let mut remarks = self.ranges_in_words();
         if self
             .lines
             .iter()
@@ -192,13 +238,13 @@ impl Statement {
         }
         for one in &self.corrections {
             remarks.push(format!(
-                "line {} of statement {} was billed at {}, and now comes to {}",
+                "Line {} of statement {} was billed at {}, and now comes to {}.",
                 one.line, one.statement, one.before, one.now
             ));
         }
         let late = self.late.iter().map(|run| {
             format!(
-                "not billed, because it was recorded too late: {} from {} to {}",
+                "Not billed, because it was recorded too late: {} from {} to {}.",
                 run.name,
                 self.local(&run.since),
                 self.local(&run.until)
@@ -210,22 +256,76 @@ impl Statement {
                 .iter()
                 .map(|one| format!("Both sides have excluded the events of {one}.")),
         );
-        remarks.push(self.events_in_words());
         for reporting in &self.reporting {
-            let state = reporting
-                .until
-                .as_ref()
-                .map_or("sent no heartbeat yet".to_owned(), |until| {
-                    format!("reported up to {} {}", self.local(until), self.zone())
-                });
-            let awaited = if reporting.is_awaited {
-                ", which is before the end"
-            } else {
-                ""
-            };
-            remarks.push(format!("{} has {state}{awaited}", reporting.collector));
+            let collector = &reporting.collector;
+            match &reporting.until {
+                None => remarks.push(format!(
+                    "{collector} has sent no heartbeat, so it is not known how far it has reported."
+                )),
+                Some(until) if *until < self.until => {
+                    remarks.push(format!(
+                        "{collector} has reported only up to {} {}.",
+                        self.local(until),
+                        self.zone()
+                    ));
+                }
+                Some(_) => {}
+            }
         }
+        remarks.push(self.events_in_words());
         remarks
+    }
+
+    /// Explains the lines whose quantity is a range. Lines with the same reasons share a sentence.
+    fn ranges_in_words(&self) -> Vec<String> {
+        let mut groups: Vec<Vec<&Line>> = Vec::new();
+        let kind = |line: &Line| (line.reasons.clone(), line.amount == line.lowest);
+        for line in self.lines.iter().filter(|line| line.lowest != line.highest) {
+            match groups.iter_mut().find(|group| kind(group[0]) == kind(line)) {
+                Some(group) => group.push(line),
+                None => groups.push(vec![line]),
+            }
+        }
+        let sentence = |lines: Vec<&Line>| {
+            let (codes, is_lowest) = kind(lines[0]);
+            let reasons = codes
+                .into_iter()
+                .map(|code| Why::of_code(&code).map_or(code, |why| why.to_string()));
+            let numbers = Vec::from_iter(lines.iter().map(|line| line.number.to_string())).join(", ");
+            let spread: Exact = lines
+                .iter()
+                .map(|line| number(&line.highest) - number(&line.lowest))
+                .sum();
+            format!(
+                "{} {numbers}: usage is not known exactly, because {}. Up to {} {} of possible usage {}.",
+                if lines.len() == 1 { "Line" } else { "Lines" },
+                Vec::from_iter(reasons).join(", and "),
+                fixed(&spread, self.decimals()),
+                self.currency,
+                if is_lowest { "is not billed" } else { "is billed" }
+            )
+        };
+        groups.into_iter().map(sentence).collect()
+    }
+
+    /// Decimals of its amounts.
+    fn decimals(&self) -> u8 {
+        let fraction = self.total.split_once('.').map_or("", |(_, fraction)| fraction);
+        u8::try_from(fraction.len()).unwrap_or(u8::MAX)
+    }
+
+    fn events_in_words(&self) -> String {
+        let events = self.events;
+        let left_out = [
+            (events.routine, "health checks or exec"),
+            (events.not_billed, "of containers that it does not bill"),
+        ];
+        let left_out = left_out.iter().filter(|(count, _)| *count > 0);
+        let left_out = String::from_iter(left_out.map(|(count, why)| format!(", without {count} {why}")));
+        format!(
+            "Computed from {} signed events up to block {}{left_out}.",
+            events.counted, self.height
+        )
     }
 }
 

@@ -27,8 +27,8 @@ mod verify;
 
 pub use gather::{
     Container, DAY, EVENTS_CONTRACT, EventRef, Excluded, Filter, Gathered, Gatherer, Key, Lookup, Match,
-    Meaning, Question, RULES, Recorder, Running, RunningNow, SHORT_ID, compared_life, continued_life,
-    label_days, time_of,
+    Meaning, Object, Objects, Question, RULES, Recorder, Running, RunningNow, SHORT_ID, compared_life,
+    continued_life, label_days, time_of,
 };
 pub use image_name::is_image;
 pub use member_name::{actor_of, is_by};

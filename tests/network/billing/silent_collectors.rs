@@ -68,11 +68,7 @@ fn a_day_after_its_end_a_statement_waits_for_no_collector() {
     office.0.now = now - 3 * DAY / 4;
     issue_unchecked(&office, 4, old_height);
     accept_unchecked(&office, 4);
-    office.is_refused(
-        "user",
-        &["statement", "show", "provider/shop/4"],
-        "is NOT what the ledger gives",
-    );
+    office.is_refused("user", &["statement", "show", "provider/shop/4"], "is WRONG");
 }
 
 #[test]
@@ -87,5 +83,5 @@ fn an_accepted_statement_is_not_refused_for_the_time_of_its_block() {
     office.is_refused("user", &show, "was issued before");
     accept_unchecked(&office, 1);
     // Only its made-up total is still wrong.
-    office.is_refused("user", &show, "is NOT what the ledger gives");
+    office.is_refused("user", &show, "is WRONG");
 }

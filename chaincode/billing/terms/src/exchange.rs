@@ -3,7 +3,7 @@
 use crate::MAX_OPEN_VERSIONS;
 use crate::exclusions::{Exclusion, Exclusions, Side};
 use crate::tariff::{Extra, Tariff, is_text};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeSet;
 
 /// Most amounts that are not computed from the ledger.
@@ -34,7 +34,7 @@ pub struct Message {
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Deed {
     /// The issuer proposes a version of the tariff.
-    Propose(Box<Tariff>),
+    Propose(#[serde(deserialize_with = "read_tariff")] Box<Tariff>),
     /// The customer agrees to a version.
     Agree {
         /// The version.
@@ -100,6 +100,12 @@ pub enum Deed {
         /// The line's number.
         line: u32,
     },
+}
+
+// Peers limit the compiler's work for one function. Inlined, this would take the parser of `Deed` beyond that limit.
+#[inline(never)]
+fn read_tariff<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Tariff>, D::Error> {
+    Box::deserialize(deserializer)
 }
 
 /// What the ledger has of a statement. All else follows from the ledger.

@@ -11,7 +11,7 @@ const MAX_TEXT: usize = 256;
 const MAX_ITEMS: usize = 100;
 /// Most digits before and after a decimal point.
 const MAX_DIGITS: usize = 18;
-/// Most taxes, witnesses, and tiers of a line.
+/// Most taxes, witnesses, tiers of a line, and lines of an address.
 const MAX_FEW: usize = 16;
 /// Most decimals of an amount of money.
 const MAX_DECIMALS: u8 = 6;
@@ -60,6 +60,50 @@ pub struct Tariff {
     /// Each is a part of the net sum.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub taxes: Vec<Tax>,
+    /// The details that make its statements invoices.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invoice: Option<Invoice>,
+}
+
+/// The legal details of an invoice. Each text has 1 to 256 bytes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Invoice {
+    /// Days from the day of issue to the due date.
+    pub due_days: u16,
+    /// How to pay, such as a bank account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub payment: Option<String>,
+    /// The issuer.
+    pub seller: Party,
+    /// The customer.
+    pub buyer: Party,
+}
+
+/// A legal person on an invoice.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Party {
+    /// Its legal name.
+    pub name: String,
+    /// Its postal address, at most 16 lines.
+    pub address: Vec<String>,
+    /// Its VAT number or other tax number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tax_number: Option<String>,
+}
+
+impl Invoice {
+    fn is_valid(&self) -> bool {
+        let is_valid = |party: &Party| {
+            let mut texts = [&party.name]
+                .into_iter()
+                .chain(&party.address)
+                .chain(&party.tax_number);
+            party.address.len() <= MAX_FEW && texts.all(|text| is_text(text))
+        };
+        is_valid(&self.seller) && is_valid(&self.buyer) && self.payment.as_deref().is_none_or(is_text)
+    }
 }
 
 fn week() -> u32 {
@@ -236,7 +280,11 @@ impl Tariff {
             self.taxes
                 .iter()
                 .all(|tax| is_text(&tax.name) && is_decimal(&tax.percent)),
-            "a tax has a `name`, and a `percent` such as \"19\"",
+            "a tax has a `name`, and a `percent` such as 19",
+        )?;
+        say(
+            self.invoice.as_ref().is_none_or(Invoice::is_valid),
+            "a text in `invoice` is one line of 1 to 256 bytes, and an `address` has at most 16",
         )?;
         let has_some = |count: usize| (1..=MAX_ITEMS).contains(&count);
         say(
@@ -279,7 +327,7 @@ impl Rate {
         {
             if !is_decimal(text) {
                 return Err(of_line(&format!(
-                    "`{name}` must be a decimal number in quotation marks, such as \"0.05\""
+                    "`{name}` must be a decimal number that is not negative, such as 0.05"
                 )));
             }
         }

@@ -7,7 +7,7 @@ use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::{Index, Recording, of_day, recorded};
 use e2l_ledger::event::{Subject, is_probe};
 use e2l_reader::{
-    EVENTS_CONTRACT, EventRecord, Histories, Match, SwarmCheck, SwarmLog, Unproven, actor_of, is_by,
+    EVENTS_CONTRACT, EventRecord, Histories, Match, Object, SwarmCheck, SwarmLog, Unproven, actor_of, is_by,
     decoded_size, is_image,
 };
 use futures::future::try_join_all;
@@ -18,7 +18,7 @@ use std::time::Duration;
 
 /// Newest events of a log that are shown.
 const NEWEST: u64 = 200;
-/// Newest events of a day that are searched where no list has a text.
+/// Newest events of a day whose images a search compares.
 const SEARCHED: u64 = 5000;
 /// Most recordings of one id that are shown of each actor.
 const RECORDINGS_OF_ACTOR: usize = 10;
@@ -115,30 +115,22 @@ pub async fn latest(desk: &Desk, count: usize) -> Result<Value, Failure> {
     Ok(json!(events))
 }
 
-/// The containers and services to which a text leads, the newest first, and the transaction whose id begins with it.
-pub async fn find(desk: &Desk, text: &str) -> Result<Value, Failure> {
-    let mut found = looked_up(desk, text).await?;
-    // The lookup knows neither the beginning of a name, nor other spellings of an image.
-    let is_partial = found.is_empty();
-    if is_partial {
-        for event in newest_events(desk, SEARCHED).await? {
-            let attribute = |name: &str| event.attributes.get(name).map_or("", String::as_str);
-            let matches = [
-                ("name", attribute("name").starts_with(text)),
-                ("image", is_image(attribute("image"), text)),
-            ];
-            if let Some((why, _)) = matches.into_iter().find(|(_, matches)| *matches) {
-                found.push(Hit {
-                    time: milliseconds(event.block_time_nano),
-                    id: event.actor_id,
-                    why,
-                    actor: event.actor,
-                });
-            }
-        }
-    }
-    found.sort_by(|one, other| other.time.total_cmp(&one.time));
-    let has_more = keep_first_of_each_actor(&mut found);
+/// Something that a search has found.
+#[derive(serde::Serialize)]
+struct Hit {
+    id: String,
+    /// Its name; empty if it was found by its id.
+    name: String,
+    /// The actor whose collector has recorded it.
+    actor: String,
+    /// When, in milliseconds.
+    time: f64,
+}
+
+/// The containers and services to which a text leads, the newest first; the service, project or image of that name; and the transaction
+/// whose id begins with it. A whole name or a long id is looked up in the contract's lists. Anything else needs a search of all names.
+pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, Failure> {
+    let (gatherer, by) = (desk.gatherer(), desk.recorded_by.as_deref());
     let is_hex = text.bytes().all(|digit| digit.is_ascii_hexdigit());
     let transaction = match is_hex {
         true => desk.verifier.source().transaction(text).await?,
@@ -147,46 +139,61 @@ pub async fn find(desk: &Desk, text: &str) -> Result<Value, Failure> {
     if let Some(id) = &transaction {
         desk.verifier.receipt(id).await?;
     }
-    Ok(json!({ "ids": found, "has_more": has_more, "is_partial": is_partial, "transaction": transaction }))
-}
-
-/// Keeps the first hit of each id, and [`MOST`] hits of each actor. Says whether an actor had more.
-fn keep_first_of_each_actor(found: &mut Vec<Hit>) -> bool {
-    let (mut shown, mut counts) = (BTreeSet::new(), BTreeMap::<String, usize>::new());
-    found.retain(|hit| {
-        let count = counts.entry(hit.actor.clone()).or_default();
-        *count += usize::from(!shown.contains(&hit.id));
-        *count <= MOST && shown.insert(hit.id.clone())
-    });
-    counts.values().any(|count| *count > MOST)
-}
-
-/// Something that a search has found.
-#[derive(serde::Serialize)]
-struct Hit {
-    id: String,
-    /// The field that matched, such as `name`.
-    why: &'static str,
-    /// Whose collector says so, and when, in milliseconds.
-    actor: String,
-    time: f64,
-}
-
-/// What the text stands for by the lookup that all commands use, and the containers of a service, project or image of that name.
-async fn looked_up(desk: &Desk, text: &str) -> Result<Vec<Hit>, Failure> {
-    let (gatherer, by) = (desk.gatherer(), desk.recorded_by.as_deref());
-    let groups = [Index::Service(text), Index::Image(text), Index::Project(text)];
+    let groups = [Index::Service(text), Index::Project(text), Index::Image(text)];
     let groups = try_join_all(groups.map(|index| gatherer.newest_in(index, by))).await?;
-    let lookup = match groups.iter().all(Vec::is_empty) {
-        true => gatherer.lookup(text, None, by).await?,
-        false => gatherer.lookup_in_lists(text, None, by).await?,
-    };
-    let matches = ["name", "id", "service", "image", "project"].into_iter().zip([lookup.by_name, lookup.by_id].into_iter().chain(groups));
-    let hit = |why, one: Match| Hit {
-        why,
+    let lookup = gatherer.lookup_in_lists(text, None, by).await?;
+    let hit = |name: &str, one: Match| Hit {
+        name: name.to_owned(),
         actor: actor_of(&one.recorder).to_owned(),
         time: milliseconds(one.time_nano),
         id: one.id,
     };
-    Ok(matches.flat_map(|(why, all)| all.into_iter().map(move |one| hit(why, one))).collect())
+    let is_listed = !lookup.by_name.is_empty() || !lookup.by_id.is_empty();
+    let is_exact = is_listed && !in_all_names && groups.iter().all(Vec::is_empty);
+    let mut found = match is_exact {
+        true => Vec::from_iter(lookup.by_name.into_iter().map(|one| hit(text, one)).chain(lookup.by_id.into_iter().map(|one| hit("", one)))),
+        false => search(desk, text, groups.iter().flatten().map(|one| one.id.clone()).collect()).await?,
+    };
+    found.sort_by(|one, other| other.time.total_cmp(&one.time));
+    // A search shows only the newest container of each name, unless that is the wanted name.
+    let mut shown = BTreeSet::new();
+    found.retain(|hit| match hit.name.is_empty() || hit.name == text || hit.id.starts_with(text) {
+        true => shown.insert((String::new(), hit.id.clone())),
+        false => shown.insert((hit.actor.clone(), hit.name.clone())),
+    });
+    let mut counts = BTreeMap::<String, usize>::new();
+    found.retain(|hit| {
+        let count = counts.entry(hit.actor.clone()).or_default();
+        *count += 1;
+        *count <= MOST
+    });
+    let groups = ["service", "project", "image"].into_iter().zip(groups).filter(|(_, members)| !members.is_empty());
+    Ok(json!({
+        "hits": found, "groups": Vec::from_iter(groups.map(|(key, _)| key)), "has_more": counts.values().any(|count| *count > MOST),
+        "is_exact": is_exact, "transaction": transaction,
+    }))
+}
+
+/// The objects with one of these `ids`, or with the text in their name or at the start of their id.
+async fn search(desk: &Desk, text: &str, mut ids: BTreeSet<String>) -> Result<Vec<Hit>, Failure> {
+    // Lists know only one spelling of an image.
+    let recent = newest_events(desk, SEARCHED).await?.into_iter();
+    let of_image = recent.filter(|event| event.attributes.get("image").is_some_and(|image| is_image(image, text)));
+    ids.extend(of_image.map(|event| event.actor_id));
+    let (part, by) = (text.to_lowercase(), desk.recorded_by.as_deref());
+    let matches = |object: &Object| {
+        let is_wanted = object.has_id_prefix(text) || object.name.to_lowercase().contains(&part) || ids.contains(&object.id);
+        is_wanted && by.is_none_or(|by| object.recorder.is(by))
+    };
+    let mut found = Vec::from_iter(desk.gatherer().search(matches, by).await?.found);
+    // An event without a name, such as a gap, mentions a named container again.
+    let named = BTreeSet::from_iter(found.iter().filter(|(object, _)| !object.name.is_empty()).map(|(object, _)| object.id.clone()));
+    found.retain(|(object, _)| !object.name.is_empty() || !named.contains(&object.id));
+    let hits = found.into_iter().map(|(object, (_, time_nano))| Hit {
+        id: object.id,
+        name: object.name,
+        actor: object.recorder.actor,
+        time: milliseconds(time_nano),
+    });
+    Ok(hits.collect())
 }

@@ -3,8 +3,10 @@
 use crate::page_source::Failure;
 use crate::question::milliseconds;
 use crate::reading::Desk;
+use e2l_billing::contract::Message;
+use e2l_billing::deed_in_words;
 use e2l_ledger::event::Event;
-use e2l_ledger::governance::{ProposalIndex, ProposalRecord};
+use e2l_ledger::governance::{GOVERNANCE, ProposalIndex, ProposalRecord, function};
 use e2l_ledger::{Block, Call, Canonical, Digest, StateKey, TransactionResult};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
@@ -103,10 +105,6 @@ pub async fn network(desk: &Desk, height: u64) -> Result<Value, Failure> {
     }))
 }
 
-fn is_event(call: &Call) -> bool {
-    call.chaincode == e2l_reader::EVENTS_CONTRACT && call.function == "createEvent"
-}
-
 /// One transaction. A refused envelope has no sender: its signature may be the reason for the refusal.
 pub async fn transaction(desk: &Desk, id: &Digest) -> Result<Value, Failure> {
     let (_, proven) = desk.verifier.receipt(id).await?;
@@ -118,14 +116,58 @@ pub async fn transaction(desk: &Desk, id: &Digest) -> Result<Value, Failure> {
 }
 
 fn transaction_object(result: &TransactionResult, sender: Option<&String>, call: Option<&Call>) -> Value {
-    let event = call
-        .filter(|call| is_event(call))
-        .and_then(|call| Event::decode(&call.argument).ok());
-    json!({
-        "id": result.id, "code": result.code.as_str(), "sender": sender, "chaincode": call.map(|call| &call.chaincode),
-        "function": call.map(|call| &call.function), "action": event.as_ref().map(|event| &event.action),
-        "subject": event.as_ref().map(|event| &event.actor_id), "name": event.as_ref().and_then(|event| event.attributes.get("name")),
-    })
+    json!({ "id": result.id, "code": result.code.as_str(), "sender": sender, "what": call.map(describe) })
+}
+
+/// Describes a call in `words`. These follow the name of a `container` or collector, or precede that of a `tariff`.
+fn describe(call: &Call) -> Value {
+    let (chaincode, function) = (call.chaincode.as_str(), call.function.as_str());
+    if (chaincode, function) == (e2l_reader::EVENTS_CONTRACT, "createEvent")
+        && let Ok(event) = Event::decode(&call.argument)
+    {
+        return json!({ "container": event.actor_id, "name": event.attributes.get("name"), "words": event_in_words(&event.action) });
+    }
+    if (chaincode, function) == (e2l_billing::CHAINCODE, "say")
+        && let Ok(Message { issuer, tariff, deed }) = serde_json::from_slice(&call.argument)
+    {
+        return json!({ "tariff": format!("{issuer}/{tariff}"), "words": deed_in_words(&deed) });
+    }
+    let words = match (chaincode, function) {
+        (GOVERNANCE, function::PROPOSE) => "proposed a change of the network".to_owned(),
+        (GOVERNANCE, function::APPROVE) => "approved a change of the network".to_owned(),
+        (GOVERNANCE, function::REJECT) => "rejected a change of the network".to_owned(),
+        (GOVERNANCE, function::READY) => "is ready for a change of the network".to_owned(),
+        (GOVERNANCE, function::CAN_EXECUTE) => "declared which contract engines it can run".to_owned(),
+        (GOVERNANCE, function::RESUME) => "signed the resume of the ledger".to_owned(),
+        _ => format!("called the function {function} of the contract {chaincode}"),
+    };
+    json!({ "words": words })
+}
+
+fn event_in_words(action: &str) -> String {
+    let words = match action {
+        "create" => "was created",
+        "start" => "started",
+        "restart" => "was restarted",
+        "pause" => "was paused",
+        "unpause" => "was unpaused",
+        "update" => "was updated",
+        "rename" => "was renamed",
+        "kill" => "was sent a signal",
+        "oom" => "ran out of memory",
+        "die" => "exited",
+        "stop" => "was stopped",
+        "destroy" | "remove" => "was removed",
+        "labels" => "was described again",
+        "tasks" => "had its tasks listed",
+        "heartbeat" => "sent a heartbeat",
+        "inventory" => "listed the running containers",
+        "engine" => "described its host",
+        "clock" => "reported a difference of clocks",
+        "gap" => "has a gap in its record",
+        other => return format!("had the event “{other}”"),
+    };
+    words.to_owned()
 }
 
 /// The contradictions that the peer has found. Each is proven; that there are no others is the peer's word.

@@ -1,6 +1,8 @@
 //! Verifies in a browser what the console shows. The page fetches what peers send and hands it over; nothing of it is believed that does not follow
 //! from the genesis. The same code verifies for `e2l`.
 
+mod bill;
+mod cost;
 mod find;
 mod ledger;
 mod money;
@@ -39,6 +41,10 @@ impl Guest for Verifier {
 
     fn fail(reading: u32, id: u32, why: String) {
         READINGS.with_borrow_mut(|readings| readings.answer(reading, id, Err(why)));
+    }
+
+    fn check_bill(bill: String, genesis: String) -> String {
+        bill::check(&bill, &genesis).to_string()
     }
 }
 

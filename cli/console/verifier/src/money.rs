@@ -3,27 +3,28 @@
 use crate::page_source::Failure;
 use crate::question::milliseconds;
 use crate::reading::Desk;
-use e2l_billing::contract::{StatementState, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Record, TariffName};
+use e2l_billing::contract::{Deed, Exchange, logs};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Record, Said, State, TariffName, deed_in_words};
 use e2l_reader::{EVENTS_CONTRACT, actors_of};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The list reads an agreed tariff only if each side has written at most this many bytes. That is enough for 400 ordinary statements.
 const LISTED_BYTES: u32 = 256 << 10;
 /// The list reads an unagreed tariff only if it has at most this many bytes. Any actor can propose many of those.
 const LISTED_BYTES_UNAGREED: u32 = 8 << 10;
 
-fn failed(error: BillingError<Failure>) -> Failure {
+/// Converts an error for the page.
+pub fn failed(error: BillingError<Failure>) -> Failure {
     match error {
         BillingError::Source(error) => error,
-        BillingError::Tariff(why) | BillingError::Question(why) => Failure::NoAnswer(why),
         BillingError::Invalid(why) => Failure::FalseStatement(format!("Do not pay it: {why}.")),
-        BillingError::Label(_) => Failure::NoAnswer(error.to_string()),
+        _ => Failure::NoAnswer(error.to_string()),
     }
 }
 
-fn biller<'a>(desk: &'a Desk, name: &TariffName) -> Biller<'a, crate::page_source::PageSource> {
+/// Computes with one tariff.
+pub fn biller<'a>(desk: &'a Desk, name: &TariffName) -> Biller<'a, crate::page_source::PageSource> {
     Biller::new(&desk.verifier, EVENTS_CONTRACT, name.clone()).with_shelf(&*desk.shelf)
 }
 
@@ -52,19 +53,18 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
 async fn names(desk: &Desk) -> Result<BTreeMap<TariffName, bool>, Failure> {
     let mut names = BTreeMap::new();
     for actor in actors_of(desk.verifier.anchor()) {
-        let read = desk
-            .verifier
-            .cached_log(CHAINCODE, &logs::tariffs(&actor), None)
-            .await?;
-        let read = read.entries.iter();
-        for name in
-            read.filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse::<TariffName>().ok())
-        {
+        for name in names_of(desk, &actor).await? {
             let is_customer = name.issuer != actor;
             *names.entry(name).or_default() |= is_customer;
         }
     }
     Ok(names)
+}
+
+/// The tariffs that an actor issues or pays.
+pub async fn names_of(desk: &Desk, actor: &str) -> Result<BTreeSet<TariffName>, Failure> {
+    let read = desk.verifier.cached_log(CHAINCODE, &logs::tariffs(actor), None).await?;
+    Ok(read.entries.iter().filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse().ok()).collect())
 }
 
 /// One tariff with its statements, however much was said about it.
@@ -98,35 +98,50 @@ async fn whole(desk: &Desk, name: &TariffName) -> Result<Value, Failure> {
     let biller = biller(desk, name);
     let record = biller.record().await.map_err(failed)?;
     let mut shown = tariff(&record);
-    shown["said"] = said(&record).into();
+    shown["said"] = record.said.iter().map(said).collect();
     Ok(shown)
 }
 
 fn tariff(record: &Record) -> Value {
     let exchange = &record.exchange;
-    let statements = (1_u32..).zip(&exchange.statements).filter_map(|(number, state)| {
+    let statements = (1..).map_while(|number| {
         let (issued, said) = record.issued(number)?;
         Some(json!({
             "number": number, "total": issued.total, "until": milliseconds(issued.until_nano), "issued": milliseconds(said.time_nano),
-            "state": standing(state), "corrected_by": record.corrected_by(number),
+            "state": state(record, number), "corrected_by": record.corrected_by(number),
         }))
     });
-    let open = exchange
-        .versions
-        .last()
-        .filter(|newest| !newest.is_agreed && !newest.is_declined && !newest.is_retracted);
     json!({
         "tariff": record.name.to_string(), "issuer": record.name.issuer, "customer": exchange.customer, "currency": exchange.currency,
         "agreed": exchange.agreed_version(), "until": exchange.until_nano.map(milliseconds),
-        "open": open.map(|_| exchange.versions.len()), "statements": statements.collect::<Vec<_>>(),
+        "open": open_version(exchange), "statements": statements.collect::<Vec<_>>(),
         "excluded": Vec::from_iter(exchange.exclusions.in_force()), "requested": Vec::from_iter(record.requested_exclusions()),
     })
 }
 
+/// The number of the version that waits for the customer's answer.
+pub fn open_version(exchange: &Exchange) -> Option<usize> {
+    let newest = exchange.versions.last()?;
+    (!newest.is_agreed && !newest.is_declined && !newest.is_retracted).then_some(exchange.versions.len())
+}
 
-/// How far a statement has come.
-fn standing(state: &StatementState) -> Value {
-    json!({ "accepted": state.is_accepted, "disputed": state.disputed, "cancelled": state.is_cancelled })
+/// A statement's state, in the words of `e2l statement list`.
+pub fn state(record: &Record, number: u32) -> Option<String> {
+    record.state_of(number).as_ref().map(State::to_string)
+}
+
+/// The last dispute of each disputed line, with the answers to it.
+fn disputes(record: &Record, number: u32) -> BTreeMap<u32, Vec<(&str, &str)>> {
+    let mut disputes = BTreeMap::<_, Vec<_>>::new();
+    for said in record.said_about(number) {
+        match &said.deed {
+            Deed::Dispute { line, reason, .. } => drop(disputes.insert(*line, vec![(said.by.actor.as_str(), reason.as_str())])),
+            Deed::Answer { line, text, .. } => disputes.entry(*line).or_default().push((&said.by.actor, text)),
+            _ => {}
+        }
+    }
+    disputes.retain(|line, _| record.state(number).is_some_and(|state| state.disputed.contains(line)));
+    disputes
 }
 
 /// A statement, computed anew, and whether that is what its issuer has put on the ledger. Each line has the runs behind it.
@@ -138,7 +153,7 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
     let issued = record.issued(number).map(|(issued, _)| issued.clone());
     if issued != statement.issued() || record.not_waited_for(&statement).is_some() {
         return Err(Failure::FalseStatement(format!(
-            "Do not pay it. Its issuer has signed another statement than the ledger gives, or has not waited for the collectors. The ledger gives {} {}.",
+            "Do not pay it. Its issuer has signed other amounts, or has not waited for the collectors. The events and the tariff come to {} {}.",
             statement.total, statement.currency
         )));
     }
@@ -154,13 +169,16 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
         parts.collect::<Vec<_>>()
     });
     Ok(json!({
-        "state": record.state(number).map(standing), "statement": statement, "rows": statement.rows(), "notes": statement.notes(),
-        "said": said(&record), "runs": runs.collect::<Vec<_>>(),
+        "state": state(&record, number), "statement": statement, "period": statement.period_in_words(), "viewer": desk.viewer,
+        "rows": statement.rows(), "sums": statement.sums(), "notes": statement.notes(), "disputes": disputes(&record, number),
+        "services": Vec::from_iter(statement.services.iter().map(|one| (one.group.to_string(), &one.amount))),
+        "said": Vec::from_iter(record.said_about(number).map(said)), "runs": runs.collect::<Vec<_>>(),
     }))
 }
 
-/// Every message about a tariff and its statements.
-fn said(record: &Record) -> Vec<Value> {
-    let said = record.said.iter();
-    said.map(|said| json!({ "deed": said.deed, "by": said.by.actor, "time": milliseconds(said.time_nano), "tx_id": said.transaction })).collect()
+fn said(said: &Said) -> Value {
+    json!({
+        "deed": said.deed, "words": deed_in_words(&said.deed), "by": said.by.actor, "time": milliseconds(said.time_nano),
+        "tx_id": said.transaction,
+    })
 }

@@ -2,7 +2,7 @@
 
 use crate::page_source::Failure;
 use crate::reading::Desk;
-use crate::{find, ledger, money, usage};
+use crate::{cost, find, ledger, money, usage};
 use e2l_ledger::{Digest, StateKey};
 use e2l_reader::{Interval, Unproven};
 use serde::Deserialize;
@@ -57,10 +57,12 @@ pub enum Question {
         /// Its whole id.
         id: String,
     },
-    /// What a text stands for: a name, an id or its beginning, an image, a service, or a transaction.
+    /// What a text stands for: a name or a part of one, an id or its beginning, an image, a service, or a transaction.
     Find {
         /// The text.
         text: String,
+        /// Whether to search all names for it, even if it is a whole name.
+        in_all_names: bool,
     },
     /// Blocks one below the other.
     Blocks {
@@ -69,6 +71,22 @@ pub enum Question {
         /// How many.
         count: u32,
     },
+    /// What a period costs under the viewer's tariffs. Days are such as `2026-12-01`, in each tariff's time zone.
+    Cost {
+        /// The first day.
+        since: String,
+        /// The day after the last.
+        until: String,
+        /// Ascending days between which the cost is wanted too, for a chart.
+        days: Vec<String>,
+    },
+    /// What one container has cost under the viewer's tariffs.
+    ContainerCost {
+        /// Its whole id.
+        id: String,
+    },
+    /// The tariffs and statements that wait for the viewer.
+    Tasks,
     /// Tariffs and statements.
     Bills,
     /// One tariff and its statements.
@@ -107,7 +125,7 @@ impl Question {
     pub async fn answer(self, desk: &Desk) -> Result<Value, Failure> {
         // This also learns the configuration that is in force.
         let (_, newest) = desk.verifier.state_value(&StateKey::headers()).await?;
-        let newest = newest.header.height;
+        let (newest, now_nano) = (newest.header.height, newest.header.time_nano);
         let is_limited = matches!(
             self,
             Self::Runs { .. }
@@ -129,8 +147,11 @@ impl Question {
             Self::Evidence => ledger::evidence(desk).await?,
             Self::Transaction { id } => ledger::transaction(desk, &id).await?,
             Self::History { id } => find::history(desk, &id).await?,
-            Self::Find { text } => find::find(desk, &text).await?,
+            Self::Find { text, in_all_names } => find::find(desk, &text, in_all_names).await?,
             Self::Blocks { from, count } => ledger::blocks(desk, from, count, newest).await?,
+            Self::Cost { since, until, days } => cost::of_period(desk, [&since, &until], &days, now_nano).await?,
+            Self::ContainerCost { id } => cost::of_container(desk, &id).await?,
+            Self::Tasks => cost::tasks(desk).await?,
             Self::Bills => money::bills(desk).await?,
             Self::Tariff { tariff } => money::one_tariff(desk, &tariff).await?,
             Self::Statement { tariff, number } => money::statement(desk, &tariff, number).await?,

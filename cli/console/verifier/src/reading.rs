@@ -28,6 +28,7 @@ struct Reading {
 pub struct Readings {
     trusted: Option<Verifier<PageSource>>,
     recorded_by: Option<String>,
+    viewer: String,
     shelf: Arc<Memory>,
     readings: BTreeMap<u32, Reading>,
     last: u32,
@@ -41,6 +42,8 @@ pub struct Desk {
     pub shelf: Arc<Memory>,
     /// The actor or collector whose recordings count; all without.
     pub recorded_by: Option<String>,
+    /// The actor whose console this is.
+    pub viewer: String,
 }
 
 impl Desk {
@@ -64,11 +67,11 @@ impl Wake for Woken {
 impl Readings {
     /// Trusts a genesis file and a checkpoint: see the world's `trust`.
     pub fn trust(&mut self, trusted: &str) -> Result<(), String> {
-        let (genesis, checkpoint, read_limit, recorded_by): (GenesisFile, Option<(u64, Digest)>, u64, _) =
+        let (genesis, checkpoint, read_limit, recorded_by, viewer): (GenesisFile, Option<(u64, Digest)>, u64, _, _) =
             serde_json::from_str(trusted).map_err(|error| error.to_string())?;
         let anchor = Anchor::new(&genesis).map_err(|error| error.to_string())?;
         let verifier = Verifier::new(PageSource::default(), Arc::new(anchor)).within(read_limit);
- self.recorded_by = recorded_by;
+        (self.recorded_by, self.viewer) = (recorded_by, viewer);
         self.trusted = Some(match checkpoint {
             Some((height, header)) => verifier.since(Checkpoint { height, header }),
             None => verifier,
@@ -85,6 +88,7 @@ impl Readings {
             verifier: trusted.of(source.clone()),
             shelf: Arc::clone(&self.shelf),
             recorded_by: self.recorded_by.clone(),
+            viewer: self.viewer.clone(),
         });
         let answer: Answer = Box::pin(async move {
             let desk = desk.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;

@@ -7,7 +7,7 @@ use crate::request::request;
 use crate::session::Session;
 use crate::shelf::CacheShelf;
 use e2l_billing::contract::{Calendar, Deed, Exchange, Message, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, Record, TariffName, Until};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, Record, TariffName, Until, statement_of};
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
@@ -24,14 +24,11 @@ impl From<BillingError<VerifyError>> for CliError {
     fn from(error: BillingError<VerifyError>) -> Self {
         match error {
             BillingError::Source(error) => error.into(),
-            BillingError::Tariff(what) => Self::refused(
-                what,
-                "`e2l tariff list` shows what there is; its customer agrees with `e2l tariff agree`",
-            ),
-            BillingError::Question(what) => Self::usage(what, "`e2l statement list` shows what was billed"),
+            BillingError::Tariff { what, next } => Self::refused(what, next),
+            BillingError::Request { what, next } => Self::usage(what, next),
             BillingError::Invalid(what) => Self::refused(
                 what,
-                "do not pay it: ask its issuer to cancel it and to issue it again with this release",
+                "do not pay it: ask its issuer to cancel it and to issue it again",
             ),
             BillingError::Label(_) => Self::refused(
                 crate::output::sanitise(&error.to_string()),
@@ -96,9 +93,17 @@ pub struct EndArgs {
     /// Bill up to the end of this month in the tariff's time zone, such as 2026-11
     #[arg(long, value_name = "YEAR-MONTH", value_parser = first_day)]
     month: Option<String>,
-    /// Bill up to this moment, as for `e2l events` [default: as far as all collectors have reported]
-    #[arg(long, value_name = "MOMENT", value_parser = moment, conflicts_with = "month")]
-    until: Option<i64>,
+    /// Bill up to this moment, as for `e2l events` [default: now, as far as all collectors have reported]
+    #[arg(long, value_name = "MOMENT", value_parser = end, conflicts_with = "month")]
+    until: Option<Until>,
+}
+
+/// No collector has reported up to this very moment, so `now` is as far as they have.
+fn end(text: &str) -> Result<Until, String> {
+    match text {
+        "now" => Ok(Until::Reported),
+        _ => moment(text).map(Until::Moment),
+    }
 }
 
 fn first_day(text: &str) -> Result<String, String> {
@@ -117,12 +122,12 @@ impl EndArgs {
                 .day(day)
                 .map_or(i64::MAX, |first| calendar.month(first).end)
         });
-        match month.or(self.until) {
-            Some(until) if until > crate::unix_now_nano() => Err(CliError::usage(
+        match month.map(Until::Moment).or(self.until) {
+            Some(Until::Moment(until)) if until > crate::unix_now_nano() => Err(CliError::usage(
                 format!("{} UTC is still to come", crate::output::stamp(until)),
                 "bill up to a moment that has passed, or leave --month and --until out",
             )),
-            until => Ok(until.map_or(Until::Reported, Until::Moment)),
+            until => Ok(until.unwrap_or(Until::Reported)),
         }
     }
 }
@@ -317,22 +322,28 @@ pub async fn say(session: &Session, name: &TariffName, deed: Deed) -> CliResult<
         return Ok(proven);
     }
     let why = String::from_utf8_lossy(&proven.result.output);
-    if why.starts_with("this is no message: unknown variant") {
-        return Err(CliError::refused(
-            format!("this network's contract `{CHAINCODE}` is too old for that"),
-            DEPLOY,
-        ));
-    }
+    let next = match code {
+        ValidationCode::ContractRejected => remedy(&why, &message),
+        _ => code.remedy().to_owned(),
+    };
     Err(CliError::refused(
-        format!(
-            "the ledger has refused it ({code}): {}",
-            crate::output::quoted(why)
-        ),
-        match code {
-            ValidationCode::ContractRejected => {
-                "`--actor NAME` says who speaks; `e2l statement list` and `e2l tariff list` show what is open"
-            }
-            _ => code.remedy(),
-        },
+        format!("the ledger has refused it: {}", crate::output::quoted(why)),
+        next,
     ))
+}
+
+/// The next step after the contract has rejected a message for this reason.
+fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
+    match deed {
+        _ if why.starts_with("this is no message") => DEPLOY.to_owned(),
+        _ if why.starts_with("only ") => "act in that name, with --actor NAME or --profile FILE".to_owned(),
+        Deed::Propose(_) => {
+            format!("correct the file; `e2l tariff show {issuer}/{tariff}` shows the versions so far")
+        }
+        Deed::Issue(_) => "run the command again".to_owned(),
+        deed => match statement_of(deed) {
+            Some(_) => "`e2l statement list` shows the state of each statement".to_owned(),
+            None => format!("`e2l tariff show {issuer}/{tariff}` shows the state of the tariff"),
+        },
+    }
 }

@@ -1,4 +1,4 @@
-//! `e2l completions` and `e2l man`: made from the same definition that parses the command line.
+//! Files of a release that `e2l` writes: completions, man pages and `verify.html`.
 
 use crate::error::{CliError, CliResult};
 use clap::CommandFactory;
@@ -13,6 +13,14 @@ pub fn completions(shell: clap_complete::Shell) -> CliResult<()> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut crate::Cli::command(), "e2l", &mut script);
     Ok(std::io::stdout().write_all(&script)?)
+}
+
+/// Writes `verify.html` to standard output.
+///
+/// # Errors
+/// Standard output cannot be written.
+pub fn verify_page() -> CliResult<()> {
+    Ok(std::io::stdout().write_all(crate::console::verify_page().as_bytes())?)
 }
 
 /// Writes one man page per command into a directory.

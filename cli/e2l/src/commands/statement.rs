@@ -20,13 +20,13 @@ use crate::error::{CliError, CliResult};
 use crate::output::{quoted, sanitise, short_id};
 use crate::session::Session;
 use e2l_billing::contract::Deed;
-use e2l_billing::{Biller, BillingError, Record, Statement, TariffName, shortened};
+use e2l_billing::{Biller, BillingError, Record, State, Statement, TariffName, shortened};
 use e2l_ledger::Role;
 use e2l_reader::EVENTS_CONTRACT;
 use file::OutFile;
 use issue::{DraftArgs, Purpose, draft, reader};
 use list::list;
-use state::{answered_lines, check_earlier, computed, is_as_issued, state_of};
+use state::{check_earlier, computed, is_as_issued};
 use std::str::FromStr;
 use tasks::{not_accepted, warn_of_unconfirmed};
 use unexcluded::{check_excluded, warn_of_unexcluded};
@@ -98,7 +98,7 @@ pub struct ShowArgs {
     /// The runs behind this line or correction
     #[arg(long, value_name = "N")]
     line: Option<u32>,
-    /// Write it to FILE.json with its proofs, to FILE.html as a page, or to FILE.csv as rows of FOCUS 1.4
+    /// Write it to FILE.html as an invoice with its proofs, to FILE.json as data with its proofs, or to FILE.csv as rows of FOCUS 1.4
     #[arg(long, value_name = "FILE", conflicts_with = "line")]
     out: Option<OutFile>,
 }
@@ -264,10 +264,12 @@ async fn accept(session: &Session, name: &StatementName, allowed: Allowed) -> Cl
     if !allowed.unconfirmed && warn_of_unconfirmed(session, record, statement).await? {
         return Err(not_accepted());
     }
-    for line in answered_lines(record, name.number) {
-        let statement = name.number;
-        say(session, &name.tariff, Deed::Withdraw { statement, line }).await?;
-        session.note(&format!("the objection to line {line} is withdrawn"));
+    if let Some(State::Answered(lines)) = record.state_of(name.number) {
+        for line in lines {
+            let statement = name.number;
+            say(session, &name.tariff, Deed::Withdraw { statement, line }).await?;
+            session.note(&format!("the dispute of line {line} is withdrawn"));
+        }
     }
     let digest = record.state(name.number).map(|state| state.digest.clone());
     let deed = Deed::Accept {
@@ -281,7 +283,7 @@ async fn accept(session: &Session, name: &StatementName, allowed: Allowed) -> Cl
 /// Says what has become of a statement, followed by `details`.
 async fn note_state(session: &Session, name: &StatementName, details: &str) -> CliResult<()> {
     let record = biller(session)?.of(&name.tariff).record().await?;
-    if let Some(state) = state_of(&record, name.number) {
+    if let Some(state) = record.state_of(name.number) {
         session.note(&format!("{name} is {state}{details}"));
     }
     Ok(())
@@ -314,25 +316,40 @@ async fn check_line(session: &Session, name: &StatementName, line: u32) -> CliRe
     ))
 }
 
-/// What is to be paid, and what of it the ledger does not give.
+/// The total, with the taxes and the amounts that the issuer has added.
 fn amounts(statement: &Statement) -> String {
-    let extras = statement.extras.iter().map(|extra| {
-        format!(
-            "{} {} ({})",
-            extra.amount,
-            statement.currency,
-            sanitise(&extra.text)
-        )
-    });
-    let extras: Vec<String> = extras.collect();
-    let total = format!("{} {}", statement.total, statement.currency);
-    match extras.as_slice() {
-        [] => total,
-        extras => format!(
-            "{total}, with {} that the ledger does not give",
-            extras.join(", ")
+    let currency = &statement.currency;
+    let extras = statement
+        .extras
+        .iter()
+        .map(|extra| format!("{} {currency} {} (added by the issuer)", extra.amount, extra.text));
+    let taxes = statement
+        .taxes
+        .iter()
+        .map(|tax| format!("{} {currency} {} ({}%)", tax.amount, tax.name, tax.percent));
+    match Vec::from_iter(extras.chain(taxes)).as_slice() {
+        [] => format!("{} {currency}", statement.total),
+        parts => format!(
+            "{} {currency}, including {}",
+            statement.total,
+            sanitise(&parts.join(" and "))
         ),
     }
+}
+
+/// An issued statement as one HTML file with its proofs.
+///
+/// # Errors
+/// There is no such statement, it does not follow from the ledger, or its proofs are too large for a file.
+pub async fn bill_html(session: &Session, name: &StatementName) -> CliResult<String> {
+    let verifier = reader(session)?;
+    let biller = Biller::new(&verifier, EVENTS_CONTRACT, name.tariff.clone());
+    let record = biller.record().await?;
+    let statement = biller.again(&record, name.number).await?;
+    let html = file::with_proofs(&verifier, (&record, &statement))
+        .await?
+        .to_html(&record);
+    is_as_issued(name, &(record, statement)).map(|()| html)
 }
 
 async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {

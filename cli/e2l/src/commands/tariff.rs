@@ -2,6 +2,7 @@
 
 mod coverage;
 mod exclusions;
+mod file;
 
 pub(super) use coverage::check_statement;
 
@@ -13,7 +14,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
 use crate::session::Session;
 use e2l_billing::contract::{Bills, Deed, Tariff};
-use e2l_billing::{Record, TariffName, Terms, unit_name};
+use e2l_billing::{Record, TariffName, Terms, deed_in_words, statement_of, unit_name};
 use e2l_ledger::Role;
 use e2l_reader::{Filter, Key, SHORT_ID, actor_of};
 use exclusions::ExclusionArgs;
@@ -134,11 +135,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
             "correct the tariff; docs/tutorials/tariffs has examples",
         )
     };
-    let mut tariff: Tariff = toml::from_str(&text).map_err(|error| {
-        let place = error.span().map_or(0, |span| span.start);
-        let line = text.get(..place).unwrap_or_default().matches('\n').count() + 1;
-        wrong(format!("line {line}: {}", error.message()))
-    })?;
+    let mut tariff = file::parse(&text).map_err(wrong)?;
     if let Some(zone) = tariff
         .time_zone
         .as_deref()
@@ -333,8 +330,8 @@ fn newest(record: &Record) -> Option<&Tariff> {
 
 async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     let mut table = Table::new([
-        Column::new("TARIFF").shrink(12),
-        Column::new("CUSTOMER").shrink(8),
+        Column::new("TARIFF").names(),
+        Column::new("CUSTOMER").names(),
         Column::new("VERSION").right(),
         Column::new("FROM"),
         Column::new("STATE"),
@@ -443,44 +440,8 @@ async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
                     text.lines().map(sanitise).collect::<Vec<_>>().join("\n")
                 )?;
             }
-            Deed::Agree { version, .. } => {
-                writeln!(out, "# version {version}: {} agreed at {when} UTC\n", said.by)?;
-            }
-            Deed::Decline { version } => {
-                writeln!(
-                    out,
-                    "# version {version}: {} declined it at {when} UTC\n",
-                    said.by
-                )?;
-            }
-            Deed::Retract { version } => {
-                writeln!(
-                    out,
-                    "# version {version}: {} retracted it at {when} UTC\n",
-                    said.by
-                )?;
-            }
-            Deed::End { until_nano } => {
-                writeln!(
-                    out,
-                    "# {when} UTC, {}:\n#   ended it from {} on",
-                    said.by,
-                    calendar(&record).show(*until_nano)
-                )?;
-            }
-            Deed::Exclude(exclusion) => {
-                writeln!(
-                    out,
-                    "# {when} UTC, {}:\n#   asked to exclude {exclusion}",
-                    said.by
-                )?;
-            }
-            Deed::Include(exclusion) => {
-                writeln!(
-                    out,
-                    "# {when} UTC, {}:\n#   took back the exclusion of {exclusion}",
-                    said.by
-                )?;
+            deed if statement_of(deed).is_none() => {
+                writeln!(out, "# {when} UTC: {} {}", said.by, deed_in_words(deed))?;
             }
             _ => {}
         }

@@ -107,7 +107,7 @@ fn print(session: &Session, tokens: Vec<wire::Token>) -> CliResult<()> {
         Column::new("NAMES"),
         Column::new("USES LEFT").right(),
         Column::new("EXPIRES (UTC)"),
-        Column::new("ENROLLED").shrink(12),
+        Column::new("ENROLLED").names(),
     ]);
     for token in &items {
         table.push(vec![

@@ -9,17 +9,16 @@ use crate::collector_name::collector_name;
 use crate::error::{CliError, CliResult};
 use crate::history_read::Reader;
 use crate::lookup::Wanted;
-use crate::output::{sanitise, stamp};
+use crate::output::{sanitise, span, stamp};
 use crate::progress;
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::labels::is_always_recorded;
 use e2l_reader::{
-    EVENTS_CONTRACT, End, Filter, Gathered, Interval, Key, MemoryUse, Question, Recorder, actor_of,
-    label_days, line_object, run_fields, run_object,
+    EVENTS_CONTRACT, Filter, Gathered, Interval, Key, MemoryUse, Question, Recorder, actor_of, label_days,
+    line_object, run_fields, run_object,
 };
-use period::today;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,7 +29,7 @@ pub use show::reasons;
 /// Bytes of memory that a field of a JSON object takes, without its texts.
 const JSON_FIELD: usize = 128;
 /// Most notes of one kind about one actor's collectors.
-const NOTES_OF_ACTOR: usize = 20;
+const NOTES_OF_ACTOR: usize = 3;
 
 /// Reads what is asked for, and shows how far it is.
 pub(crate) async fn gather(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
@@ -251,46 +250,17 @@ fn nothing((filter, by): (&Filter, &str), gathered: &Gathered, is_word: bool) ->
     )
 }
 
-/// Containers that run now, by name, and for how long; the oldest first.
-///
-/// # Errors
-/// As for [`run`].
-pub(crate) async fn running(session: &Session) -> CliResult<Vec<(String, Duration)>> {
-    session.current_config().await?;
-    let now = unix_now_nano();
-    let question = Question {
-        period: today(now),
-        of: None,
-        recorded_by: None,
-        sum_by: None,
-    };
-    let reader = Reader::new(session, EVENTS_CONTRACT, true);
-    let gathered = gather(&reader, question).await?;
-    let mut running = Vec::new();
-    for container in &gathered.containers {
-        let life = container.life(gathered.watch(container));
-        if let Some(run) = life.runs.last().filter(|run| run.end == End::Open) {
-            let age = Interval::new(run.time.from, now).length();
-            running.push((container.name().to_owned(), Duration::from_nanos(age)));
-        }
-    }
-    running.sort_by(|a, b| b.1.cmp(&a.1).then_with(|| a.0.cmp(&b.0)));
-    Ok(running)
-}
-
 /// What the result rests on.
 fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String> {
     let proven = if args.no_verify {
-        "not verified"
+        "NOT verified"
     } else {
         "verified"
     };
+    let [from, to] = [period.from, period.to].map(|nano| format!("{:.19}", stamp(nano)));
     let mut notes = vec![format!(
-        "{} to {} UTC; as of height {}, {} UTC; {proven}",
-        stamp(period.from),
-        stamp(period.to),
-        gathered.height,
-        stamp(gathered.time_nano)
+        "{from} to {to} UTC; {proven} up to block {}",
+        gathered.height
     )];
     let unlisted = gathered.without_inventory.iter().map(|recorder| {
         let note = format!(
@@ -309,10 +279,6 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         limited,
         "collectors that record only some containers",
     ));
-    if period.to > gathered.time_nano {
-        let open = "running containers count up to their last report";
-        notes.push(open.to_owned());
-    }
     let doubled = match gathered.doubled {
         0 => None,
         1 => Some("1 container has several recordings".to_owned()),
@@ -321,10 +287,7 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
     notes.extend(doubled.map(|doubled| format!("{doubled}, which are compared and not added up")));
     let began = gathered.watches().filter_map(|(recorder, watch)| {
         let first = stamp(watch.first_word().filter(|first| *first > period.from)?);
-        let note = format!(
-            "{recorder} has recorded since {first} UTC: what had ended on its engine before is not known"
-        );
-        Some((recorder, note))
+        Some((recorder, format!("{recorder} began to record at {first:.19} UTC")))
     });
     notes.extend(a_few_of_each_actor(
         began,
@@ -332,9 +295,9 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
     ));
     let gaps = gathered.gaps(period).map(|(recorder, gap)| {
         let note = format!(
-            "{recorder} may have missed containers that came and went from {} to {} UTC: {}",
+            "{recorder} may have missed containers for {} from {:.19} UTC: {}",
+            span(Duration::from_nanos(gap.time.length())),
             stamp(gap.time.from),
-            stamp(gap.time.to),
             sanitise(&gap.reason)
         );
         (recorder, note)

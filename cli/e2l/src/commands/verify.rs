@@ -23,7 +23,7 @@ const MAX_FILE: u64 = 256 << 20;
 /// What is checked, and against what.
 #[derive(Debug, Clone, clap::Args)]
 pub struct VerifyArgs {
-    /// File with a receipt, a history, a statement, evidence or a checkpoint, or the manifest of an export
+    /// File with a bill or statement, a receipt, a history, evidence or a checkpoint, or the manifest of an export
     pub file: PathBuf,
     /// The network's genesis: all that is trusted [default: that of your network or profile]
     #[arg(long, value_name = "FILE")]
@@ -65,7 +65,7 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) 
             ));
         }
     };
-    if let Some(file) = statement_at(&args.file)? {
+    if let Some((file, html)) = statement_at(&args.file)? {
         let checkpoint = global.checkpoint(around, profile);
         let session = settings
             .map(|settings| Session::open(settings, Role::Client))
@@ -73,7 +73,12 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) 
         let customer = session
             .as_ref()
             .filter(|session| session.actor() == file.statement.customer);
-        return verify_statement(&file, anchor, (checkpoint.as_deref(), customer), format);
+        return verify_statement(
+            (&file, html.as_deref()),
+            anchor,
+            (checkpoint.as_deref(), customer),
+            format,
+        );
     }
     if global.checkpoint.is_some() {
         return Err(CliError::usage(
@@ -121,15 +126,20 @@ fn export_at(path: &Path) -> CliResult<Option<Manifest>> {
     }
 }
 
-/// The statement, if the file is one.
-fn statement_at(path: &Path) -> CliResult<Option<StatementFile>> {
+/// The statement, if the file is one; with the file's text if that is a bill in HTML.
+fn statement_at(path: &Path) -> CliResult<Option<(StatementFile, Option<String>)>> {
     let text = read_text(path)?;
-    if !StatementFile::is_one(&text) {
-        return Ok(None);
-    }
-    strict_json::read(&text).map(Some).map_err(|error| {
+    let read = match StatementFile::from_html(&text) {
+        Some(file) => file.map(|file| (file, Some(text))).map_err(quoted),
+        None if text.trim_start().starts_with('<') => Err("it carries no proofs".to_owned()),
+        None if StatementFile::is_one(&text) => {
+            strict_json::read(&text).map(|file| (file, None)).map_err(quoted)
+        }
+        None => return Ok(None),
+    };
+    read.map(Some).map_err(|why| {
         CliError::refused(
-            format!("{} is no whole statement: {}", path.display(), quoted(error)),
+            format!("{} is no whole statement: {why}", path.display()),
             "ask whoever sent it for the file that `e2l statement issue --out` writes",
         )
     })

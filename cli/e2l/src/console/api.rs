@@ -2,6 +2,7 @@
 
 use super::Console;
 use crate::commands::events::read;
+use crate::commands::statement::bill_html;
 use crate::commands::{collectors, incidents, peer, usage};
 use crate::error::{CliError, Exit};
 use crate::output::parse_moment;
@@ -9,8 +10,9 @@ use crate::unix_now_nano;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
+use axum::http::header::CONTENT_SECURITY_POLICY;
 use axum::response::sse::{Event, KeepAlive, Sse};
-use axum::response::{IntoResponse, Response};
+use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use e2l_client::wire::EventsRequest;
@@ -32,16 +34,7 @@ const INCIDENTS: u32 = 100;
         title = "event2ledger console",
         description = "Read-only. Everything but `status`, `collectors`, `incidents` and `proofs` is verified from the genesis before it is answered."
     ),
-    paths(
-        status,
-        collectors_,
-        incidents_,
-        usage_,
-        super::today::today,
-        runs,
-        events,
-        live
-    ),
+    paths(status, collectors_, incidents_, usage_, bill, runs, events, live),
     components(schemas(Problem, CloudEvent, Page))
 )]
 struct Description;
@@ -57,7 +50,7 @@ pub fn routes() -> Router<Console> {
         .route("/collectors", get(collectors_))
         .route("/incidents", get(incidents_))
         .route("/usage", get(usage_))
-        .route("/today", get(super::today::today))
+        .route("/bill", get(bill))
         .route("/runs", get(runs))
         .route("/events", get(events))
         .route("/live", get(live))
@@ -203,6 +196,29 @@ async fn usage_(State(console): State<Console>, asked: Asked<Period>) -> Answer<
     responses((status = 200, body = [Value]), (status = 400, body = Problem), (status = 502, body = Problem)))]
 async fn runs(State(console): State<Console>, asked: Asked<Period>) -> Answer<Vec<Value>> {
     question(asked).map_err(wrong)?.read(&console, true).await
+}
+
+/// Which bill.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfBill {
+    /// An issued statement, as `ISSUER/TARIFF/NUMBER`.
+    #[param(pattern = "^[a-z0-9-]{1,64}/[a-z0-9-]{1,64}/[0-9]{1,9}$")]
+    statement: String,
+}
+
+/// A bill has a style of its own and no script. The page puts it in a frame to print it.
+const BILL_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'self'";
+
+/// A statement as one HTML file that is both invoice and proof.
+#[utoipa::path(get, path = "/api/v1/bill", params(OfBill), responses((status = 200, body = String, content_type = "text/html"),
+    (status = 400, body = Problem), (status = 404, body = Problem), (status = 502, body = Problem)))]
+async fn bill(State(console): State<Console>, asked: Asked<OfBill>) -> Result<Response, Response> {
+    let name = question(asked)
+        .and_then(|asked| asked.statement.parse())
+        .map_err(wrong)?;
+    let html = bill_html(console.session(), &name).await.map_err(failed)?;
+    Ok(([(CONTENT_SECURITY_POLICY, BILL_POLICY)], Html(html)).into_response())
 }
 
 /// An event in the form of CloudEvents 1.0.

@@ -7,15 +7,19 @@ use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use e2l_ledger::Domain;
 use std::sync::LazyLock;
+
+const VERIFIER: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/verifier.wasm"));
 
 /// Files by name, each with its type.
 macro_rules! files {
     ($($name:literal: $kind:literal,)*) => {
         const FILES: &[(&str, &str, &[u8])] = &[
             $(($name, $kind, include_bytes!(concat!("../../../console/page/", $name))),)*
-            ("verifier.wasm", "application/wasm", include_bytes!(concat!(env!("OUT_DIR"), "/verifier.wasm"))),
+            ("verifier.wasm", "application/wasm", VERIFIER),
         ];
     };
 }
@@ -25,11 +29,14 @@ files! {
     "app.js": "text/javascript",
     "bills.js": "text/javascript",
     "container.js": "text/javascript",
+    "chart.js": "text/javascript",
+    "cost.js": "text/javascript",
     "draw.js": "text/javascript",
     "key.js": "text/javascript",
     "ledger.js": "text/javascript",
     "overview.js": "text/javascript",
     "panel.js": "text/javascript",
+    "peers.js": "text/javascript",
     "period.js": "text/javascript",
     "find.js": "text/javascript",
     "timeline.js": "text/javascript",
@@ -42,7 +49,15 @@ files! {
 
 const PAGE: &str = include_str!("../../../console/page/index.html");
 /// First parts of the addresses of views.
-const VIEWS: [&str; 6] = ["services", "container", "usage", "bills", "ledger", "find"];
+const VIEWS: [&str; 7] = [
+    "cost",
+    "services",
+    "container",
+    "usage",
+    "bills",
+    "ledger",
+    "find",
+];
 
 /// Where the files are. It has their digest in it, so that a browser can keep them, and the code that it has compiled from them.
 static DIRECTORY: LazyLock<String> = LazyLock::new(|| {
@@ -53,6 +68,11 @@ static DIRECTORY: LazyLock<String> = LazyLock::new(|| {
     format!("/files/{}/", digest.finish().short())
 });
 const KEPT: &str = "private, max-age=2592000, immutable";
+
+/// `verify.html`: one page that checks bills without a network. It has the verifier in it.
+pub fn verify_page() -> String {
+    include_str!("../../../console/verify.html").replace("VERIFIER_BASE64", &STANDARD.encode(VERIFIER))
+}
 
 /// Whether a path belongs to [`routes`]. These need no key, because they are the same for every ledger.
 pub fn is_public(path: &str) -> bool {
@@ -108,7 +128,8 @@ async fn genesis(State(console): State<Console>) -> Response {
     axum::Json(console.session().genesis_file()).into_response()
 }
 
-/// All that the page trusts: the genesis, the user's checkpoint as height and digest, the read limit, and whose recordings count.
+/// All that the page trusts: the genesis, the user's checkpoint as height and digest, the read limit, whose recordings count, and the
+/// user's actor.
 async fn trusted(State(console): State<Console>) -> Result<Response, Response> {
     let session = console.session();
     let checkpoint = session.last_checkpoint().map_err(super::api::failed)?;
@@ -118,6 +139,7 @@ async fn trusted(State(console): State<Console>) -> Result<Response, Response> {
         checkpoint,
         session.read_limit(),
         console.recorded_by(),
+        session.actor(),
     ))
     .into_response())
 }

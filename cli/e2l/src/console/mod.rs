@@ -7,7 +7,8 @@ mod api;
 mod files;
 mod guard;
 mod proofs;
-mod today;
+
+pub use files::verify_page;
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -31,7 +32,6 @@ struct Shared {
     has_page: bool,
     /// The actor or collector whose recordings count; all without.
     recorded_by: Option<String>,
-    today: today::TodayCache,
 }
 
 impl Console {
@@ -48,14 +48,13 @@ impl Console {
         let address = listener.local_addr();
         let address = address
             .map_err(|error| CliError::usage(format!("the listener has no address: {error}"), "try again"))?;
-        let key: [u8; 24] = rand::rng().random();
+        let key: [u8; 16] = rand::rng().random();
         Ok(Self(Arc::new(Shared {
             session,
             address,
             key: hex::encode(key),
             has_page,
             recorded_by,
-            today: today::TodayCache::default(),
         })))
     }
 
@@ -115,15 +114,12 @@ pub async fn listen(address: Option<SocketAddr>) -> CliResult<TcpListener> {
 
 /// Serves until `stop` is done.
 pub async fn serve(listener: TcpListener, console: Console, stop: impl Future<Output = ()>) {
-    // Dropping the set ends its tasks.
-    let mut background = tokio::task::JoinSet::new();
     let mut routes = Router::new().nest("/api/v1", api::routes().nest("/proofs", proofs::routes()));
     if console.0.has_page {
         let data = routes.merge(files::trust_routes());
         routes = files::routes()
             .nest(&console.keyed_path(), data.clone())
             .merge(data);
-        background.spawn(today::keep_fresh(console.clone()));
     }
     let routes = routes
         .layer(from_fn_with_state(console.clone(), guard::admit))

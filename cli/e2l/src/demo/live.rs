@@ -1,7 +1,6 @@
 //! The demo while it runs: events as they become final, and what happens to the processes.
 
 use crate::demo::narrator::Narrator;
-use crate::demo::running;
 use crate::demo::start::Started;
 use crate::demo::watch::watch;
 use crate::error::{CliError, CliResult};
@@ -83,17 +82,14 @@ pub async fn show(started: &mut Started, stop: &StopSignal) -> CliResult<()> {
     let terminal = Terminal::stdout();
     let view = EventView::new(Lines::Live, session.voters(), terminal);
     let mut sink = EventSink::new(std::io::stdout(), session.format(), view, terminal, true);
-    sink.flush()?;
     let mut events = follow(session.clone(), started.status.final_height + 1);
     let mut sights = watch(session.client().clone());
-    let mut running = running::tell(session.clone());
     let leader = Some(started.status.leader.clone()).filter(|leader| !leader.is_empty());
     let mut narrator = Narrator::new(Terminal::stderr(), leader);
     loop {
         tokio::select! {
             () = stop.wait() => return Ok(()),
             Some(records) = events.recv() => print(&mut sink, &records)?,
-            Some(line) = running.recv() => say!("{line}"),
             happened = started.fleet.next() => {
                 say!("{}", narrator.process(&happened?, &started.fleet));
             }
@@ -142,8 +138,10 @@ async fn forward(
     while let Some(reply) = stream.next().await {
         let reply = reply?;
         let records: Result<Vec<_>, _> = reply.events.into_iter().map(EventRecord::try_from).collect();
-        let records =
+        let mut records =
             records.map_err(|error| CliError::usage(error, "run the release of e2l that the peer runs"))?;
+        // Of the collectors' reports, only gaps are news.
+        records.retain(|event| event.r#type != "collector" || event.observed == "gap");
         if !records.is_empty() && sender.send(records).await.is_err() {
             return Ok(());
         }

@@ -1,11 +1,10 @@
 //! `e2l demo`: the same daemons as in a real deployment, all on this machine.
 
-mod deploy;
 mod fleet;
 mod live;
 mod narrator;
 mod overview;
-mod running;
+mod sample;
 mod source;
 mod start;
 mod tamper;
@@ -24,7 +23,7 @@ use crate::output::Terminal;
 use crate::say;
 use crate::session::Session;
 use crate::settings::{DEMO_DIR, Global};
-use overview::{Overview, directory_flag};
+use overview::directory_flag;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -38,9 +37,12 @@ pub struct DemoArgs {
     /// Where keys, configurations and ledgers are kept; a directory that exists is started again
     #[arg(long, value_name = "DIR", default_value = DEMO_DIR)]
     pub dir: PathBuf,
-    /// Where events come from: auto (Docker if it answers), docker, docker:PATH, replay:FILE, synthetic
-    #[arg(long, value_name = "SOURCE", default_value = "auto")]
-    pub source: DemoSource,
+    /// Where events come from: auto (Docker if it answers), docker, docker:PATH, replay:FILE, synthetic; this leaves out the sample
+    #[arg(long, value_name = "SOURCE")]
+    pub source: Option<DemoSource>,
+    /// Leave out the sample shop and its bill
+    #[arg(long)]
+    pub no_sample: bool,
     /// Stop after so many seconds
     #[arg(long, value_name = "SECS")]
     pub duration: Option<u64>,
@@ -73,20 +75,15 @@ pub async fn run(args: &DemoArgs, global: &Global) -> CliResult<()> {
         None => return Ok(()),
     };
     let console = open_console(&started.session, &stop).await;
-    let overview = Overview {
-        console: console.as_deref(),
-        network: &started.network,
-        fleet: &started.fleet,
-        source: &started.source,
-        status: &started.status,
-        again: started.again,
-    };
-    say!("{}", overview.render(Terminal::stderr()));
+    say!(
+        "{}",
+        overview::render(&started, console.as_deref(), Terminal::stderr())
+    );
     let shown = live::show(&mut started, &stop).await;
-    say!("\nStopping the collector, then the peers...");
+    say!("\nStopping the collectors, then the peers...");
     let bad = started.stop().await;
     shown?;
-    say!("{}", goodbye(args));
+    say!("{}", Terminal::stderr().wrap(&goodbye(args), ""));
     if bad.is_empty() {
         return Ok(());
     }
@@ -107,7 +104,7 @@ async fn open_console(session: &Session, stop: &StopSignal) -> Option<String> {
 
 fn goodbye(args: &DemoArgs) -> String {
     format!(
-        "Stopped. The three ledgers are in {}/actors/*/peer/data; `{} demo{}` starts them again.",
+        "Stopped. The ledger is kept in {}; `{} demo{}` starts it again.",
         args.dir.display(),
         own_name(),
         directory_flag("--dir", &args.dir)

@@ -138,6 +138,8 @@ impl Narrator {
     }
 
     fn say(&self, style: Style, text: &str) -> String {
-        format!("{} {text}", self.terminal.paint(style, "●"))
+        self.terminal
+            .wrap(&format!("● {text}"), "  ")
+            .replacen('●', &self.terminal.paint(style, "●"), 1)
     }
 }

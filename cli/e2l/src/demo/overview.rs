@@ -1,155 +1,124 @@
-//! What a newcomer reads first.
+//! The text that a newcomer reads first.
 
-use crate::demo::fleet::Fleet;
-use crate::demo::source::ChosenSource;
-use crate::network_dir::NetworkDir;
-use crate::output::{Cell, Column, Style, Table, Terminal, shell_quote};
-use e2l_client::wire::StatusReply;
-use std::fmt::Write;
+use crate::demo::sample::{STATEMENT, SampleBill};
+use crate::demo::start::Started;
+use crate::output::{Style, Terminal, shell_quote};
 use std::path::Path;
 
-/// Everything that is told once, when the demo runs.
-pub struct Overview<'a> {
-    /// The network.
-    pub network: &'a NetworkDir,
-    /// Its processes.
-    pub fleet: &'a Fleet,
-    /// Where events come from.
-    pub source: &'a ChosenSource,
-    /// Where a browser shows the ledger, if it can.
-    pub console: Option<&'a str>,
-    /// What a peer says.
-    pub status: &'a StatusReply,
-    /// Whether the ledger was there before.
-    pub again: bool,
+/// Widest text, also on a wider terminal.
+const COLUMNS: usize = 80;
+
+/// Describes the running demo, and ends with three things to try. `console` is the address that gives a browser its key.
+pub fn render(demo: &Started, console: Option<&str>, terminal: Terminal) -> String {
+    let terminal = Terminal {
+        width: Some(terminal.width.map_or(COLUMNS, |width| width.min(COLUMNS))),
+        ..terminal
+    };
+    let accent = |text: &str| format!("  {}\n", terminal.paint(Style::Accent, text));
+    let headline = "Ready. A provider, a developer and a user keep one ledger of containers and bills. Each runs its own peer.";
+    let mut text = format!(
+        "\n{}\n\n",
+        terminal.paint(Style::Bold, &terminal.wrap(headline, ""))
+    );
+    for (what, fact) in facts(demo) {
+        text += &terminal.wrap(&format!("  {what:<10} {fact}\n"), &" ".repeat(13));
+    }
+    if let Some(console) = console {
+        text += &format!("\nOpen the console in a browser:\n{}", accent(console));
+    }
+    text += "\nCtrl-C stops the demo and keeps the ledger. Try this in another terminal:\n";
+    let suggestions = demo
+        .bill
+        .as_ref()
+        .map_or_else(|| with_events(demo), |bill| with_bill(demo, bill));
+    for (number, (title, commands)) in (1..).zip(suggestions) {
+        text += &format!(
+            "\n{}\n",
+            terminal.paint(Style::Bold, &format!("{number}. {title}"))
+        );
+        text.extend(commands.iter().map(|command| accent(&format!(" {command}"))));
+    }
+    text
 }
 
-impl Overview<'_> {
-    /// The text.
-    pub fn render(&self, terminal: Terminal) -> String {
-        let bold = |text: &str| terminal.paint(Style::Bold, text);
-        let mut text = String::new();
-        // Writing to a String cannot fail.
-        if let Some(console) = self.console {
-            let address = terminal.paint(Style::Accent, console);
-            let _ = writeln!(text, "\nWatch it in a browser: {address}");
-        }
-        let _ = writeln!(text, "\n{}\n", bold(&self.headline()));
-        for line in self.processes().render(terminal).lines() {
-            let _ = writeln!(text, "  {line}");
-        }
-        let _ = writeln!(text, "\n  events     {}", self.source.about);
-        let _ = writeln!(
-            text,
-            "  ledger     height {}, {} transactions{}",
-            self.status.final_height,
-            self.status.transactions,
-            if self.again { ", from last time" } else { "" }
-        );
-        let directory = self.network.path();
-        let _ = writeln!(
-            text,
-            "  directory  {}, logs in {}",
-            directory.display(),
-            directory.join("logs").display()
-        );
-        let _ = writeln!(text, "\n{}", bold("Try, in another terminal:"));
-        for (command, about) in self.commands() {
-            let _ = writeln!(text, "  {}  {about}", terminal.paint(Style::Accent, &command));
-        }
-        text + "\nCtrl-C stops everything and keeps the ledger.\n"
-    }
-
-    fn headline(&self) -> String {
-        format!(
-            "{} keep one ledger on this machine, each with its own peer, keys and database.",
-            self.network.actors().join(", ")
+fn facts(demo: &Started) -> Vec<(&'static str, String)> {
+    let peers = demo.fleet.slots().iter().filter(|slot| slot.is_peer).map(|slot| {
+        let leads = if slot.actor == demo.status.leader {
+            ", leader"
+        } else {
+            ""
+        };
+        format!("{} (pid {}{leads})", slot.actor, slot.pid().unwrap_or_default())
+    });
+    let mut facts = vec![("peers", Vec::from_iter(peers).join(", "))];
+    facts.extend(demo.bill.as_ref().map(|_| {
+        (
+            "sample",
+            "an invented shop since last month, with a disputed bill".to_owned(),
         )
-    }
+    }));
+    facts.push(match &demo.source {
+        Some(source) => ("recording", format!("{}; events appear below", source.about)),
+        None => (
+            "recording",
+            "only the sample, because no Docker Engine answers".to_owned(),
+        ),
+    });
+    facts.push(("directory", demo.network.path().display().to_string()));
+    facts
+}
 
-    fn processes(&self) -> Table {
-        let mut table = Table::new([
-            Column::new("ACTOR"),
-            Column::new("PROCESS"),
-            Column::new("ADDRESS"),
-            Column::new("PID").right(),
-            Column::new(""),
-        ]);
-        for slot in self.fleet.slots() {
-            let leads = slot.is_peer && slot.actor == self.status.leader;
-            table.push(vec![
-                Cell::new(&slot.actor, Style::Bold),
-                if slot.is_peer { "peer" } else { "collector" }.into(),
-                self.address(&slot.actor)
-                    .filter(|_| slot.is_peer)
-                    .unwrap_or("")
-                    .into(),
-                slot.pid().map_or_else(String::new, |pid| pid.to_string()).into(),
-                Cell::new(if leads { "leader" } else { "" }, Style::Good),
-            ]);
-        }
-        table
-    }
+/// A title, and its commands.
+type Suggestion = (&'static str, Vec<String>);
 
-    fn address(&self, actor: &str) -> Option<&str> {
-        let config = &self.network.genesis().genesis.config;
-        let peer = config.actor(actor)?.peer.as_ref()?;
-        Some(peer.address.as_str())
-    }
+fn with_bill(demo: &Started, bill: &SampleBill) -> [Suggestion; 3] {
+    let (e2l, network, file) = (
+        own_name(),
+        network_flag(demo.network.path()),
+        shell_quote(&bill.path),
+    );
+    [
+        (
+            "See last month's bill",
+            vec![format!("{e2l} statement show {STATEMENT}{network}")],
+        ),
+        (
+            "Verify it offline, as the customer would",
+            vec![format!("{e2l} verify {file}{network}")],
+        ),
+        (
+            "Tamper with its total, and verify it again",
+            vec![
+                format!("sed 's/>{}/>999.00/' {file} > forged.html", bill.total),
+                format!("{e2l} verify forged.html{network}"),
+            ],
+        ),
+    ]
+}
 
-    fn commands(&self) -> Vec<(String, String)> {
-        let e2l = own_name();
-        let network = network_flag(self.network.path());
-        let other = self.network.actors().last().cloned().unwrap_or_default();
-        let mut commands = Vec::new();
-        if self.source.live {
-            commands.push((
-                "docker run --rm --name hello hello-world".to_owned(),
-                "any container will do: its events appear below".to_owned(),
-            ));
-        }
-        let object = if self.source.live { "hello" } else { "ID" };
-        commands.push((
-            format!("{e2l} history{network} {object} --actor {other}"),
-            format!("its whole life, read from {other}'s peer"),
-        ));
-        commands.push((
-            format!("{e2l} usage{network} --today --by container"),
-            "how long each container ran".to_owned(),
-        ));
-        commands.push((
-            format!("{e2l} tariff{network} --help"),
-            "what it costs: agree on a price, then bill it".to_owned(),
-        ));
-        commands.push((
-            format!("{e2l} events{network} --follow"),
-            "the ledger as a stream".to_owned(),
-        ));
-        commands.push((
-            format!("{e2l} peer status{network} --all"),
-            "do the three agree?".to_owned(),
-        ));
-        let leader = self
-            .fleet
-            .slots()
-            .iter()
-            .find(|slot| slot.is_peer && slot.actor == self.status.leader);
-        if let Some(pid) = leader.and_then(|slot| slot.pid()) {
-            commands.push((
-                format!("kill -9 {pid}"),
-                format!("the leader's peer, {}'s: the others go on", self.status.leader),
-            ));
-        }
-        let widest = commands
-            .iter()
-            .map(|(command, _)| command.len())
-            .max()
-            .unwrap_or_default();
-        let padded = commands
-            .into_iter()
-            .map(|(command, about)| (format!("{command:<widest$}"), about));
-        padded.collect()
-    }
+fn with_events(demo: &Started) -> [Suggestion; 3] {
+    let (e2l, network) = (own_name(), network_flag(demo.network.path()));
+    let first = match demo.source.as_ref().is_some_and(|source| source.live) {
+        true => (
+            "Run a container",
+            vec!["docker run --rm --name hello hello-world".to_owned()],
+        ),
+        false => ("See the events", vec![format!("{e2l} events{network}")]),
+    };
+    [
+        first,
+        (
+            "See how long containers ran",
+            vec![format!("{e2l} usage --by container{network}")],
+        ),
+        (
+            "Tamper with a peer's database",
+            vec![format!(
+                "{e2l} demo tamper user{}",
+                directory_flag("--dir", demo.network.path())
+            )],
+        ),
+    ]
 }
 
 /// How the caller called us, for commands that are printed to be copied.

@@ -44,8 +44,6 @@ pub struct ChosenSource {
     pub about: String,
     /// Whether containers started now will show.
     pub live: bool,
-    /// Why it is not what one might expect.
-    pub note: Option<String>,
 }
 
 impl ChosenSource {
@@ -54,16 +52,15 @@ impl ChosenSource {
             argument: argument.into(),
             about: about.into(),
             live,
-            note: None,
         }
     }
 
     fn engine(engine: Engine) -> Self {
         match engine {
-            Engine::Default => Self::new("docker", "events of this machine's Docker Engine", true),
+            Engine::Default => Self::new("docker", "this machine's containers", true),
             Engine::Socket(path) => Self::new(
                 format!("docker:{}", path.display()),
-                format!("events of the Docker Engine at {}", path.display()),
+                format!("the containers of the Docker Engine at {}", path.display()),
                 true,
             ),
         }
@@ -74,11 +71,18 @@ impl ChosenSource {
     }
 }
 
-/// Decides, and makes sure that what was asked for is there.
+/// Chooses the source, and checks that it is there. If none is named and no engine answers, a demo with a sample needs none.
 ///
 /// # Errors
 /// No engine answers where one was asked for; a recording is not there.
-pub fn choose(source: &DemoSource) -> CliResult<ChosenSource> {
+pub fn choose(source: Option<&DemoSource>, has_sample: bool) -> CliResult<Option<ChosenSource>> {
+    match has_sample {
+        true => Ok(find_engine().ok().map(ChosenSource::engine)),
+        false => named(source.unwrap_or(&DemoSource::Auto)).map(Some),
+    }
+}
+
+fn named(source: &DemoSource) -> CliResult<ChosenSource> {
     let or_synthetic = "start the engine, or run with --source synthetic";
     match source {
         DemoSource::Synthetic => Ok(ChosenSource::synthetic()),
@@ -98,7 +102,7 @@ pub fn choose(source: &DemoSource) -> CliResult<ChosenSource> {
             let path = path
                 .canonicalize()
                 .map_err(|error| CliError::file("read the recording", path, &error))?;
-            let about = format!("recording {}", path.display());
+            let about = format!("the events in {}", path.display());
             Ok(ChosenSource::new(
                 format!("replay:{}", path.display()),
                 about,
@@ -108,9 +112,7 @@ pub fn choose(source: &DemoSource) -> CliResult<ChosenSource> {
         DemoSource::Auto => Ok(match find_engine() {
             Ok(engine) => ChosenSource::engine(engine),
             Err(why) => ChosenSource {
-                note: Some(format!(
-                    "no Docker Engine answers ({why}), so events are synthetic"
-                )),
+                about: format!("synthetic events, because no Docker Engine answers ({why})"),
                 ..ChosenSource::synthetic()
             },
         }),
@@ -136,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_missing_recording_is_named() {
-        let error = choose(&DemoSource::Replay("/nonexistent/r.jsonl".into())).unwrap_err();
+        let error = named(&DemoSource::Replay("/nonexistent/r.jsonl".into())).unwrap_err();
         assert!(error.to_string().contains("/nonexistent/r.jsonl"), "{error}");
     }
 }

@@ -1,18 +1,19 @@
 //! From nothing, or from a directory, to a running network.
 
+use crate::contract_file::ContractFile;
 use crate::daemon::DaemonSpec;
 use crate::demo::DemoArgs;
-use crate::demo::deploy::deploy_together;
 use crate::demo::fleet::Fleet;
 use crate::demo::live::StopSignal;
+use crate::demo::sample::{Sample, SampleBill};
 use crate::demo::source::{ChosenSource, choose};
-use crate::demo::watch::{look, watch};
+use crate::demo::watch::wait_for_all;
 use crate::deploy::{NetworkOptions, TermsOptions, create};
 use crate::error::{CliError, CliResult};
 use crate::network_dir::NetworkDir;
+use crate::output::Style;
 use crate::ports::free_addresses;
-use crate::say;
-use crate::session::Session;
+use crate::session::{Session, say_wrapped};
 use crate::settings::{Global, Place, Settings, Surroundings};
 use e2l_client::wire::StatusReply;
 use e2l_ledger::Role;
@@ -20,14 +21,11 @@ use std::fs::{File, TryLockError};
 use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
-use tokio::time::timeout;
 
 /// The demo's actors.
 const ACTORS: [&str; 3] = ["provider", "developer", "user"];
 /// Longest wait for a process to say that it is ready.
 const READY: Duration = Duration::from_secs(60);
-/// Longest wait for the peers to find a leader.
-const LEADER: Duration = Duration::from_secs(30);
 
 /// A running demo.
 pub struct Started {
@@ -35,14 +33,14 @@ pub struct Started {
     pub network: NetworkDir,
     /// Its processes.
     pub fleet: Fleet,
-    /// Where events come from.
-    pub source: ChosenSource,
+    /// The source of this machine's events; `None` if there is only the sample.
+    pub source: Option<ChosenSource>,
+    /// The sample's bill; `None` without a sample.
+    pub bill: Option<SampleBill>,
     /// As the first actor's client.
     pub session: Session,
     /// What the first peer that was asked says.
     pub status: StatusReply,
-    /// Whether the directory was there before.
-    pub again: bool,
     /// Held as long as the demo runs: two demos in one directory would fight.
     _lock: File,
 }
@@ -59,28 +57,31 @@ impl Started {
 /// # Errors
 /// See [`super::run`]. Nothing is left running.
 pub async fn start(args: &DemoArgs, global: &Global, stop: &StopSignal) -> CliResult<Option<Started>> {
-    let source = choose(&args.source)?;
-    if let Some(note) = &source.note {
-        say!("{note}.");
-    }
     let again = NetworkDir::exists(&args.dir);
+    // The sample's months are those of the network's first start.
+    let may_have_sample = !again || Sample(&NetworkDir::open(&args.dir)?).collector_dir().exists();
+    let has_sample = args.source.is_none() && !args.no_sample && may_have_sample;
+    let source = choose(args.source.as_ref(), has_sample)?;
     let (network, lock) = open_or_create(&args.dir, again)?;
+    if has_sample && !again {
+        Sample(&network).enrol().await?;
+    }
     check_addresses(&network)?;
     let settings = settings(&network, global)?;
     let session = Session::open(settings, Role::Client)?;
     let mut fleet = Fleet::default();
     let running = tokio::select! {
-        status = run_all(&mut fleet, &network, &source, &session) => Some(status),
+        status = run_all(&mut fleet, &network, (source.as_ref(), has_sample), &session) => Some(status),
         () = stop.wait() => None,
     };
     match running {
-        Some(Ok(status)) => Ok(Some(Started {
+        Some(Ok((status, bill))) => Ok(Some(Started {
             network,
             fleet,
             source,
             session,
             status,
-            again,
+            bill,
             _lock: lock,
         })),
         Some(Err(error)) => {
@@ -112,19 +113,20 @@ pub(super) fn settings(network: &NetworkDir, global: &Global) -> CliResult<Setti
 
 fn open_or_create(directory: &Path, again: bool) -> CliResult<(NetworkDir, File)> {
     if again {
-        say!("Starting the network in {} again...", directory.display());
+        say_wrapped(
+            Style::Dim,
+            &format!("Starting the network in {} again...", directory.display()),
+        );
         let lock = lock(directory)?;
         return Ok((NetworkDir::open(directory)?, lock));
     }
-    say!(
-        "Making a network of {} in {}...",
-        ACTORS.join(", "),
-        directory.display()
+    say_wrapped(
+        Style::Dim,
+        &format!("Making a network in {}...", directory.display()),
     );
     let actors: Vec<String> = ACTORS.map(str::to_owned).into();
     let options = NetworkOptions {
-        // The actors deploy the contracts together, as they would any other.
-        terms: TermsOptions::new("demo", Vec::new()),
+        terms: TermsOptions::new("demo", ContractFile::of_genesis(&[])?),
         addresses: free_addresses(actors.len())?,
         collectors: [(ACTORS[0].to_owned(), 1)].into(),
         actors,
@@ -164,9 +166,9 @@ fn check_addresses(network: &NetworkDir) -> CliResult<()> {
 async fn run_all(
     fleet: &mut Fleet,
     network: &NetworkDir,
-    source: &ChosenSource,
+    (source, has_sample): (Option<&ChosenSource>, bool),
     session: &Session,
-) -> CliResult<StatusReply> {
+) -> CliResult<(StatusReply, Option<SampleBill>)> {
     let logs = network.path().join("logs");
     for actor in network.actors() {
         let spec = DaemonSpec {
@@ -178,49 +180,32 @@ async fn run_all(
         };
         fleet.start(actor, true, spec)?;
     }
-    say!("Waiting for the peers...");
+    say_wrapped(Style::Dim, "Waiting for the peers...");
     fleet.ready(READY).await?;
-    let status = wait_for_leader(session).await?;
-    deploy_together(network, session).await?;
+    wait_for_all(session.client()).await?;
+    let (sample, began_nano) = (Sample(network), crate::unix_now_nano());
     for actor in network.actors() {
         for directory in network.collector_dirs(actor)? {
-            let name = directory
-                .file_name()
-                .map(|name| name.to_string_lossy().into_owned())
-                .unwrap_or_default();
+            let source = match directory == sample.collector_dir() {
+                true => has_sample.then(|| sample.source()),
+                false => source.map(|source| source.argument.clone()),
+            };
+            let Some(source) = source else { continue };
+            let name = directory.file_name().unwrap_or_default().to_string_lossy();
             let spec = DaemonSpec {
                 name: format!("{actor}'s {name}"),
                 program: "e2l-collector",
                 config: directory.join("collector.toml"),
-                arguments: vec!["--source".to_owned(), source.argument.clone()],
+                arguments: vec!["--source".to_owned(), source],
                 log: logs.join(format!("{actor}-{name}.log")),
             };
             fleet.start(actor, false, spec)?;
         }
     }
-    Ok(status)
-}
-
-async fn wait_for_leader(session: &Session) -> CliResult<StatusReply> {
-    let actors: Vec<String> = session.client().peers().map(|peer| peer.actor).collect();
-    let mut sights = watch(session.client().clone());
-    let found = timeout(LEADER, sights.wait_for(|sight| sight.agrees(&actors))).await;
-    if matches!(found, Ok(Ok(_))) {
-        return session.status().await;
+    if !has_sample {
+        return Ok((session.status().await?, None));
     }
-    let sight = look(session.client()).await;
-    let silent = actors
-        .iter()
-        .filter(|actor| !sight.peers.contains_key(*actor))
-        .cloned()
-        .collect::<Vec<_>>();
-    let why = if silent.is_empty() {
-        String::new()
-    } else {
-        format!(": {} did not answer", silent.join(", "))
-    };
-    Err(CliError::usage(
-        format!("the peers found no leader within {} s{why}", LEADER.as_secs()),
-        "see the peers' logs in the directory's logs/",
-    ))
+    say_wrapped(Style::Dim, "Recording and billing the sample...");
+    let bill = sample.bill(session, began_nano).await?;
+    Ok((session.status().await?, Some(bill)))
 }

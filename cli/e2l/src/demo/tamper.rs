@@ -2,9 +2,10 @@
 
 use crate::daemon::sibling;
 use crate::demo::start::settings;
+use crate::demo::watch::{look, wait_for_all};
 use crate::error::{CliError, CliResult};
 use crate::network_dir::NetworkDir;
-use crate::output::{Style, Terminal};
+use crate::output::{Style, Terminal, quoted, short_id};
 use crate::session::Session;
 use crate::settings::{DEMO_DIR, Global};
 use e2l_client::wire::IncidentsRequest;
@@ -19,7 +20,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// How long a step may take.
-const PATIENCE: Duration = Duration::from_secs(60);
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Between two looks.
 const EVERY: Duration = Duration::from_millis(20);
 /// Newest blocks left alone: the peer rests on them, and restores its whole ledger if they are damaged.
@@ -93,6 +94,20 @@ pub async fn run(args: &TamperArgs, global: &Global) -> CliResult<()> {
     let victim = only(session.client(), &actor)?;
     let story = Story::new(&actor);
 
+    // With two peers down nothing would become final.
+    match look(session.client()).await.peers.len() {
+        0 => {
+            return Err(CliError::usage(
+                "the demo does not answer",
+                "start it in another terminal with `e2l demo`",
+            ));
+        }
+        running if running < network.actors().len() => {
+            session.note("a peer is down: waiting until the demo has started it again...")
+        }
+        _ => {}
+    }
+    wait_for_all(session.client()).await?;
     let target = find_target(&verifier).await?;
     story.before(&target)?;
     let known = victim.incidents(IncidentsRequest::default()).await?;
@@ -120,7 +135,7 @@ fn only(client: &LedgerClient, actor: &str) -> CliResult<LedgerClient> {
 
 /// The newest event that the peer does not rest on and that another word can replace.
 async fn find_target(verifier: &Verifier) -> CliResult<Target> {
-    let status = verifier.source().status().await.map_err(not_running)?;
+    let status = verifier.source().status().await?;
     let newest = status.final_height.saturating_sub(LEFT_ALONE);
     for height in (newest.saturating_sub(LOOKED_AT).max(1)..=newest).rev() {
         let (block, _) = verifier.block(height).await?;
@@ -153,13 +168,6 @@ async fn find_target(verifier: &Verifier) -> CliResult<Target> {
     ))
 }
 
-fn not_running(error: ClientError) -> CliError {
-    CliError::usage(
-        format!("the demo does not answer: {error}"),
-        "start it in another terminal with `e2l demo`",
-    )
-}
-
 /// Stops the actor's peer, edits its database and leaves it to the demo to start it again.
 async fn edit(network: &NetworkDir, actor: &str, target: &Target) -> CliResult<()> {
     let home = network.actor_dir(actor).join("peer");
@@ -178,7 +186,7 @@ async fn edit(network: &NetworkDir, actor: &str, target: &Target) -> CliResult<(
         .args(["--index", &target.index.to_string()])
         .args(["--from", &needle(&target.event.action, &target.event.actor_id)])
         .args(["--to", &needle(target.lie, &target.event.actor_id)]);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + STEP_TIMEOUT;
     loop {
         let done = intruder
             .output()
@@ -240,7 +248,7 @@ fn needle(action: &str, id: &str) -> String {
 /// What the actor's peer answers first when it is back, its word taken for it.
 async fn first_answer(verifier: &Verifier, actor: &str, target: &Target) -> CliResult<Answer> {
     let client = only(verifier.source(), actor)?;
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + STEP_TIMEOUT;
     loop {
         match judge(client.block(target.height).await, &target.block) {
             Ok(answer) => return Ok(answer),
@@ -263,7 +271,7 @@ fn judge(reply: Result<wire::GetBlockReply, ClientError>, truth: &[u8]) -> Resul
 
 /// The incident about a block that was found after a moment, once it is repaired.
 async fn repaired(victim: &LedgerClient, since: i64, height: u64) -> CliResult<wire::Incident> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + STEP_TIMEOUT;
     loop {
         let incidents = victim
             .incidents(IncidentsRequest::default())
@@ -333,14 +341,14 @@ impl Story {
         let mut text = self.terminal.paint(style, &format!("{number}. {title}"));
         for line in lines {
             text.push_str("\n   ");
-            text.push_str(line);
+            text.push_str(self.terminal.wrap(&format!("   {line}"), "     ").trim_start());
         }
         Ok(writeln!(std::io::stdout(), "{text}\n")?)
     }
 
     fn before(&self, target: &Target) -> CliResult<()> {
         let title = "The truth, as all three actors have it";
-        let what = sentence(&target.event.action, &target.event.actor_id);
+        let what = sentence(&target.event.action, &target.event);
         let place = format!("height {}, transaction {}", target.height, target.id.short());
         self.step(1, Style::Good, title, &[what, place])
     }
@@ -350,7 +358,7 @@ impl Story {
         let lines = [
             "its peer is stopped, one record is changed, its checksum is made anew, as an intruder would:"
                 .to_owned(),
-            sentence(target.lie, &target.event.actor_id),
+            sentence(target.lie, &target.event),
             "the demo starts the peer again in about 10 s".to_owned(),
         ];
         self.step(2, Style::Bad, &title, &lines)
@@ -422,14 +430,17 @@ impl Story {
             6,
             Style::Good,
             &title,
-            &[sentence(&target.event.action, &target.event.actor_id)],
+            &[sentence(&target.event.action, &target.event)],
         )
     }
 }
 
-fn sentence(action: &str, id: &str) -> String {
-    let short: String = id.chars().take(12).collect();
-    format!("the event of container {short} says `{action}`")
+fn sentence(action: &str, event: &Event) -> String {
+    let name = event
+        .attributes
+        .get("name")
+        .map_or(short_id(&event.actor_id), String::as_str);
+    format!("an event of the container {} says `{action}`", quoted(name))
 }
 
 #[cfg(test)]

@@ -1,16 +1,21 @@
 //! Looks at the peers all the time, to tell what changes.
 
+use crate::error::{CliError, CliResult};
 use e2l_client::{LedgerClient, wire::StatusReply};
 use futures::future::join_all;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 /// Between two looks.
 const EVERY: Duration = Duration::from_millis(250);
 /// A peer that takes longer counts as silent.
-const PATIENCE: Duration = Duration::from_secs(2);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Longest wait for all peers to run and to have a leader.
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
+/// Between two looks during that wait.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What the peers said at one look.
 #[derive(Debug, Clone, Default)]
@@ -54,12 +59,38 @@ pub async fn look(client: &LedgerClient) -> Sight {
     let actors: Vec<String> = client.peers().map(|peer| peer.actor).collect();
     let asked = actors.into_iter().map(|actor| async move {
         let only = client.only(&actor)?;
-        let status = timeout(PATIENCE, only.status()).await.ok()?.ok()?;
+        let status = timeout(ANSWER_TIMEOUT, only.status()).await.ok()?.ok()?;
         Some((actor, status))
     });
     Sight {
         peers: join_all(asked).await.into_iter().flatten().collect(),
     }
+}
+
+/// Waits until all peers answer, have the same leader, and have every block that was final at the first look.
+///
+/// # Errors
+/// That does not happen within a minute.
+pub async fn wait_for_all(client: &LedgerClient) -> CliResult<()> {
+    let actors = Vec::from_iter(client.peers().map(|peer| peer.actor));
+    let mut sight = look(client).await;
+    let (height, deadline) = (sight.final_height(), Instant::now() + READY_TIMEOUT);
+    while !sight.agrees(&actors) || sight.peers.values().any(|peer| peer.final_height < height) {
+        if Instant::now() > deadline {
+            let silent = actors.iter().filter(|actor| !sight.peers.contains_key(*actor));
+            let silent = String::from_iter(silent.map(|actor| format!("; {actor}'s does not answer")));
+            return Err(CliError::usage(
+                format!(
+                    "the peers did not agree within {} s{silent}",
+                    READY_TIMEOUT.as_secs()
+                ),
+                "see the peers' logs in the directory's logs/",
+            ));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+        sight = look(client).await;
+    }
+    Ok(())
 }
 
 /// Looks again and again, until nobody reads the results.

@@ -1,5 +1,6 @@
 //! Moments and durations: as people type them, and as they read them. All output is in UTC; what is typed may be in another time zone.
 
+use e2l_reader::DAY;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use time::format_description::well_known::Rfc3339;
 use time::macros::format_description;
 
 /// Reads a moment, in nanoseconds since the Unix epoch: RFC 3339, a date, any time that the output shows, seconds since the
-/// epoch, or an age before `now_nano` such as `10m`, `2h` or `1h30m`. What names no zone is in UTC, as the output is.
+/// epoch, `now`, `today`, `yesterday`, or an age before `now_nano` such as `10m`, `2h` or `1h30m`. What names no zone is in UTC, as the output is.
 ///
 /// # Errors
 /// Says what is accepted.
@@ -21,6 +22,18 @@ pub fn parse_moment(text: &str, now_nano: i64) -> Result<i64, String> {
 /// # Errors
 /// Says what is accepted.
 pub fn parse_moment_in(text: &str, now_nano: i64, zone: &TimeZone) -> Result<i64, String> {
+    if text == "now" {
+        return Ok(now_nano);
+    }
+    if let Some(days) = (0..)
+        .zip(["today", "yesterday"])
+        .find_map(|(days, word)| (word == text).then_some(days))
+    {
+        let midnight = to_local(now_nano, zone).map(|local| (local.div_euclid(DAY) - days) * DAY);
+        return midnight
+            .and_then(|midnight| from_local(midnight, zone))
+            .ok_or_else(|| "the clock is wrong".to_owned());
+    }
     if let Some((moment, names_zone)) = written(text, now_nano) {
         let moment = nanos(moment).and_then(|nano| match names_zone {
             true => Some(nano),
@@ -33,8 +46,8 @@ pub fn parse_moment_in(text: &str, now_nano: i64, zone: &TimeZone) -> Result<i64
     }
     let age = parse_duration(text).map_err(|_| {
         format!(
-            "`{text}` is not a moment: write 2026-05-09T22:00:00Z, 2026-05-09 22:00 (UTC), 2026-05-09, seconds since \
-             1970, or an age such as 10m, 2h, 1h30m, 3d"
+            "`{text}` is not a moment: write now, today, yesterday, 2026-05-09, 2026-05-09 22:00, 2026-05-09T22:00:00Z, \
+             seconds since 1970, or an age such as 10m, 2h, 1h30m, 3d"
         )
     })?;
     i64::try_from(age.as_nanos())

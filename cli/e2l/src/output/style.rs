@@ -47,7 +47,7 @@ impl Style {
 /// Where standard output or standard error goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Terminal {
-    /// Columns; `None` when it is not a terminal, and nothing is cut.
+    /// Columns; `None` when it is no terminal and `COLUMNS` is not set. Then nothing is cut.
     pub width: Option<usize>,
     /// Whether colours are shown: on a terminal, unless `NO_COLOR` is set or `TERM` is `dumb`.
     pub colour: bool,
@@ -73,7 +73,11 @@ impl Terminal {
 
     fn of(is: bool, size: Option<(terminal_size::Width, terminal_size::Height)>) -> Self {
         if !is {
-            return Self::default();
+            let width = std::env::var("COLUMNS").ok().and_then(|text| text.parse().ok());
+            return Self {
+                width: width.map(|width: usize| width.max(40)),
+                colour: false,
+            };
         }
         let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|term| term == "dumb");

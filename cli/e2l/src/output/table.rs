@@ -1,16 +1,22 @@
 //! Aligned columns that fit the terminal.
 
 use crate::output::style::{Style, Terminal};
-use crate::output::text::{display_width, fit, sanitise};
+use crate::output::text::{display_width, fit, fit_name, sanitise};
+use std::collections::HashSet;
 
 /// Between two columns.
 const GAP: usize = 2;
+/// Optional columns are left out before names are cut below this width.
+const READABLE_NAME: usize = 22;
+/// Names are never cut below this width.
+const SHORTEST_NAME: usize = 8;
 
 /// One column of a table.
 #[derive(Debug, Clone)]
 pub struct Column {
     title: &'static str,
     right: bool,
+    is_name: bool,
     /// Narrower than this it is not made; `None`: never cut.
     least: Option<usize>,
     /// Left out when the terminal is too narrow; the lowest goes first.
@@ -25,10 +31,17 @@ impl Column {
         Self {
             title,
             right: false,
+            is_name: false,
             least: None,
             optional: None,
             reserve: 0,
         }
+    }
+
+    /// For names. They are cut in the middle, and never so far that two look alike.
+    pub fn names(mut self) -> Self {
+        self.is_name = true;
+        self
     }
 
     /// For numbers.
@@ -134,6 +147,13 @@ pub struct Layout {
     terminal: Terminal,
 }
 
+/// The least width, up to `most`, at which different names still look different.
+fn distinct_width<'a>(cells: impl Iterator<Item = &'a Cell>, most: usize) -> usize {
+    let names: HashSet<&str> = cells.map(|cell| cell.text.as_str()).collect();
+    let looks = |width: usize| HashSet::<_>::from_iter(names.iter().map(|name| fit_name(name, width))).len();
+    Vec::from_iter(0..most).partition_point(|width| looks(*width) < names.len())
+}
+
 impl Layout {
     /// Fits `columns` to the rows known so far and to the terminal.
     pub fn new(columns: &[Column], rows: &[Vec<Cell>], terminal: Terminal) -> Self {
@@ -154,8 +174,17 @@ impl Layout {
             widths: widths.collect(),
             terminal,
         };
-        if let Some(width) = terminal.width {
-            layout.squeeze(width);
+        if let Some(width) = terminal.width.filter(|width| layout.total() > *width) {
+            let names = (0..columns.len()).filter(|i| columns[*i].is_name);
+            let distinct = Vec::from_iter(
+                names.map(|i| (i, distinct_width(rows.iter().filter_map(|row| row.get(i)), width))),
+            );
+            for least in [READABLE_NAME, SHORTEST_NAME] {
+                for (i, distinct) in &distinct {
+                    layout.columns[*i].least = Some(least.max(*distinct));
+                }
+                layout.squeeze(width);
+            }
         }
         layout
     }
@@ -216,10 +245,10 @@ impl Layout {
             if width == 0 {
                 continue;
             }
-            let text = if self.terminal.width.is_some() {
-                fit(&cell.text, width)
-            } else {
-                cell.text.as_str().into()
+            let text = match self.terminal.width {
+                Some(_) if column.is_name => fit_name(&cell.text, width),
+                Some(_) => fit(&cell.text, width),
+                None => cell.text.as_str().into(),
             };
             let blank = width.saturating_sub(display_width(&text));
             let (before, after) = if column.right { (blank, 0) } else { (0, blank) };

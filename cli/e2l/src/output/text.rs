@@ -115,6 +115,22 @@ pub fn fit(text: &str, width: usize) -> Cow<'_, str> {
     Cow::Owned(cut)
 }
 
+/// Cuts a name to `width` columns in its middle, because names of one service differ at their ends.
+pub fn fit_name(name: &str, width: usize) -> Cow<'_, str> {
+    if display_width(name) <= width {
+        return Cow::Borrowed(name);
+    }
+    let mut room = width.saturating_sub(1) * 2 / 3;
+    let start = fit(name, width - room).into_owned();
+    let fits = |c: &char| {
+        room.checked_sub(c.width().unwrap_or(0).max(1))
+            .map(|left| room = left)
+            .is_some()
+    };
+    let end = Vec::from_iter(name.chars().rev().take_while(fits));
+    Cow::Owned(start.chars().chain(end.into_iter().rev()).collect())
+}
+
 /// A word, such as a path, as it stands in a command that is printed to be copied to a shell.
 pub fn shell_quote(word: impl AsRef<OsStr>) -> String {
     let word = word.as_ref().to_string_lossy();

@@ -21,10 +21,10 @@ impl<S: Source> Biller<'_, S> {
         let record = Record::of(self.name.clone(), &read.entries, height);
         match record.said.is_empty() {
             false => Ok(record),
-            true => Err(BillingError::Tariff(format!(
-                "there is no tariff {}, as of height {height}",
-                self.name
-            ))),
+            true => Err(BillingError::tariff(
+                format!("there is no tariff {}, as of height {height}", self.name),
+                "`e2l tariff list` shows the tariffs",
+            )),
         }
     }
 

@@ -82,7 +82,7 @@ impl<S: Source> Biller<'_, S> {
             return self.again(record, shown.number).await;
         }
         let time = shown.time();
-        let time = time.ok_or_else(|| BillingError::Question("it bills no time".to_owned()))?;
+        let time = time.ok_or_else(|| BillingError::no_period(shown.number))?;
         let draft = Draft {
             until: Until::Moment(time.to),
             height: shown.height,

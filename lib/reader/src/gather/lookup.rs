@@ -124,9 +124,13 @@ impl<S: Source> Gatherer<'_, S> {
         if lookup.meaning() != Meaning::Nothing {
             return Ok(lookup);
         }
-        let (objects, scope) = (self.search(text, recorded_by).await?, Scope { kind, recorded_by });
+        let objects = self.search(
+            |object| object.has_id_prefix(text) || object.is_named(text),
+            recorded_by,
+        );
+        let (objects, scope) = (objects.await?, Scope { kind, recorded_by });
         for (object, (place, time_nano)) in objects.found {
-            let matches = match starts_id(text, &object.id) {
+            let matches = match object.has_id_prefix(text) {
                 true => &mut lookup.by_id,
                 false => &mut lookup.by_name,
             };

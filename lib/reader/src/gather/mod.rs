@@ -40,6 +40,7 @@ pub use key::{Filter, Key, label_days};
 pub use lookup::{Lookup, Match, Meaning};
 pub use recorder::Recorder;
 pub use running::{Running, RunningNow};
+pub use search::{Object, Objects};
 
 use crate::member_name::actor_of;
 use crate::read_limit::MemoryUse;

@@ -31,6 +31,11 @@ pub struct Object {
 }
 
 impl Object {
+    /// Whether its id begins with the text. The namespace of a containerd id may be left out.
+    pub fn has_id_prefix(&self, text: &str) -> bool {
+        starts_id(text, &self.id)
+    }
+
     /// Whether this is its name.
     pub fn is_named(&self, text: &str) -> bool {
         self.name == shortened(text)
@@ -95,11 +100,14 @@ impl Summary for Objects {
 }
 
 impl Objects {
-    /// Adds a later day's objects that match the text.
-    fn add_matches(&mut self, day: Self, text: &str, memory: &MemoryUse) -> Result<(), Unproven> {
-        let found = day.found.into_iter();
-        for (object, last) in found.filter(|(object, _)| starts_id(text, &object.id) || object.is_named(text))
-        {
+    /// Adds a later day's objects that match.
+    fn add_matches(
+        &mut self,
+        day: Self,
+        matches: impl Fn(&Object) -> bool,
+        memory: &MemoryUse,
+    ) -> Result<(), Unproven> {
+        for (object, last) in day.found.into_iter().filter(|(object, _)| matches(object)) {
             let size = object.size();
             if self.found.insert(object, last).is_none() {
                 memory.charge(size)?;
@@ -111,9 +119,16 @@ impl Objects {
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// All objects whose id begins with the text, or that had it as their name. The first search reads every event. Later searches, for any
-    /// text, read only what the shelf lacks. `recorded_by` limits it to one actor.
-    pub(super) async fn search(&self, text: &str, recorded_by: Option<&str>) -> Result<Objects, S::Error> {
+    /// All objects that match, once for each name that they had. The first search reads every event. Later searches read only what the
+    /// shelf lacks. `recorded_by` limits it to one actor.
+    ///
+    /// # Errors
+    /// There is no answer, it is not proven, or it exceeds the read limit.
+    pub async fn search(
+        &self,
+        matches: impl Fn(&Object) -> bool,
+        recorded_by: Option<&str>,
+    ) -> Result<Objects, S::Error> {
         let days = self.days_with_events(recorded_by).await?;
         let logs = days
             .iter()
@@ -131,7 +146,7 @@ impl<S: Source> Gatherer<'_, S> {
             let mut days = std::pin::pin!(days.buffered(DAYS_AT_ONCE));
             while let Some((day, block)) = days.try_next().await? {
                 self.check_age(&block)?;
-                objects.add_matches(day, text, &memory)?;
+                objects.add_matches(day, &matches, &memory)?;
                 done += 1;
                 (self.progress)("day", done, logs.len() as u64);
             }

@@ -71,7 +71,31 @@ pub enum Why {
 }
 
 impl Why {
-    /// The same for what is hashed: these words never change.
+    /// Reads a [code](Self::code).
+    pub fn of_code(code: &str) -> Option<Self> {
+        let gap = code
+            .strip_prefix("gap: ")
+            .and_then(|kind| kind.parse().ok())
+            .map(Self::Gap);
+        let contradicted = code
+            .strip_prefix("contradicted by ")
+            .map(|by| Self::Contradicted(by.to_owned()));
+        let plain = [
+            Self::NotInspected,
+            Self::NotTold,
+            Self::Before,
+            Self::ReadLate,
+            Self::LimitsNotRead,
+            Self::Unconfirmed,
+        ];
+        plain
+            .into_iter()
+            .chain(gap)
+            .chain(contradicted)
+            .find(|why| why.code() == code)
+    }
+
+    /// Its name in statements. Statements are hashed, so these words never change.
     pub fn code(&self) -> String {
         match self {
             Self::NotInspected => "not inspected".to_owned(),
@@ -90,9 +114,9 @@ impl fmt::Display for Why {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotInspected => f.write_str("a container was gone before its exact times could be read"),
-            Self::NotTold => f.write_str("nothing tells when a run began or ended"),
-            Self::Before => f.write_str("whether it was paused before its collector began is not known"),
-            Self::ReadLate => f.write_str("limits were changed before they were read"),
+            Self::NotTold => f.write_str("the start or end of a run was not recorded"),
+            Self::Before => f.write_str("a container may have been paused before its collector was started"),
+            Self::ReadLate => f.write_str("limits were changed before the collector could read them"),
             Self::LimitsNotRead => f.write_str("a container's limits could not be read"),
             Self::Unconfirmed => f.write_str("a collector cannot confirm that a container still runs"),
             Self::Gap(kind) => f.write_str(match kind {

@@ -31,7 +31,7 @@ pub enum Unproven {
         checkpoint: u64,
     },
     /// The reading needs more memory than the read limit, which has so many bytes.
-    #[error("the answer needs more than {} MiB of memory, which is the read limit", .0 >> 20)]
+    #[error("the answer needs more memory than the read limit of {} MiB", *.0 as f64 / f64::from(1 << 20))]
     TooLarge(u64),
     /// What was kept has no answer to this.
     #[error("it does not hold {0}")]

@@ -1,14 +1,13 @@
 //! The files that a statement is written to.
 
 use super::issue::Source;
-use super::state::state;
 use crate::commands::billing::caller;
 use crate::error::{CliError, CliResult};
 use crate::output::{csv_header, csv_row};
 use crate::replace_file::replace_file;
 use crate::session::Session;
 use e2l_billing::focus::{self, Status};
-use e2l_billing::{Record, Statement, StatementFile, page};
+use e2l_billing::{Record, Statement, StatementFile};
 use e2l_reader::Verifier;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -18,7 +17,7 @@ use std::str::FromStr;
 pub enum OutFile {
     /// The statement with its proofs.
     Json(PathBuf),
-    /// A page to print.
+    /// An invoice with its proofs.
     Html(PathBuf),
     /// Rows of FOCUS.
     Csv(PathBuf),
@@ -51,16 +50,16 @@ impl OutFile {
         verifier: &Verifier<Source>,
         (record, statement): (&Record, &Statement),
     ) -> CliResult<String> {
-        let (path, text) = match self {
-            Self::Json(path) => {
-                let bytes = write_json(&with_proofs(verifier, (record, statement)).await?, path)?;
-                return Ok(format!(
-                    "{} has the statement with its proofs, {} KB: `e2l verify` checks it",
-                    path.display(),
-                    bytes / 1000
-                ));
+        let (path, bytes) = match self {
+            Self::Json(path) => (
+                path,
+                write_json(&with_proofs(verifier, (record, statement)).await?, path)?,
+            ),
+            Self::Html(path) => {
+                let html = with_proofs(verifier, (record, statement)).await?.to_html(record);
+                replace_file(path, html.as_bytes())?;
+                (path, html.len())
             }
-            Self::Html(path) => (path, page(statement, &state(record, statement.number))),
             Self::Csv(path) => {
                 let status = match record.state(statement.number) {
                     None => Status::Draft,
@@ -69,11 +68,15 @@ impl OutFile {
                 };
                 let rows = focus::rows(statement, status, statement.issuer == caller(session));
                 let rows = String::from_iter(rows.iter().map(|row| csv_row(&focus::COLUMNS, row)));
-                (path, csv_header(&focus::COLUMNS) + &rows)
+                replace_file(path, (csv_header(&focus::COLUMNS) + &rows).as_bytes())?;
+                return Ok(format!("the statement is in {}", path.display()));
             }
         };
-        replace_file(path, text.as_bytes())?;
-        Ok(format!("the statement is in {}", path.display()))
+        Ok(format!(
+            "{} has the statement with its proofs, {} KB: `e2l verify` checks it",
+            path.display(),
+            bytes / 1000
+        ))
     }
 }
 

@@ -27,7 +27,7 @@ pub struct DraftArgs {
     /// An amount before taxes that is not computed from the ledger, such as `Credit=-5.00`
     #[arg(long, value_name = "TEXT=AMOUNT", value_parser = extra)]
     add: Vec<Extra>,
-    /// Write it to FILE.json with its proofs, to FILE.html as a page, or to FILE.csv as rows of FOCUS 1.4
+    /// Write it to FILE.html as an invoice with its proofs, to FILE.json as data with its proofs, or to FILE.csv as rows of FOCUS 1.4
     #[arg(long, value_name = "FILE")]
     out: Option<OutFile>,
 }

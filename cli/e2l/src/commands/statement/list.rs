@@ -1,18 +1,16 @@
 //! `e2l statement list`.
 
-use super::show;
-use super::state::{day_and_time, state_of};
+use super::state::day_and_time;
 use crate::commands::billing::{Whose, biller, tariff_names, unagreed};
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::session::Session;
-use e2l_billing::Record;
 use serde_json::{Value, json};
 
 pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     let mut table = Table::new([
-        Column::new("STATEMENT").shrink(14),
-        Column::new("CUSTOMER").shrink(8),
+        Column::new("STATEMENT").names(),
+        Column::new("CUSTOMER").names().optional(2),
         Column::new("UNTIL (UTC)"),
         Column::new("TOTAL").right(),
         Column::new("STATE"),
@@ -28,10 +26,14 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
             let Some((issued, _)) = record.issued(number) else {
                 continue;
             };
-            let (since, mut said) = (
-                last_said(&record, number),
-                state_of(&record, number).unwrap_or_default(),
-            );
+            let since = record
+                .said_about(number)
+                .next_back()
+                .map_or(0, |said| said.time_nano);
+            let mut said = record
+                .state_of(number)
+                .map(|state| state.to_string())
+                .unwrap_or_default();
             if record.corrected_by(number).is_some() {
                 said += ", corrected";
             }
@@ -74,13 +76,4 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
         session.note("there is no statement yet: `e2l statement issue`");
     }
     Ok(())
-}
-
-/// When something was said of a statement last.
-fn last_said(record: &Record, number: u32) -> i64 {
-    let about = record
-        .said
-        .iter()
-        .rfind(|said| show::statement_of(&said.deed) == Some(number));
-    about.map_or(0, |said| said.time_nano)
 }

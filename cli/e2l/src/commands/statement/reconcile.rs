@@ -248,8 +248,8 @@ pub fn show(comparison: &Comparison, currency: &str, format: Format) -> CliResul
     let mut table = Table::new([
         Column::new("ROWS").right(),
         Column::new("WHAT"),
-        Column::new("CONTAINER").shrink(12),
-        Column::new("LINE").shrink(8),
+        Column::new("CONTAINER").names(),
+        Column::new("LINE").names(),
         Column::new("TOO MUCH").right(),
     ]);
     for one in found {
@@ -288,7 +288,8 @@ pub fn show(comparison: &Comparison, currency: &str, format: Format) -> CliResul
             .map_or(("much", &*sum), |sum| ("little", sum));
         say_wrapped(Style::Dim, &format!("too {how} in all: {sum} {currency}"));
     }
-    if money(&comparison.rounding) != "0" {
+    // Less than half a cent is no news.
+    if shortened(&exact(&comparison.rounding), 2) != "0" {
         say_wrapped(
             Style::Dim,
             &format!(

@@ -8,8 +8,7 @@ use crate::output::{
     span, stamp,
 };
 use crate::session::Session;
-use e2l_billing::contract::Deed;
-use e2l_billing::{Record, Row, RunPart, Statement, shortened};
+use e2l_billing::{Record, RunPart, Statement, deed_in_words, shortened};
 use e2l_reader::{EventRef, rfc3339};
 use serde_json::{Value, json};
 use std::io::Write;
@@ -18,30 +17,14 @@ use std::time::Duration;
 /// Decimals of a quantity that people see.
 const DECIMALS: u8 = 6;
 
-/// The statement that something is said of.
-pub fn statement_of(deed: &Deed) -> Option<u32> {
-    match deed {
-        Deed::Propose(_)
-        | Deed::Agree { .. }
-        | Deed::Decline { .. }
-        | Deed::Retract { .. }
-        | Deed::End { .. }
-        | Deed::Exclude(_)
-        | Deed::Include(_) => None,
-        Deed::Issue(issued) => Some(issued.number),
-        Deed::Accept { statement, .. }
-        | Deed::Cancel { statement }
-        | Deed::Dispute { statement, .. }
-        | Deed::Answer { statement, .. }
-        | Deed::Withdraw { statement, .. } => Some(*statement),
-    }
-}
-
 /// Writes a statement, and what was said of it.
 pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) -> CliResult<()> {
     let mut out = std::io::stdout().lock();
-    let said = record.into_iter().flat_map(|record| &record.said);
-    let said = said.filter(|said| statement_of(&said.deed) == Some(shown.number));
+    let said = record
+        .into_iter()
+        .flat_map(|record| record.said_about(shown.number));
+    let state = record.and_then(|record| record.state_of(shown.number));
+    let state = state.map_or_else(|| "draft".to_owned(), |state| state.to_string());
     if session.format() != Format::Table {
         let said = said.map(|said| {
             json!({
@@ -49,60 +32,41 @@ pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) 
                 "tx_id": said.transaction, "said": said.deed,
             })
         });
-        let object = json!({ "statement": shown, "said": said.collect::<Vec<_>>() });
+        let object = json!({ "statement": shown, "state": state, "said": said.collect::<Vec<_>>() });
         writeln!(out, "{}", sanitise_json(&object.to_string()))?;
         return Ok(());
     }
     let terminal = Terminal::stdout();
-    write!(out, "{}", text(shown, terminal))?;
+    writeln!(
+        out,
+        "{}\n{}",
+        text(shown, terminal),
+        terminal.paint(Style::Bold, &format!("State: {state}"))
+    )?;
     for said in said {
-        let what = match &said.deed {
-            Deed::Issue(_) => "issued it".to_owned(),
-            Deed::Cancel { .. } => "took it back".to_owned(),
-            Deed::Accept { .. } => "accepted it".to_owned(),
-            Deed::Dispute { line, reason, .. } => format!("objects to line {line}: {reason}"),
-            Deed::Answer { line, text, .. } => format!("answers on line {line}: {text}"),
-            Deed::Withdraw { line, .. } => format!("withdraws the objection to line {line}"),
-            Deed::Propose(_)
-            | Deed::Agree { .. }
-            | Deed::Decline { .. }
-            | Deed::Retract { .. }
-            | Deed::End { .. }
-            | Deed::Exclude(_)
-            | Deed::Include(_) => continue,
-        };
-        let when = short_stamp(said.time_nano);
-        writeln!(
-            out,
-            "{when} UTC  {} {}  (transaction {})",
+        let line = format!(
+            "{} UTC  {} {}",
+            short_stamp(said.time_nano),
             said.by.actor,
-            sanitise(&what),
-            short_id(&said.transaction.to_string())
-        )?;
+            deed_in_words(&said.deed)
+        );
+        writeln!(out, "{}", terminal.wrap(&sanitise(&line), "  "))?;
     }
     Ok(())
 }
 
 /// A statement as text.
 pub fn text(shown: &Statement, terminal: Terminal) -> String {
-    let title = format!(
-        "Statement {}/{}/{} for {}",
-        shown.issuer, shown.tariff, shown.number, shown.customer
-    );
+    let title = format!("Statement {} for {}", shown.name(), shown.customer);
     let mut table = Table::new([
         Column::new("#").right(),
-        Column::new("LINE").shrink(12),
+        Column::new("LINE").names(),
         Column::new("QUANTITY").right(),
         Column::new("PER"),
         Column::new("PRICE").right(),
         Column::new("AMOUNT").right(),
     ]);
-    let total = Row {
-        text: format!("Total, {}", shown.currency),
-        amount: shown.total.clone(),
-        ..Row::default()
-    };
-    for row in shown.rows().into_iter().chain([total]) {
+    for row in shown.rows().into_iter().chain(shown.sums()) {
         table.push(vec![
             row.number
                 .map(|number| number.to_string())
@@ -127,10 +91,9 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
         terminal.paint(style, &terminal.wrap(&sanitise(&note.text), "  ")) + "\n"
     });
     format!(
-        "{}\n{}\nFrom the ledger as of height {}\n\n{}\n{}",
+        "{}\n{}\n\n{}\n{}",
         terminal.paint(Style::Bold, &sanitise(&title)),
         sanitise(&shown.period_in_words()),
-        shown.height,
         table.render(terminal),
         String::from_iter(notes)
     )
@@ -143,14 +106,14 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         return Ok(());
     }
     let mut table = Table::new([
-        Column::new("CONTAINER").shrink(10),
+        Column::new("CONTAINER").names(),
         Column::new("ID").optional(3),
         Column::new("BILLED FROM (UTC)"),
         Column::new("FOR").right(),
         Column::new("PAUSED").right().optional(2),
         Column::new("LIMITS").shrink(8),
         Column::new("QUANTITY").right(),
-        Column::new("COLLECTOR").shrink(10).optional(1),
+        Column::new("COLLECTOR").names().optional(1),
     ]);
     let (mut items, mut changes) = (Vec::new(), Vec::new());
     for part in parts {
@@ -239,8 +202,6 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     if parts.iter().any(|part| part.is_capped) {
         session.note("^: the container's limit exceeds its host's size, so that size is billed");
     }
-    session.note("`e2l tariff show` says how pauses and short runs are billed");
-    session.note("`e2l history ID` shows the events of a container");
     Ok(())
 }
 

@@ -1,59 +1,11 @@
-//! How far a statement has come, and whether it is what the ledger gives.
+//! Checks that an issued statement is the one that follows from the ledger.
 
 use super::StatementName;
 use crate::commands::billing::biller;
 use crate::error::{CliError, CliResult};
 use crate::output::stamp;
 use crate::session::Session;
-use e2l_billing::contract::Deed;
 use e2l_billing::{Record, Statement};
-
-/// How far a statement has come, in words; `None` if it was not issued.
-pub(super) fn state_of(record: &Record, number: u32) -> Option<String> {
-    let state = record.state(number)?;
-    let words = match (state.is_cancelled, state.is_accepted) {
-        (true, _) => "cancelled",
-        (_, true) => "accepted",
-        _ if state.disputed.is_empty() => "issued",
-        // It is the customer's turn.
-        _ if !answered_lines(record, number).is_empty() => "answered",
-        _ => "disputed",
-    };
-    if !["answered", "disputed"].contains(&words) {
-        return Some(words.to_owned());
-    }
-    let lines: Vec<String> = state.disputed.iter().map(u32::to_string).collect();
-    let noun = if lines.len() == 1 { "line" } else { "lines" };
-    Some(format!("{words}: {noun} {}", lines.join(", ")))
-}
-
-/// The disputed lines of a statement if the issuer has answered all of them; otherwise nothing.
-pub(super) fn answered_lines(record: &Record, number: u32) -> Vec<u32> {
-    let disputed = record.state(number).into_iter().flat_map(|state| &state.disputed);
-    let answered = disputed.map(|line| is_answered(record, number, *line).then_some(*line));
-    answered.collect::<Option<_>>().unwrap_or_default()
-}
-
-/// Whether the issuer had the last word about a line.
-fn is_answered(record: &Record, number: u32, wanted: u32) -> bool {
-    let last = record.said.iter().rev().find_map(|said| match said.deed {
-        Deed::Dispute { statement, line, .. } if (statement, line) == (number, wanted) => Some(false),
-        Deed::Answer { statement, line, .. } if (statement, line) == (number, wanted) => Some(true),
-        _ => None,
-    });
-    last == Some(true)
-}
-
-/// When a statement was issued, and how far it has come.
-pub(super) fn state(record: &Record, number: u32) -> String {
-    let issued = record.issued(number).map_or(0, |(_, said)| said.time_nano);
-    match state_of(record, number).as_deref() {
-        None => "draft, not issued".to_owned(),
-        Some("cancelled") => "CANCELLED by its issuer: do not pay".to_owned(),
-        Some("issued") => format!("issued {} UTC", day_and_time(issued)),
-        Some(state) => format!("issued {} UTC, {state}", day_and_time(issued)),
-    }
-}
 
 /// Without seconds.
 pub(super) fn day_and_time(nano: i64) -> String {
@@ -102,7 +54,7 @@ pub(super) fn is_as_issued(name: &StatementName, (record, statement): &(Record, 
         None => Ok(()),
         Some(issued) => Err(CliError::refused(
             format!(
-                "{name} is NOT what the ledger gives: its issuer says {} {}, and the ledger gives {} {}",
+                "{name} is WRONG: its issuer asks for {} {}, but the events and the tariff come to {} {}",
                 issued.total, statement.currency, statement.total, statement.currency
             ),
             "do not pay it: object with `e2l statement dispute`. Its issuer can take it back with `e2l statement cancel`",

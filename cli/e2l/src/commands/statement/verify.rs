@@ -10,17 +10,19 @@ use crate::session::Session;
 use e2l_billing::{NotValid, StatementFile, Verified};
 use e2l_ledger::proof::Anchor;
 use e2l_reader::Checkpoint;
+use futures::executor::block_on;
 use serde_json::json;
 use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Verifies a statement against a genesis, and prints the verdict. `customer` is the session of the caller, if that is who pays.
+/// Verifies a statement against a genesis, and prints the verdict. `html` is the bill that has carried the file, if one has.
+/// `customer` is the session of the caller, if that is who pays.
 ///
 /// # Errors
 /// The statement is false (exit 1), or nobody but its issuer vouches for it (exit 3).
 pub fn verify_statement(
-    file: &StatementFile,
+    (file, html): (&StatementFile, Option<&str>),
     anchor: Anchor,
     (checkpoint, customer): (Option<&Path>, Option<&Session>),
     format: Format,
@@ -30,8 +32,11 @@ pub fn verify_statement(
     let checkpoint = checkpoint
         .map(|path| checkpoint_file::require(path, &anchor))
         .transpose()?;
-    let verified = futures::executor::block_on(file.verify(Arc::clone(&anchor)))
-        .map_err(|error| not_valid(file, &error))?;
+    let verified = match html {
+        Some(html) => block_on(file.verify_html(html, Arc::clone(&anchor))),
+        None => block_on(file.verify(Arc::clone(&anchor))),
+    };
+    let verified = verified.map_err(|error| not_valid(file, &error))?;
     if checkpoint
         .is_some_and(|known| known.height == verified.block.height && known.header != verified.block.digest())
     {
@@ -43,9 +48,7 @@ pub fn verify_statement(
     customer
         .map(|customer| check_agreements(&verified, &anchor, customer))
         .transpose()?;
-    if statement.customer != statement.issuer
-        && verified.signed_by.iter().all(|actor| *actor == statement.issuer)
-    {
+    if verified.rests_on_issuer() {
         return Err(CliError::not_proven(
             format!(
                 "the statement is NOT proven: only {}, who has issued it, has signed its ledger",
@@ -66,8 +69,8 @@ pub fn verify_statement(
         return Ok(writeln!(out, "{}", sanitise_json(&verdict.to_string()))?);
     }
     let verdict = match statement.contradictions.is_empty() {
-        true => "valid: by the proofs in the file, the ledger gives exactly this statement",
-        false => "valid, but CONTRADICTED: the ledger gives this statement, and a witness differs",
+        true => "valid: every amount follows from the signed events and the agreed tariff",
+        false => "valid, but CONTRADICTED: a witness has recorded some containers otherwise",
     };
     writeln!(out, "{verdict}\n\n{}", text(statement, Terminal::stdout()))?;
     for (what, fact) in facts(file, &verified, (checkpoint, customer.is_some())) {
@@ -75,7 +78,7 @@ pub fn verify_statement(
     }
     writeln!(
         out,
-        "\nBefore you pay, see in `e2l statement list` if it was cancelled or corrected."
+        "\nA file cannot show a later cancellation or correction. `e2l statement list` can."
     )?;
     if let Some(comparison) = &verified.comparison {
         let verb = if comparison.differences.is_empty() {
@@ -114,7 +117,7 @@ fn facts(
         "",
         match is_own {
             true => "with a key of your own certificate authority".to_owned(),
-            false => "run this with the customer's --profile to check that key".to_owned(),
+            false => "(the customer checks that key by running this with its profile)".to_owned(),
         },
     ));
     facts.push((
@@ -183,13 +186,13 @@ fn not_valid(file: &StatementFile, error: &NotValid) -> CliError {
         }
         NotValid::Other(computed) => match difference(&json!(file.statement), &json!(computed)) {
             Some((field, claimed, proven)) => format!(
-                "it says that `{field}` is {}, and the ledger gives {}",
+                "it says that `{field}` is {}, but its proofs give {}",
                 quoted(claimed),
                 quoted(proven)
             ),
             None => error.to_string(),
         },
-        NotValid::Unproven(why) => quoted(why).to_string(),
+        NotValid::Page { .. } | NotValid::Unproven(_) => quoted(error),
     };
     CliError::refused(
         format!("the statement is NOT valid: {why}"),

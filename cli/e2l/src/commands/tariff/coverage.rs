@@ -57,10 +57,10 @@ pub async fn run(session: &Session, period: &PeriodArgs) -> CliResult<()> {
     let mut groups = Vec::from_iter(groups);
     groups.sort_by_key(|((tariffs, _), group)| std::cmp::Reverse((!tariffs.is_empty(), group.run_nano)));
     let mut table = Table::new([
-        Column::new("USAGE OF").shrink(16),
+        Column::new("USAGE OF").names(),
         Column::new("CONTAINERS").right(),
         Column::new("RUN TIME").right(),
-        Column::new("BILLED BY").shrink(16),
+        Column::new("BILLED BY").names(),
     ]);
     let mut items = Vec::new();
     for ((tariffs, selector), group) in groups {

@@ -115,7 +115,7 @@ pub async fn include(session: &Session, args: &ExclusionArgs) -> CliResult<()> {
 
 fn show(session: &Session, preview: &Preview) -> CliResult<()> {
     let mut table = Table::new([
-        Column::new("CONTAINER").shrink(10),
+        Column::new("CONTAINER").names(),
         Column::new("ID"),
         Column::new("EXCLUDED EVENTS").right(),
         Column::new("COST WITH").right(),

@@ -33,7 +33,7 @@ fn time_zone(name: &str) -> Result<TimeZone, String> {
 }
 
 /// The day so far, in UTC.
-pub fn today(now_nano: i64) -> Interval {
+fn today(now_nano: i64) -> Interval {
     Interval::new(now_nano.div_euclid(DAY) * DAY, now_nano)
 }
 
@@ -52,7 +52,7 @@ impl PeriodArgs {
         let typed = |text: &Option<String>| match text {
             Some(text) => parse_moment_in(text, now_nano, &zone)
                 .map(Some)
-                .map_err(|why| CliError::usage(why, "`e2l usage --help` shows more")),
+                .map_err(|why| CliError::usage(why, "correct --since or --until")),
             None => Ok(None),
         };
         let (from, to) = match &self.month {

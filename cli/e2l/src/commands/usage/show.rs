@@ -10,7 +10,7 @@ use e2l_reader::{
     COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Run, Why,
     line_object, paused, run_fields, run_object,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufWriter;
 
 /// Characters of a group's name that the table of runs keeps. A collector chooses the name, and each run repeats it.
@@ -22,6 +22,8 @@ const SECOND: u128 = 1_000_000_000;
 const GIB_HOUR: u128 = (1 << 30) * 3600 * SECOND;
 /// Billionths of a CPU, times nanoseconds of an hour.
 const CPU_HOUR: u128 = SECOND * 3600 * SECOND;
+/// Between the ends of a range.
+const RANGE: &str = " to ";
 /// Groups that are named together.
 const NAMED: usize = 5;
 /// Width of the bar that shows a line's share.
@@ -31,7 +33,7 @@ const BAR: usize = 10;
 pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) -> CliResult<()> {
     let terminal = Terminal::stdout();
     let mut columns = vec![
-        Column::new(title(by)).shrink(12),
+        Column::new(title(by)).names(),
         Column::new("RUN TIME").right(),
         Column::new("PAUSED").right().optional(3),
         Column::new("CPU-HOURS").right(),
@@ -60,7 +62,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         let mut row = vec![
             Cell::new(&line.group, Style::Bold),
             Cell::new(range(used.run, clock), bounds),
-            Cell::new(range(used.paused, clock), Style::Plain),
+            Cell::from(clock(used.paused.least)),
             Cell::new(hours(used.cpu, CPU_HOUR, used.without_cpu_limit), Style::Plain),
             Cell::new(
                 hours(used.memory, GIB_HOUR, used.without_memory_limit),
@@ -89,28 +91,8 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     } else if lines.iter().all(|line| line.group == "-") {
         session.note("no container has this key: try `--by container` or `--by image`");
     }
-    failures(&lines).inspect(|text| session.note(text));
     explain(session, &lines);
     Ok(())
-}
-
-/// All failed runs by exit code; `None` if no run has failed.
-fn failures(lines: &[Line]) -> Option<String> {
-    let mut all = e2l_reader::Measured::default();
-    lines.iter().for_each(|line| all += &line.measured);
-    all.exits.remove(&0);
-    let codes: Vec<String> = all
-        .exits
-        .iter()
-        .map(|(code, runs)| format!("{runs} with exit code {code}"))
-        .collect();
-    (!codes.is_empty()).then(|| {
-        format!(
-            "failed: {}; {} out of memory",
-            codes.join(", "),
-            all.out_of_memory
-        )
-    })
 }
 
 /// The column's title.
@@ -130,47 +112,43 @@ fn explain(session: &Session, lines: &[Line]) {
     let is_unlimited =
         |line: &&Line| line.measured.without_cpu_limit > 0 || line.measured.without_memory_limit > 0;
     if lines.iter().any(|line| is_unlimited(&line)) {
-        session.note("*: containers without a known limit count with all CPUs or memory of their host");
+        session.note("* a container without a limit counts as its whole host");
     }
-    let mut actors: BTreeMap<&str, u64> = BTreeMap::new();
-    for (actor, containers) in lines.iter().flat_map(|line| &line.recorded_by) {
-        *actors.entry(actor).or_default() += containers;
+    let actors = BTreeSet::from_iter(
+        lines
+            .iter()
+            .flat_map(|line| line.recorded_by.keys().map(String::as_str)),
+    );
+    if actors.len() > 1 {
+        session.note(&format!("recorded by {}", Vec::from_iter(actors).join(", ")));
     }
-    let actors = actors.iter().map(|(actor, containers)| match containers {
-        1 => format!("{actor} (1 container)"),
-        count => format!("{actor} ({count} containers)"),
-    });
-    let actors: Vec<String> = actors.collect();
-    if !actors.is_empty() {
-        session.note(&format!("recorded by {}", actors.join(", ")));
-    }
-    let mut groups: BTreeMap<(&str, Vec<String>), Vec<&str>> = BTreeMap::new();
+    let mut groups: BTreeMap<Vec<String>, Vec<&str>> = BTreeMap::new();
     for line in lines {
         let used = &line.measured;
-        let quantities = [
-            ("run time", used.run),
-            ("CPU", used.cpu),
-            ("memory", used.memory),
-            ("paused time", used.paused),
+        let shown = [
+            range(used.run, clock),
+            hours(used.cpu, CPU_HOUR, 0),
+            hours(used.memory, GIB_HOUR, 0),
         ];
-        if let Some((what, _)) = quantities.into_iter().find(|(_, range)| is_range(*range)) {
-            groups.entry((what, reasons(line))).or_default().push(&line.group);
+        // A range that the table rounds away needs no explanation.
+        if shown.iter().any(|text| text.contains(RANGE)) {
+            groups.entry(reasons(line)).or_default().push(&line.group);
         }
     }
     let contradicts = |line: &Line| line.reasons.iter().any(|why| matches!(why, Why::Contradicted(_)));
     if lines.iter().any(contradicts) {
         session.note("collectors contradict each other: `--recorded-by ACTOR` says whom you believe");
     }
-    for ((what, reasons), groups) in groups {
+    for (reasons, groups) in groups {
         let more = match groups.len().saturating_sub(NAMED) {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
         let named = groups[..groups.len().min(NAMED)].join(", ");
         session.note(&format!(
-            "{}{more}: {what} is not exact: {}",
+            "{}{more}: not exact, because {}",
             sanitise(&named),
-            reasons.join("; ")
+            reasons.join(", and ")
         ));
     }
 }
@@ -225,14 +203,14 @@ pub fn note_unconfirmed<'a>(session: &Session, mut runs: impl Iterator<Item = (&
 
 fn table_of_runs(gathered: &Gathered, by: &Key, runs: &[(&Container, Run)]) -> Table {
     let mut table = Table::new([
-        Column::new(title(by)).shrink(12),
+        Column::new(title(by)).names(),
         Column::new("ID"),
         Column::new("STARTED (UTC)"),
         Column::new("ENDED (UTC)").optional(3),
         Column::new("RUN TIME").right(),
         Column::new("PAUSED").right().optional(2),
         Column::new("END"),
-        Column::new("COLLECTOR").shrink(10).optional(1),
+        Column::new("COLLECTOR").names().optional(1),
     ]);
     for (container, run) in runs {
         let group = by.of(container, gathered.watch(container));
@@ -301,16 +279,12 @@ fn end(end: End) -> String {
     }
 }
 
-fn is_range(range: Range) -> bool {
-    range.least != range.most
-}
-
 fn range(range: Range, show: impl Fn(u128) -> String) -> String {
     let (least, most) = (show(range.least), show(range.most));
     if least == most {
         most
     } else {
-        format!("{least} to {most}")
+        format!("{least}{RANGE}{most}")
     }
 }
 

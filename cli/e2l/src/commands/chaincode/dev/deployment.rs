@@ -3,7 +3,7 @@
 
 use super::place::DevPlace;
 use super::report::Report;
-use crate::actor_process::chaincode_as;
+use crate::actor_process::run_as;
 use crate::commands::chaincode::contract::write_file;
 use crate::commands::proposal::record;
 use crate::component::Component;
@@ -64,7 +64,8 @@ async fn propose(place: &DevPlace, component: &Component, name: &str, actor: &st
     })?;
     let file = directory.path().join("component.wasm");
     write_file(&file, &component.bytes)?;
-    let arguments: [&OsStr; 8] = [
+    let arguments: [&OsStr; 9] = [
+        "chaincode".as_ref(),
         "propose".as_ref(),
         file.as_ref(),
         "--name".as_ref(),
@@ -74,7 +75,7 @@ async fn propose(place: &DevPlace, component: &Component, name: &str, actor: &st
         "--expires-in".as_ref(),
         LIFETIME.as_ref(),
     ];
-    let said = chaincode_as(place.directory(), actor, &arguments).await?;
+    let said = run_as(place.directory(), actor, &arguments).await?;
     said.parse().map_err(|_| {
         CliError::usage(
             format!("`e2l chaincode propose` answers with `{said}`, which is no proposal's id"),
@@ -98,8 +99,8 @@ async fn approve<'a>(place: &DevPlace, id: &Digest, others: &'a [String]) -> Cli
 
 async fn decide(place: &DevPlace, id: &Digest, actor: &str, word: &str) -> CliResult<()> {
     let id = id.to_string();
-    let arguments: [&OsStr; 2] = [word.as_ref(), id.as_ref()];
-    chaincode_as(place.directory(), actor, &arguments).await.map(drop)
+    let arguments: [&OsStr; 3] = ["chaincode".as_ref(), word.as_ref(), id.as_ref()];
+    run_as(place.directory(), actor, &arguments).await.map(drop)
 }
 
 async fn is_open(place: &DevPlace, id: &Digest) -> CliResult<bool> {

@@ -53,7 +53,8 @@ impl DevPlace {
         let demo = DemoArgs {
             command: None,
             dir: directory.join(OWN),
-            source: args.events.clone(),
+            source: Some(args.events.clone()),
+            no_sample: true,
             duration: None,
         };
         let Some(started) = start(&demo, global, stop).await? else {

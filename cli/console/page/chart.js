@@ -1,0 +1,52 @@
+// A chart of stacked bars, one for each day.
+import { h, picture } from "./draw.js";
+import { DAY, dayOf, stamp } from "./time.js";
+
+// Colours of the largest series. Green is kept for the mark.
+const FILLS = ["accent", "second", "third", "fourth", "fifth"];
+const MOST_BARS = 100;
+
+// The beginnings of the bars of a period, and the end of the last. In a long period a bar has several days.
+export function boundsOf({ since, until }) {
+  const days = Math.ceil((until - since) / DAY / MOST_BARS);
+  const bounds = [dayOf(since)];
+  while (bounds.at(-1) < until) bounds.push(dayOf(since, bounds.length * days));
+  return bounds;
+}
+
+// `series` are { label, values }, the largest first. `totals` also count what is in no series. `format` writes a value with its unit.
+export function bars({ title, bounds, totals, series, format, zone }) {
+  const largest = series.slice(0, FILLS.length);
+  const most = Math.max(...totals, Number.MIN_VALUE);
+  const spoken = totals.map((total, bar) => `${stamp(bounds[bar], 10)}: ${format(total)}`);
+  const canvas = picture(190, `${title}. ${spoken.join("; ")}`, (context, width, height, colour) => {
+    const [wide, tall] = [width / totals.length, (value) => (value / most) * (height - 40)];
+    context.textAlign = "center";
+    totals.forEach((total, bar) => {
+      const [middle, thick] = [(bar + 0.5) * wide, Math.min(90, 0.8 * wide)];
+      let bottom = height - 20;
+      const stack = (value, fill) => {
+        context.fillStyle = colour(fill);
+        context.fillRect(middle - thick / 2, bottom, thick, -tall(value));
+      };
+      stack(total, "quiet");
+      largest.forEach(({ values }, index) => {
+        stack(values[bar], FILLS[index]);
+        bottom -= tall(values[bar]);
+      });
+      const write = (text, y) => {
+        const half = context.measureText(text).width / 2;
+        context.fillText(text, Math.min(width - half, Math.max(half, middle)), y);
+      };
+      context.fillStyle = colour("soft");
+      if (bar % Math.ceil(56 / wide) === 0) write(stamp(bounds[bar], 10).slice(5), height - 4);
+      if (total && (wide > 80 || bar === totals.indexOf(most))) write(format(total), height - 25 - tall(total));
+    });
+  });
+  canvas.onpointermove = ({ offsetX }) => (canvas.title = spoken[Math.floor((offsetX / canvas.clientWidth) * totals.length)] ?? "");
+  const key = (fill, text) => h("span", {}, h("i", { class: fill }), text);
+  return [canvas, h("div", { class: "legend" },
+    largest.map(({ label }, index) => key(FILLS[index], label)),
+    series.length > largest.length && key("quiet", "others"),
+    h("span", {}, "days in ", zone))];
+}

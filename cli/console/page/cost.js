@@ -1,0 +1,100 @@
+// What usage costs under the viewer's tariffs, whether it is billed yet or not.
+import { quantity, state } from "./bills.js";
+import { bars, boundsOf } from "./chart.js";
+import { command, facts, h, heading, link, name, note, numbers, share, table } from "./draw.js";
+import { panel } from "./panel.js";
+import { addressWith, periodOf, periodPicker } from "./period.js";
+import { ask } from "./reader.js";
+import { MINUTE, dayOf, monthOf, stamp, zone } from "./time.js";
+
+const day = (moment) => stamp(moment, 10);
+const money = (amount, { currency }) => `${amount} ${currency}`;
+const beforeTax = ({ is_taxed }) => (is_taxed ? ", before tax" : "");
+const groupLink = (group) => (group.is_service ? link(addressWith({ of: `service=${group.name}` }, "/services"), name(group.name)) : group.name);
+
+const parties = ({ issuer, customer, tariff }, viewer) => h("p", { class: "soft lead" },
+  issuer === viewer ? ["You bill ", name(customer)] : ["You pay ", name(issuer)], " by the tariff ", link(`/bills/${tariff}`, name(tariff)), ".");
+
+const noTariff = (viewer) => [
+  note(name(viewer), " neither issues nor pays an agreed tariff, so nothing has a price yet. A provider proposes one, and its customer agrees."),
+  command("e2l tariff propose docs/tutorials/tariffs/demo.toml"),
+];
+
+function chart({ of, steps }, bounds) {
+  const groups = new Map();
+  steps.forEach((step, bar) => step.forEach(([group, amount]) => {
+    const key = JSON.stringify(group);
+    if (!groups.has(key)) groups.set(key, { label: groupLink(group), values: steps.map(() => 0) });
+    groups.get(key).values[bar] = Number(amount);
+  }));
+  const sum = (values) => values.reduce((sum, value) => sum + Number(value), 0);
+  return bars({
+    title: "Cost by day",
+    bounds,
+    totals: steps.map((step) => sum(step.map(([, amount]) => amount))),
+    series: [...groups.values()].sort((a, b) => sum(b.values) - sum(a.values)),
+    format: (amount) => money(amount.toFixed(of.decimals), of),
+    zone: name(of.zone),
+  });
+}
+
+// A card with the cost from the day `since` to the end of the chart. `draw` makes the elements for one tariff.
+function costPanel(title, since, bounds, draw, options) {
+  return panel(title, {
+    ...options,
+    load: (options) => ask({ ask: "cost", since: day(since), until: day(bounds.at(-1)), days: bounds.map(day) }, options),
+    draw: ({ viewer, tariffs }) => (tariffs.length ? tariffs.map((one) => h("article", {}, parties(one.of, viewer), draw(one))) : noTariff(viewer)),
+  });
+}
+
+// The overview's card: this month so far, the last statement, and the last 30 days.
+export function thisMonth(signal) {
+  const bounds = boundsOf({ since: dayOf(Date.now(), -29), until: dayOf(Date.now(), 1) });
+  const draw = ({ of, total, last, steps }) => [
+    numbers([
+      [link("/cost", money(total, of)), `so far this month${beforeTax(of)}`],
+      last && [link(`/bills/${of.tariff}/${last.number}`, money(last.total, of)), ["last bill, ", state(last.state)]],
+    ].filter(Boolean)),
+    chart({ of, steps }, bounds),
+  ];
+  // It reads every container of the month, so it is not repeated for each block.
+  return costPanel("Cost", monthOf(Date.now()), bounds, draw, { signal, live: true, leastRest: MINUTE });
+}
+
+// The card of a container's page.
+export function ofContainer(id, signal) {
+  const draw = ({ of, total, limits, rows, has_tiers }, viewer) => h("article", {},
+    parties(of, viewer),
+    numbers([
+      [money(total, of), `so far${beforeTax(of)}${has_tiers ? ", without free units and tiers" : ""}`],
+      limits.length > 0 && [limits.at(-1)[1].replace("none", "the whole host"), "the limits that it pays for"],
+    ].filter(Boolean)),
+    limits.length > 1 && facts(limits.slice(-10).map(([since, words]) => [`From ${stamp(since)} ${zone()}`, words])),
+    table([
+      ["Line", (row) => name(row.text)],
+      ["Quantity", quantity, "right"],
+      ["Unit price", (row) => row.price, "right"],
+      [`Amount (${of.currency})`, (row) => row.amount, "right"],
+    ], rows));
+  return panel("Cost", {
+    signal,
+    live: true,
+    load: (options) => ask({ ask: "container-cost", id }, options),
+    draw: ({ viewer, tariffs }) => (tariffs.length ? tariffs.map((one) => draw(one, viewer)) : note("No tariff of ", name(viewer), " bills this container.")),
+  });
+}
+
+export function render({ query, go, signal }) {
+  const period = periodOf(query, "this-month");
+  const bounds = boundsOf(period);
+  const draw = ({ of, total, services, steps }) => [
+    numbers([[money(total, of), `${day(bounds[0])} to ${day(bounds.at(-1) - 1)}${beforeTax(of)}`]]),
+    chart({ of, steps }, bounds),
+    table([
+      ["Service", ([group]) => groupLink(group)],
+      [`Cost (${of.currency})`, ([, amount]) => amount, "right"],
+      ["Share", ([, amount]) => share(Number(amount), Number(total)), "wide"],
+    ], services, "This tariff bills nothing in this period."),
+  ];
+  return [heading("Cost", periodPicker(period, go, true)), costPanel("By day and service", bounds[0], bounds, draw, { signal })];
+}

@@ -1,0 +1,95 @@
+//! The demo's sample: the host of an invented shop, from a first day on.
+//!
+//! Past events are given at once, and later ones when their time has come. The events are a function of the first day, so a restart
+//! goes on after the last one that was taken.
+
+mod shop;
+
+use super::{Given, Resume, Source, SourceError, Sourced};
+use crate::clock::now_nano;
+use crate::statement::statement;
+use e2l_ledger::event::report::Heartbeat;
+use e2l_ledger::event::{Day, Event};
+use futures::future::BoxFuture;
+use shop::Shop;
+use std::time::Duration;
+use tokio::sync::mpsc;
+
+/// Interval of heartbeats and inventories, once the sample has reached the present.
+const REPORT_INTERVAL: Duration = Duration::from_secs(60);
+
+/// See the module.
+pub struct SampleSource {
+    first_day: Day,
+}
+
+impl SampleSource {
+    /// A shop that opens on this day.
+    pub fn new(first_day: Day) -> Self {
+        Self { first_day }
+    }
+
+    /// Returns `None` when nobody takes events any more.
+    async fn play(&self, resume: Resume, events: mpsc::Sender<Given>) -> Option<()> {
+        let give = async |event: Event, line: u64| {
+            let received_nano = now_nano();
+            let sourced = Sourced::once(
+                Event {
+                    received_nano,
+                    ..event
+                },
+                received_nano,
+            );
+            events.send(Sourced { line, ..sourced }.into()).await.ok()
+        };
+        let heartbeat = Heartbeat {
+            every_s: Some(REPORT_INTERVAL.as_secs()),
+            source: Some(self.name()),
+            ..Heartbeat::default()
+        };
+        let (mut shop, mut position) = (Shop::new(self.first_day, &resume.collector), 0);
+        loop {
+            let now = now_nano();
+            while let Some(event) = shop.next_until(now) {
+                position += 1;
+                if position > resume.lines {
+                    give(event, position).await?;
+                }
+            }
+            give(shop.inventory(now), 0).await?;
+            give(
+                statement(&resume.collector, Heartbeat::ACTION, heartbeat.attributes(), now),
+                0,
+            )
+            .await?;
+            tokio::time::timeout(REPORT_INTERVAL, events.closed())
+                .await
+                .err()?;
+        }
+    }
+}
+
+impl Source for SampleSource {
+    fn name(&self) -> String {
+        format!("sample:{}", self.first_day)
+    }
+
+    fn repeats(&self) -> bool {
+        false
+    }
+
+    fn waits(&self) -> bool {
+        true
+    }
+
+    fn run(
+        self: Box<Self>,
+        resume: Resume,
+        events: mpsc::Sender<Given>,
+    ) -> BoxFuture<'static, Result<(), SourceError>> {
+        Box::pin(async move {
+            self.play(resume, events).await;
+            Ok(())
+        })
+    }
+}

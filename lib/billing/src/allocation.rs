@@ -1,0 +1,92 @@
+//! Allocates the amounts of lines to services.
+//!
+//! Each service bears a line in proportion to its part of the line's quantity. So free units and tiers benefit all services alike.
+
+use crate::book::{Book, Scope};
+use crate::lines::{billed, priced};
+use crate::money::{Exact, fixed, round, whole};
+use crate::quantity::Quantity;
+use crate::statement::{CostGroup, ServiceAmount};
+use crate::terms::Priced;
+use billing_terms::{Rounding, Unit};
+use e2l_reader::Key;
+use std::collections::BTreeMap;
+
+/// Most groups that are listed.
+const MAX_GROUPS: usize = 20;
+
+/// Divides one amount for each line among the groups. The amounts and their parts have `decimals`, and both have the same sum.
+pub fn allocate(
+    scopes: &[Scope<'_>],
+    book: &Book<'_>,
+    amounts: impl Iterator<Item = Exact>,
+    decimals: u8,
+) -> BTreeMap<CostGroup, Exact> {
+    let mut parts = BTreeMap::<CostGroup, Exact>::new();
+    for ((scope, priced), amount) in priced(scopes).zip(amounts) {
+        let weights = weights(scope, priced, book);
+        let all: Exact = weights.iter().map(|(_, weight)| weight).sum();
+        // Rounding the running sum, and not each part, loses no cent.
+        let (mut weight_so_far, mut allocated) = (whole(0), whole(0));
+        for (group, weight) in weights {
+            weight_so_far += weight;
+            let so_far = round(&(&amount * &weight_so_far / &all), decimals, Rounding::HalfUp);
+            *parts.entry(group).or_default() += &so_far - allocated;
+            allocated = so_far;
+        }
+    }
+    parts
+}
+
+/// The quantity that each group adds to a line. All are above zero.
+fn weights(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<(CostGroup, Exact)> {
+    if priced.rate.per == Unit::Month {
+        return vec![(CostGroup::Fees, whole(1))];
+    }
+    let mut quantities = BTreeMap::<CostGroup, Quantity>::new();
+    for (ran, scope) in book.selected(scope, priced) {
+        let group = match ran.container.placement().service {
+            Some(_) => CostGroup::Service(Key::Service.of(ran.container, ran.watch)),
+            None => CostGroup::NoService,
+        };
+        let sum = quantities.entry(group).or_default();
+        for (_, quantity) in ran.quantities(&ran.life, scope, priced) {
+            *sum += quantity;
+        }
+    }
+    let each = quantities.into_iter();
+    each.map(|(group, quantity)| (group, billed(quantity.in_units(&priced.measure), scope)))
+        .filter(|(_, weight)| *weight > whole(0))
+        .collect()
+}
+
+/// The largest groups first. Those beyond [`MAX_GROUPS`] become one.
+pub fn largest(parts: BTreeMap<CostGroup, Exact>, decimals: u8) -> Vec<ServiceAmount> {
+    let mut parts = Vec::from_iter(parts);
+    parts.sort_by(|(_, one), (_, other)| other.cmp(one));
+    if parts.len() > MAX_GROUPS {
+        let rest = parts.drain(MAX_GROUPS - 1..).map(|(_, amount)| amount).sum();
+        parts.push((CostGroup::Others, rest));
+    }
+    let written = parts.into_iter().map(|(group, amount)| ServiceAmount {
+        group,
+        amount: fixed(&amount, decimals),
+    });
+    written.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_smallest_services_become_one_group() {
+        let parts = (1..=25).map(|number| (CostGroup::Service(number.to_string()), whole(number)));
+        let listed = largest(parts.collect(), 2);
+        assert_eq!((listed.len(), listed[0].amount.as_str()), (20, "25.00"));
+        assert_eq!(
+            (&listed[19].group, listed[19].amount.as_str()),
+            (&CostGroup::Others, "21.00")
+        );
+    }
+}

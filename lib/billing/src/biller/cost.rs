@@ -1,0 +1,117 @@
+//! What usage costs, whether it is billed yet or not. All amounts are before taxes, corrections and extras.
+
+use super::{Biller, View, decimals};
+use crate::allocation::{allocate, largest};
+use crate::book::{Scope, scopes};
+use crate::error::BillingError;
+use crate::lines::{RunPart, exact_amount, parts_of, priced, rounded};
+use crate::money::{Exact, fixed, round};
+use crate::record::Record;
+use crate::statement::{CostGroup, ServiceAmount};
+use billing_terms::{Rate, Rounding};
+use e2l_reader::{Filter, Interval, Key, Source, actor_of};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Decimals of the cost of a step, which may be far below one cent.
+const STEP_DECIMALS: u8 = 9;
+
+/// The cost of a period under one tariff, in its currency.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Cost {
+    /// The sum of the lines that a statement for the period would have, a decimal number.
+    pub total: String,
+    /// The total by service, as in a statement.
+    pub services: Vec<ServiceAmount>,
+    /// The cost of each step, by service.
+    pub steps: Vec<BTreeMap<CostGroup, Exact>>,
+}
+
+/// What one container adds to one line of a tariff.
+#[derive(Debug, Clone)]
+pub struct ContainerCost {
+    /// The line.
+    pub rate: Rate,
+    /// The container's runs that the line bills; not empty.
+    pub runs: Vec<RunPart>,
+    /// Their quantity, in the line's unit.
+    pub quantity: Exact,
+    /// Quantity times the line's price, without free units and tiers. It is rounded like a line.
+    pub amount: Exact,
+}
+
+impl<S: Source> Biller<'_, S> {
+    /// Computes the cost of a period, and that of consecutive steps such as days. `bounds` are the starts of the steps and the last
+    /// one's end: ascending nanoseconds since the Unix epoch.
+    ///
+    /// # Errors
+    /// As for [`record`](Self::record); a version cannot be computed with.
+    pub async fn cost(
+        &self,
+        record: &Record,
+        period: Interval,
+        bounds: &[i64],
+    ) -> Result<Cost, BillingError<S::Error>> {
+        let from = bounds
+            .first()
+            .map_or(period.from, |first| period.from.min(*first));
+        let versions = self.versions(record, u32::MAX)?;
+        let read = self
+            .read(&versions, &View::new(record, record.height, from))
+            .await?;
+        let (book, decimals) = (self.book(&versions, &read, record.height), decimals(&versions));
+        let amounts = |scopes: &[Scope<'_>], round: fn(&Exact, Scope<'_>) -> Exact| {
+            Vec::from_iter(
+                priced(scopes).map(|(scope, line)| round(&exact_amount(scope, line, &book), scope)),
+            )
+        };
+        let steps = bounds.iter().zip(bounds.iter().skip(1)).map(|(from, to)| {
+            let scopes = scopes(&versions, Interval::new(*from, *to));
+            let amounts = amounts(&scopes, |exact, _| round(exact, STEP_DECIMALS, Rounding::HalfUp));
+            allocate(&scopes, &book, amounts.into_iter(), STEP_DECIMALS)
+        });
+        let scopes = scopes(&versions, period);
+        let lines = amounts(&scopes, rounded);
+        Ok(Cost {
+            total: fixed(&lines.iter().sum(), decimals),
+            services: largest(allocate(&scopes, &book, lines.into_iter(), decimals), decimals),
+            steps: steps.collect(),
+        })
+    }
+
+    /// Computes what the container with this whole id has cost so far, for each line of each version that bills it. It reads no other
+    /// container.
+    ///
+    /// # Errors
+    /// As for [`cost`](Self::cost).
+    pub async fn cost_of_container(
+        &self,
+        record: &Record,
+        id: &str,
+    ) -> Result<Vec<ContainerCost>, BillingError<S::Error>> {
+        let versions = self.versions(record, u32::MAX)?;
+        let filter = Filter {
+            key: Key::Container,
+            value: id.to_owned(),
+        };
+        let actors = BTreeSet::from_iter(versions.iter().map(|terms| actor_of(&terms.tariff.recorded_by)));
+        let selectors = actors.into_iter().map(|actor| (actor, &filter)).collect();
+        let read = self
+            .gather(selectors, 0, &View::new(record, record.height, 0))
+            .await?;
+        let book = self.book(&versions, &read, record.height);
+        let scopes = scopes(&versions, Interval::new(0, i64::MAX));
+        let lines = priced(&scopes).filter_map(|(scope, line)| {
+            let mut runs = parts_of(scope, line, &book);
+            // The filter also finds containers that are named like this id.
+            runs.retain(|run| run.container == id);
+            let quantity: Exact = runs.iter().map(|run| &run.exact).sum();
+            (!runs.is_empty()).then(|| ContainerCost {
+                rate: line.rate.clone(),
+                amount: rounded(&(&quantity * &line.price), scope),
+                quantity,
+                runs,
+            })
+        });
+        Ok(lines.collect())
+    }
+}
