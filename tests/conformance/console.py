@@ -1,11 +1,14 @@
 """Uses the console in a real browser. Screenshots go to DIRECTORY.
 
 console.py ADDRESS DIRECTORY use SOCKET IMAGE    every view, while containers run on the engine at SOCKET
+console.py ADDRESS DIRECTORY demo DEMO_DIR       from the demo's overview to its bill, which is checked on verify.html
 console.py ADDRESS DIRECTORY lies FILE ID        the peer tells the lie that FILE names; ID is a container that has ended
 console.py ADDRESS DIRECTORY overview TEXT       each card of the overview that the page verifies shows TEXT
 console.py ADDRESS DIRECTORY large-tariff        the list of bills links to a padded tariff
 console.py ADDRESS DIRECTORY times               how long views take, on the ledger of `e2l bench suite --only month`
 """
+import base64
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -16,11 +19,12 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.ui import WebDriverWait
 
-PATIENCE = 60
+TIMEOUT = 60
 # What Chromium says of all that it loads when an interface of this machine comes or goes.
 NETWORK_CHANGED = "ERR_NETWORK_CHANGED"
 VIEWS = {
     "overview": "/",
+    "cost": "/cost?last=30d",
     "services": "/services",
     "service": "/services?of=service%3Dshop",
     "usage": "/usage",
@@ -36,17 +40,12 @@ GREEN_BESIDES_MARKS = """
     return [...document.querySelectorAll('body *:not(.mark)')].map((one) => getComputedStyle(one))
         .some((style) => isGreen(style.color) || isGreen(style.backgroundColor));
 """
-# Notes when each card gets its mark and when a preview appears, in milliseconds since the navigation began.
+# Notes when each card gets its mark, in milliseconds since the navigation began.
 STOPWATCH = """
     window.times = {};
     new MutationObserver(() => {
         const now = Math.round(performance.now());
         document.querySelectorAll('.mark').forEach((mark) => (times[mark.previousSibling.textContent] ??= now));
-        const preview = document.querySelector('.preview');
-        if (!preview) return;
-        times.preview ??= now;
-        window.previewed = preview.innerText;
-        window.wasGreen ||= !!preview.closest('.card').querySelector('.mark');
     }).observe(document, { subtree: true, childList: true });
 """
 # Polling from outside would take processor time from the page.
@@ -88,14 +87,17 @@ class Page:
         return self.browser.find_elements(By.CSS_SELECTOR, selector)
 
     def text(self):
-        return self.browser.find_element(By.ID, "view").text
+        return self.find("#view, #result")[0].text
+
+    def card(self, title):
+        return self.browser.find_element(By.XPATH, f"//section[div/h2='{title}']").text
 
     def until(self, what, holds):
         try:
-            return WebDriverWait(self.browser, PATIENCE, poll_frequency=0.1).until(lambda _: holds())
+            return WebDriverWait(self.browser, TIMEOUT, poll_frequency=0.1).until(lambda _: holds())
         except Exception as error:
             self.shoot("failed")
-            raise AssertionError(f"not within {PATIENCE} s: {what}; the page says: {self.text()}; {self.complaints()}") from error
+            raise AssertionError(f"not within {TIMEOUT} s: {what}; the page says: {self.text()}; {self.complaints()}") from error
 
     def complaints(self):
         self.said += [entry["message"] for entry in self.browser.get_log("browser") if entry["level"] == "SEVERE"]
@@ -157,8 +159,8 @@ class Page:
 
 def lies(page, file, container):
     reports = "/usage?of=service%3Dreports"
-    of_events = ["/", VIEWS["services"], reports, VIEWS["statement"], f"/container/{container}"]
-    of_lists = [VIEWS["service"], reports, VIEWS["statement"]]
+    of_events = ["/", VIEWS["cost"], VIEWS["services"], reports, VIEWS["statement"], f"/container/{container}"]
+    of_lists = [VIEWS["cost"], VIEWS["service"], reports, VIEWS["statement"]]
     cases = {
         "garbled": VIEWS.values(),
         "longer-run": of_events,
@@ -179,15 +181,11 @@ def lies(page, file, container):
             page.until("every card has its answer", lambda: not page.find(".waits"))
             assert not page.find(".mark"), f"{lie} in {path}: {page.text()}"
         page.shoot(f"lie-{lie}")
-    # The preview must not pass a lie on either. The console has not read the day of this zone yet.
-    Path(file).write_text("garbled")
-    status = "return fetch(`/key/${localStorage.getItem('key')}/api/v1/today?offset=1`).then((answer) => answer.status, () => null)"
-    assert page.until("the console answers", lambda: page.browser.execute_script(status)) == 502
 
 
 def overview(page, text):
     page.until("every card has its answer", lambda: page.find(".card") and not page.find(".waits"))
-    assert all(text in card.text for card in page.find(".card")[:3]), page.text()
+    assert all(text in page.card(title) for title in ("Cost", "Running now", "Latest events")), page.text()
 
 
 def large_tariff(page):
@@ -196,18 +194,7 @@ def large_tariff(page):
     page.says("user bills no other actor")
     assert "too large for the list" in page.text() and "Run time" not in page.text(), page.text()
     page.go(page.address_of("article a").removeprefix(page.root))
-    page.says("Version 8, agreed")
-
-
-def preview_is_not_green(page):
-    def previewed():
-        page.go("/")
-        page.verified("the overview")
-        return page.browser.execute_script("return window.previewed")
-
-    shown = page.until("today's usage has a preview", previewed)
-    assert "run time" in shown and "the page has not yet" in shown, shown
-    assert not page.browser.execute_script("return wasGreen") and not page.find(".preview")
+    page.says("version 8, agreed")
 
 
 def follow_a_container(page, docker, image):
@@ -215,10 +202,10 @@ def follow_a_container(page, docker, image):
     page.go("/")
     page.verified("the overview")
     container = docker("run", "-d", "--network", "none", "--name", "checkout", image, "/bin/sleep", "3600")
-    page.until("it runs", lambda: "checkout" in page.find(".card")[0].text)
+    page.until("it runs", lambda: "checkout" in page.card("Running now"))
     page.until("the opening inventory is there", lambda: "No recent inventory" not in page.text())
-    page.says("What had ended there before is not known")
-    page.search("checkout")
+    page.search("HECKou")
+    page.says("No tariff of user bills this container")
     page.says("still running")
     for arguments, shown in [(["pause"], " pause "), (["unpause"], "unpause"), (["kill"], "exit code 137"), (["start"], "2 runs")]:
         docker(*arguments, container)
@@ -256,15 +243,15 @@ def look_closer(page):
     page.says("database")
     page.browser.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Europe/Berlin"})
     page.find("#zone")[0].click()
-    page.says("2026-01-01 01:00:00")
-    page.says("Europe/Berlin")
+    page.says("Time (Europe/Berlin)")
+    page.go("/usage?since=1767225600000&until=1767312000000")
+    assert page.find("input[type=datetime-local]")[0].get_attribute("value") == "2026-01-01T01:00"
 
 
 def use(page, socket, image):
     def docker(*arguments):
         return subprocess.check_output(["docker", "-H", f"unix://{socket}", *arguments], text=True).strip()
 
-    preview_is_not_green(page)
     search_and_prove(page, follow_a_container(page, docker, image))
     page.tour("", VIEWS)
     look_closer(page)
@@ -283,8 +270,85 @@ def use(page, socket, image):
         page.check(f"phone-hostile-image-{name}")
     page.browser.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
     page.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": "dark"}]})
-    page.tour("dark-", {name: VIEWS[name] for name in ("overview", "services", "usage")})
+    page.tour("dark-", VIEWS)
     assert not page.complaints(), page.complaints()
+
+
+def to_the_disputed_runs(page):
+    """Returns the statement's subtotal and total."""
+    page.browser.set_window_size(1280, 1200)
+    page.says("so far this month")
+    page.says("in step at block")
+    page.check("demo-overview")
+    assert page.find("#viewer")[0].text == "Viewing as provider" and "user disputes a bill" in page.card("Needs you"), page.text()
+    page.find(".task a")[0].click()
+    page.says("disputed: line 4")
+    (line,) = page.find(".disputed")
+    assert "Container starts" in line.text and "crash loop" in line.text, line.text
+    page.find(".disputed summary")[0].click()
+    page.until("the runs are shown", lambda: line.get_attribute("textContent").count("40 s, exit code 1") == 36)
+    page.check("demo-statement")
+    sums = [row.text.split() for row in page.find(".sum")]
+    assert [words[-2] for words in sums] == ["Subtotal", "(19%)", "EUR"], sums
+    return sums[0][-1], sums[2][-1]
+
+
+def download_and_print(page):
+    """Returns the file."""
+    file = page.directory / "bill-provider-sample-1.html"
+    file.unlink(missing_ok=True)
+    page.browser.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(page.directory)})
+    page.find("a[download]")[0].click()
+    page.until("the bill is downloaded", file.exists)
+    page.browser.find_element(By.XPATH, "//button[.='Print']").click()
+    printed = "return document.querySelector('iframe').contentDocument?.title"
+    page.until("the bill is printed", lambda: page.browser.execute_script(printed) == "Invoice provider/sample/1")
+    return file
+
+
+def verify_offline(page, bill, total, demo):
+    """Leaves changed-page.html and changed-data.html beside the bill."""
+    page.browser.get(bill.as_uri())
+    for width, height in [(8.27, 11.69), (8.5, 11)]:
+        pdf = page.browser.execute_cdp_cmd("Page.printToPDF", {"paperWidth": width, "paperHeight": height})
+        assert len(re.findall(rb"/Type /Page\b", base64.b64decode(pdf["data"]))) == 1
+    text = bill.read_text()
+    assert "<script" not in text and f"{total} EUR due on" in text and "Tax number DE000000002" in text
+    page.browser.execute_cdp_cmd("Network.enable", {})
+    page.browser.execute_cdp_cmd("Network.emulateNetworkConditions", {"offline": True, "latency": 0, "downloadThroughput": 0, "uploadThroughput": 0})
+    page.browser.get((demo / "verify.html").as_uri())
+    page.find("#genesis input")[0].send_keys(str(demo / "genesis.json"))
+    for name, before, after, verdict in [
+        ("changed-page", f"<td>{total}", "<td>1.00", "NOT valid\nIts page was changed: it shows `Total, EUR 1.00`"),
+        ("unchanged", "\n", "\r\n", "This bill is valid"),
+        ("changed-data", f'"total":"{total}"', '"total":"1.00"', "NOT valid\nIts data differ"),
+    ]:
+        file = page.directory / f"{name}.html"
+        file.write_bytes(text.replace(before, after).encode())
+        page.find("#bill input")[0].send_keys(str(file))
+        page.until(verdict, lambda: verdict in page.text())
+        assert bool(page.find("iframe")) == (name == "unchanged")
+        page.shoot(f"verify-{name}")
+
+
+def demo(page, directory):
+    subtotal, total = to_the_disputed_runs(page)
+    container = page.address_of(".disputed a").removeprefix(page.root)
+    bill = download_and_print(page)
+    page.go("/cost?last=last-month")
+    page.says(f"{subtotal} EUR")
+    assert sum(round(100 * float(cell.text)) for cell in page.find("td.right")) == round(100 * float(subtotal)), page.text()
+    page.go(container)
+    page.says("0.5 CPU, 1024 MiB")
+    page.says("37 starts 0.05 1.85")
+    page.search("shop-work")
+    page.says("sample-shop-worker-2")
+    page.go("/bills/provider/sample/1")
+    page.verified("the statement")
+    page.go(page.address_of("a[href^='/ledger/tx/']").removeprefix(page.root))
+    page.says("provider/sample: provider issued statement 1")
+    assert not page.complaints(), page.complaints()
+    verify_offline(page, bill, total, Path(directory))
 
 
 def times(page):
@@ -304,6 +368,6 @@ def times(page):
 if __name__ == "__main__":
     page = Page(sys.argv[1], sys.argv[2])
     try:
-        {"use": use, "lies": lies, "overview": overview, "large-tariff": large_tariff, "times": times}[sys.argv[3]](page, *sys.argv[4:])
+        {"use": use, "demo": demo, "lies": lies, "overview": overview, "large-tariff": large_tariff, "times": times}[sys.argv[3]](page, *sys.argv[4:])
     finally:
         page.browser.quit()

@@ -136,7 +136,16 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     office.is_refused("user", &["statement", "issue"], "only provider issues");
     let issued = office.does(
         "provider",
-        &["statement", "issue", "--add", "Credit=-1.00", "--out", out],
+        &[
+            "statement",
+            "issue",
+            "--until",
+            "now",
+            "--add",
+            "Credit=-1.00",
+            "--out",
+            out,
+        ],
     );
     // 1,800 s and a minute; two starts, whose 0.21 is exact; less the credit.
     for part in ["18.60", "0.21", "Credit (added by the issuer)", "17.81"] {
@@ -152,7 +161,16 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
     );
     if std::env::var_os("E2L_BLESS").is_some() {
         let kept = repository().join("lib/billing/tests/data");
-        std::fs::copy(out, kept.join("statement.json")).unwrap();
+        office.does(
+            "provider",
+            &[
+                "statement",
+                "show",
+                "provider/shop/1",
+                "--out",
+                kept.join("bill.html").to_str().unwrap(),
+            ],
+        );
         std::fs::copy(&genesis, kept.join("genesis.json")).unwrap();
     }
     // Another actor computes the same statement from the ledger.

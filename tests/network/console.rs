@@ -54,7 +54,7 @@ impl Drop for Console {
 }
 
 /// Where screenshots are kept.
-fn screenshots() -> PathBuf {
+pub(crate) fn screenshots() -> PathBuf {
     let binary = e2l_tests::binary("e2l");
     let directory = binary.ancestors().nth(2).unwrap().join("screenshots");
     std::fs::create_dir_all(&directory).unwrap();
@@ -123,8 +123,13 @@ fn shop() -> Scene {
 }
 
 pub(crate) fn use_console(console: &Console, arguments: &[&str]) {
+    use_browser(&console.entrance, arguments);
+}
+
+/// Runs `console.py` on the console that gives its key at this address.
+pub(crate) fn use_browser(entrance: &str, arguments: &[&str]) {
     let directory = screenshots();
-    let mut all = vec![Path::new(&console.entrance), &directory];
+    let mut all = vec![Path::new(entrance), &directory];
     all.extend(arguments.iter().map(Path::new));
     let (code, said) = run_python("console.py", &all);
     assert_eq!(code, Some(0), "{said}");
@@ -136,7 +141,7 @@ fn a_browser_verifies_what_ran_and_shows_it() {
         return;
     };
     let mut scene = shop();
-    // No engine accepts such an image, but a collector can report it. It is old, so that the README's picture does not show it.
+    // No engine accepts such an image, but a collector can report it.
     let image = format!(
         "<img src=x onerror=alert(1)> \u{202e}שלום 🦀{}",
         "w".repeat(20_000)
@@ -166,11 +171,6 @@ fn a_browser_verifies_what_ran_and_shows_it() {
     );
     is_closed_to_others(&console.entrance);
     ends_while_a_page_listens(console);
-    if std::env::var_os("E2L_BLESS").is_some() {
-        // README shows it.
-        let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/console.png");
-        std::fs::copy(screenshots().join("overview.png"), kept).unwrap();
-    }
 }
 
 /// A request without the key, or with another host name, is refused.

@@ -1,5 +1,6 @@
 //! `e2l demo` with its tampering, as a newcomer runs it.
 
+use crate::console::{screenshots, use_browser};
 use e2l_tests::{Docker, PATIENCE, binary, component, said, skip, wait_until};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -17,7 +18,8 @@ struct Demo {
 }
 
 impl Demo {
-    fn start(root: &Path, name: &str, source: &str) -> Self {
+    /// `docker_host` replaces the machine's engine.
+    fn start(root: &Path, name: &str, arguments: &[&str], docker_host: Option<&str>) -> Self {
         let directory = root.join(name);
         let log = File::create(root.join("demo.log")).unwrap();
         // As in a clone of this repository, where a directory is called like a contract.
@@ -26,8 +28,10 @@ impl Demo {
         let process = Command::new("sh")
             .args(["-c", "trap '' HUP INT; exec \"$0\" \"$@\""])
             .arg(binary("e2l"))
-            .args(["demo", "--source", source, "--dir"])
-            .arg(&directory)
+            .args(["demo", "--dir", name])
+            .args(arguments)
+            .envs(docker_host.map(|host| ("DOCKER_HOST", host)))
+            .env("COLUMNS", "80")
             .env("E2L_CHAINCODE", component())
             .env("RUST_BACKTRACE", "0")
             .current_dir(root)
@@ -37,6 +41,17 @@ impl Demo {
             .spawn()
             .unwrap();
         Self { process, directory }
+    }
+
+    fn output(&self) -> String {
+        std::fs::read_to_string(self.directory.with_file_name("demo.log")).unwrap()
+    }
+
+    /// Waits for the last thing to try, and returns the output up to then.
+    fn ready(&self) -> String {
+        wait_until("the demo is ready", STARTS_WITHIN, || {
+            Some(self.output()).filter(|output| output.contains("\n3. "))
+        })
     }
 
     fn e2l(&self, arguments: &[&str]) -> Output {
@@ -62,7 +77,8 @@ impl Drop for Demo {
 #[test]
 fn an_edited_database_is_found_out_and_mended_while_the_demo_runs() {
     let root = tempfile::tempdir().unwrap();
-    let demo = Demo::start(root.path(), "my demo", "synthetic");
+    let demo = Demo::start(root.path(), "my demo", &["--source", "synthetic"], None);
+    let output = demo.ready();
     wait_until("there are blocks to edit", STARTS_WITHIN, || {
         let listed = demo.e2l(&["events", "-o", "jsonl"]);
         let events = String::from_utf8_lossy(&listed.stdout).lines().count();
@@ -74,14 +90,30 @@ fn an_edited_database_is_found_out_and_mended_while_the_demo_runs() {
         kill(pid, signal).unwrap();
     }
     let directory = demo.directory.to_str().unwrap();
-    let story = demo.e2l(&["demo", "tamper", "user", "--dir", directory]);
+    let (_, leader) = output
+        .split_once(" (leader)")
+        .unwrap()
+        .0
+        .rsplit_once(' ')
+        .unwrap();
+    let killed = output
+        .split_once(&format!(" {leader}"))
+        .unwrap()
+        .0
+        .split_whitespace()
+        .last()
+        .unwrap();
+    kill(Pid::from_raw(leader.parse().unwrap()), Signal::SIGKILL).unwrap();
+    let victim = if killed == "user" { "developer" } else { "user" };
+    let story = demo.e2l(&["demo", "tamper", victim, "--dir", directory]);
     let told = said(&story);
-    let log = || std::fs::read_to_string(root.path().join("demo.log")).unwrap();
-    assert!(story.status.success(), "{told}\n{}", log());
-    let copied = format!("events --network '{directory}' --follow");
-    assert!(log().contains(&copied), "a blank is quoted: {}", log());
+    let output = demo.output();
+    assert!(story.status.success(), "{told}");
+    assert!(!output.contains("Only 1 of 3"), "it waits for the killed peer");
+    assert!(output.contains("--network 'my demo'"), "a blank is quoted");
+    assert!(!output.contains("sample") && output.contains(" start "));
     for step in [
-        "Somebody edits user's database",
+        &format!("Somebody edits {victim}'s database"),
         "the others answer, with proof",
         "the changed record was not shown",
         "with the true block from",
@@ -89,12 +121,73 @@ fn an_edited_database_is_found_out_and_mended_while_the_demo_runs() {
     ] {
         assert!(told.contains(step), "{step} is not in:\n{told}");
     }
-    let incidents = demo.e2l(&["incidents", "--actor", "user", "-o", "json"]);
+    let incidents = demo.e2l(&["incidents", "--actor", victim, "-o", "json"]);
     let incidents: serde_json::Value = serde_json::from_slice(&incidents.stdout).unwrap();
     assert_eq!(incidents.as_array().unwrap().len(), 1, "{incidents}");
 
     let wrong = demo.e2l(&["demo", "tamper", "nobody", "--dir", directory]);
     assert_eq!(wrong.status.code(), Some(2), "{}", said(&wrong));
+}
+
+#[test]
+fn the_sample_leads_from_the_overview_to_a_bill_that_is_verified_offline() {
+    let root = tempfile::tempdir().unwrap();
+    let start = || Demo::start(root.path(), "e2l-demo", &[], Some("unix:///nonexistent"));
+    let demo = start();
+    let output = demo.ready();
+    let suggested = output
+        .split_once("\n1. ")
+        .unwrap()
+        .1
+        .lines()
+        .filter(|line| line.starts_with("   "));
+    let codes = suggested.map(|command| {
+        let mut shell = Command::new("sh");
+        shell
+            .args(["-c", command])
+            .current_dir(root.path())
+            .env_remove("E2L_NETWORK");
+        shell.output().unwrap().status.code().unwrap()
+    });
+    assert_eq!(Vec::from_iter(codes), [0, 0, 0, 1], "show, verify, forge, verify");
+
+    let entrance = output
+        .split_whitespace()
+        .find(|word| word.starts_with("http://"))
+        .unwrap();
+    use_browser(entrance, &["demo", demo.directory.to_str().unwrap()]);
+    for (file, code, words) in [
+        ("bill-provider-sample-1.html", 0, "valid: every amount"),
+        ("changed-page.html", 1, "its page was changed"),
+        ("changed-data.html", 1, "it says that `total` is"),
+    ] {
+        let done = demo.e2l(&["verify", screenshots().join(file).to_str().unwrap()]);
+        assert!(
+            done.status.code() == Some(code) && said(&done).contains(words),
+            "{file}: {}",
+            said(&done)
+        );
+    }
+    if std::env::var_os("E2L_BLESS").is_some() {
+        // README shows it.
+        let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/console.png");
+        std::fs::copy(screenshots().join("demo-overview.png"), kept).unwrap();
+    }
+
+    let events = |demo: &Demo| {
+        demo.e2l(&["events", "--until", "today", "-o", "jsonl"])
+            .stdout
+            .split(|byte| *byte == b'\n')
+            .count()
+    };
+    let recorded = events(&demo);
+    drop(demo);
+    let again = start();
+    again.ready();
+    assert!(
+        recorded > 500 && events(&again) == recorded,
+        "a restart records nothing twice"
+    );
 }
 
 #[test]
@@ -106,7 +199,7 @@ fn a_recording_that_cannot_be_used_ends_the_demo_with_its_line() {
         format!("{good}2026-11-01T10:00:00Z container start\n"),
     )
     .unwrap();
-    let mut demo = Demo::start(root.path(), "demo", "replay:events");
+    let mut demo = Demo::start(root.path(), "demo", &["--source", "replay:events"], None);
     let ended = wait_until("the demo ends", STARTS_WITHIN, || {
         demo.process.try_wait().unwrap()
     });
@@ -136,11 +229,8 @@ fn the_guide_to_the_first_bill_works_as_it_is_written() {
     let root = tempfile::tempdir().unwrap();
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
     std::os::unix::fs::symlink(&docs, root.path().join("docs")).unwrap();
-    let demo = Demo::start(root.path(), "e2l-demo", "docker");
-    wait_until("the demo has its contracts", STARTS_WITHIN, || {
-        let listed = demo.e2l(&["tariff", "list", "--actor", "user"]);
-        listed.status.success().then_some(())
-    });
+    let demo = Demo::start(root.path(), "e2l-demo", &[], None);
+    demo.ready();
     // No registry can be reached here, so that the image has another name.
     let commands = commands_of(&docs.join("tutorials/first-bill.md")).replace("busybox", docker.image());
     let programs = binary("e2l").parent().unwrap().to_owned();
@@ -156,5 +246,15 @@ fn the_guide_to_the_first_bill_works_as_it_is_written() {
     assert!(done.status.success(), "{told}");
     let listed = demo.e2l(&["statement", "list", "--actor", "user", "-o", "json"]);
     let listed: serde_json::Value = serde_json::from_slice(&listed.stdout).unwrap();
-    assert_eq!(listed[0]["state"], "accepted", "{listed}\n{told}");
+    assert_eq!(
+        [&listed[0]["state"], &listed[1]["state"]],
+        ["disputed: line 4", "accepted"],
+        "{listed}\n{told}"
+    );
+    let output = demo.output();
+    assert!(output.contains(" web ") && !output.contains("heartbeat"));
+    let lines = output
+        .lines()
+        .filter(|line| !line.contains(programs.to_str().unwrap()));
+    assert!(lines.into_iter().all(|line| line.chars().count() <= 80));
 }

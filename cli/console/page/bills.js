@@ -3,7 +3,7 @@ import { command, containerLink, count, facts, folded, h, heading, link, name, n
 import { KEYED } from "./key.js";
 import { panel } from "./panel.js";
 import { ask } from "./reader.js";
-import { stamp, zone } from "./time.js";
+import { span, stamp, zone } from "./time.js";
 
 const RUNS_SHOWN = 2000;
 const events = ({ recorded_by, first, last }) => ["the events of ", name(recorded_by), first === last ? ` at height ${first}` : ` at heights ${first}-${last}`];
@@ -21,18 +21,17 @@ const exchange = (said) => table([
 ], said);
 
 const prices = (terms, isAgreed) => [
-  note(`Version ${terms.version}, ${isAgreed ? "agreed" : "not agreed yet"}, from ${terms.from} `, name(terms.time_zone ?? "UTC"), ", for ",
-    terms.containers.map((selector, place) => [place ? ", " : "", quote(selector)]), " as recorded by ", name(terms.recorded_by), ` within ${terms.late_days} days`,
-    terms.witnesses?.map((witness) => [", witnessed by ", name(witness)])),
+  h("h3", {}, `Prices, version ${terms.version}, ${isAgreed ? "agreed" : "not agreed yet"}`),
   table([
     ["Line", (line) => [name(line.name), line.of && [" for ", name(line.of)]]],
     ["Price", (line) => [`${line.price} ${terms.currency} per ${line.per}`, line.free && `, ${line.free} free a month`,
-      line.tiers?.map((tier) => `, ${tier.price} above ${tier.above}`)], "wraps"],
-    ["Paused time counts", (line) => `× ${line.paused}`],
-    ["Minimum per run", (line) => (line.minimum_seconds ? `${line.minimum_seconds} s` : "none")],
+      line.tiers?.map((tier) => `, ${tier.price} above ${tier.above}`), line.paused !== "1" && `; paused time counts × ${line.paused}`,
+      line.minimum_seconds > 0 && `; a run counts at least ${line.minimum_seconds} s`], "wraps"],
   ], terms.lines),
-  note(`Where the record gives a range, the ${terms.bills} quantity is billed. `,
-    `Each line is rounded ${terms.rounding}.`, terms.taxes?.map((tax) => [` Plus ${tax.percent}% `, name(tax.name), "."])),
+  note(`From ${terms.from} (`, name(terms.time_zone ?? "UTC"), ") for ", terms.containers.map((selector, place) => [place ? ", " : "", quote(selector)]),
+    ", as ", name(terms.recorded_by), ` records it within ${terms.late_days} days.`, terms.witnesses?.map((witness) => [" Witness: ", name(witness), "."]),
+    terms.taxes?.map((tax) => [` Plus ${tax.percent}% `, name(tax.name), "."]),
+    ` If usage is not known exactly, the ${terms.bills} possible quantity is billed. Lines are rounded ${terms.rounding}.`),
 ];
 
 const parties = (one) => h("h3", {}, name(one.tariff), `: ${one.issuer} bills `, one.customer ? name(one.customer) : "no other actor");
@@ -64,28 +63,24 @@ function tariff(one) {
 function tariffs({ tariffs, is_deployed }) {
   if (!is_deployed) return [note("This network has no contract for bills yet."), command("e2l chaincode propose billing")];
   if (!tariffs.length) return [note("Nobody has proposed a tariff yet."), command("e2l tariff propose docs/tutorials/tariffs/demo.toml")];
-  return [tariffs.map(tariff), note("Open a statement to have its total computed from the ledger.")];
+  return tariffs.map(tariff);
 }
 
-// The containers with the largest quantity come first, each with its runs in the order of time.
-function runsOf(runs) {
-  const sum = (runs) => runs.reduce((sum, run) => sum + Math.abs(run.quantity), 0);
-  const containers = [...Map.groupBy(runs, (run) => run.container).values()].map((runs) => [sum(runs), runs]);
-  const sorted = containers.sort(([a], [b]) => b - a).flatMap(([, runs]) => runs);
-  return [
-    table([
-      ["Container", (run) => containerLink(run.container, run.name)],
-      [`From (${zone()})`, (run) => stamp(run.since) || "not known"],
-      ["Until", (run) => stamp(run.until), "minor"],
+const runsOf = (runs) => [
+  table([
+    ["Container", (run) => containerLink(run.container, run.name)],
+    [`From (${zone()})`, (run) => stamp(run.since) || "not known"],
+    ["For", (run) => [run.until && span(run.until - run.since), Boolean(run.exit_code) && h("span", { class: "bad" }, `, exit code ${run.exit_code}`)]],
+    runs.some((run) => run.limits.length) &&
       ["Limits", (run) => run.limits.map(([since, words], place) => (place ? `; from ${stamp(since)} ${words}` : words)), "wraps minor"],
-      ["Quantity", (run) => run.quantity, "right"],
-    ], sorted.slice(0, RUNS_SHOWN)),
-    runs.length > RUNS_SHOWN && note(`These are the first ${RUNS_SHOWN}. \`e2l statement show --line\` lists all.`),
-  ];
-}
+    ["Quantity", (run) => run.quantity, "right"],
+  ].filter(Boolean), runs.slice(0, RUNS_SHOWN)),
+  runs.length > RUNS_SHOWN && note(`These are the first ${RUNS_SHOWN}. \`e2l statement show --line\` lists all.`),
+];
 
 // One body for each row. Below its amounts stand its dispute and its runs.
 function amounts({ statement, rows, sums, runs, disputes }) {
+  const kinds = [null, null, "right", "right minor", "right"];
   const body = (row, kind) => {
     const [dispute, parts] = [disputes[row.number], runs[row.number - 1] ?? []];
     const below = [
@@ -96,11 +91,11 @@ function amounts({ statement, rows, sums, runs, disputes }) {
       h("tr", {},
         h("td", { class: "soft" }, row.number),
         h("td", { class: "wraps" }, quote(row.text), dispute && h("span", { class: "badge" }, "disputed")),
-        [quantity(row), row.price, row.amount].map((cell) => h("td", { class: "right" }, cell))),
+        [quantity(row), row.price, row.amount].map((cell, column) => h("td", { class: kinds[column + 2] }, cell))),
       below.length > 0 && h("tr", {}, h("td"), h("td", { class: "below", colspan: 4 }, below)));
   };
   const head = ["#", "Line", "Quantity", "Unit price", `Amount (${statement.currency})`]
-    .map((title, column) => h("th", { class: column > 1 && "right", scope: "col" }, title));
+    .map((title, column) => h("th", { class: kinds[column], scope: "col" }, title));
   return h("div", { class: "scroll" }, h("table", { class: "amounts" },
     h("thead", {}, h("tr", {}, head)), rows.map((row) => body(row)), sums.map((row) => body(row, "sum"))));
 }

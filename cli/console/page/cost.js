@@ -13,7 +13,7 @@ const beforeTax = ({ is_taxed }) => (is_taxed ? ", before tax" : "");
 const groupLink = (group) => (group.is_service ? link(addressWith({ of: `service=${group.name}` }, "/services"), name(group.name)) : group.name);
 
 const parties = ({ issuer, customer, tariff }, viewer) => h("p", { class: "soft lead" },
-  issuer === viewer ? ["You bill ", name(customer)] : ["You pay ", name(issuer)], " by the tariff ", link(`/bills/${tariff}`, name(tariff)), ".");
+  issuer === viewer ? ["What you bill to ", h("b", {}, customer)] : ["What you pay to ", h("b", {}, issuer)], ", by the tariff ", link(`/bills/${tariff}`, name(tariff)), ".");
 
 const noTariff = (viewer) => [
   note(name(viewer), " neither issues nor pays an agreed tariff, so nothing has a price yet. A provider proposes one, and its customer agrees."),
@@ -73,7 +73,7 @@ export function ofContainer(id, signal) {
     table([
       ["Line", (row) => name(row.text)],
       ["Quantity", quantity, "right"],
-      ["Unit price", (row) => row.price, "right"],
+      ["Unit price", (row) => row.price, "right minor"],
       [`Amount (${of.currency})`, (row) => row.amount, "right"],
     ], rows));
   return panel("Cost", {

@@ -46,7 +46,7 @@ impl EventView {
         vec![
             Column::new(if live { "UTC" } else { "TIME (UTC)" }).reserve(room(8)),
             Column::new("TYPE").optional(2).reserve(room(9)),
-            Column::new("ACTION").shrink(8).reserve(room(8)),
+            Column::new("ACTION").shrink(9).reserve(room(9)),
             Column::new("NAME").names().reserve(room(22)),
             Column::new("ID").shrink(12).reserve(room(12)),
             Column::new("DETAILS").shrink(10).reserve(room(24)),

@@ -13,6 +13,9 @@ const SECOND: i64 = 1_000_000_000;
 #[test]
 fn moments_in_every_form() {
     let cases = [
+        ("now", NOW),
+        ("today", NOW - 80_000 * SECOND),
+        ("yesterday", NOW - (80_000 + 86_400) * SECOND),
         ("10m", NOW - 600 * SECOND),
         ("1h30m", NOW - 5400 * SECOND),
         ("3d", NOW - 3 * 86_400 * SECOND),
@@ -175,6 +178,36 @@ fn a_narrow_terminal_loses_what_is_optional_first() {
         text.contains("a-name-of-…"),
         "and the others get its room back: {text}"
     );
+}
+
+#[test]
+fn names_that_differ_never_look_alike() {
+    let names = [
+        "shop-production-web-1",
+        "shop-production-web-2",
+        "shop-staging-web-1",
+        "shop-staging-eu-web-1",
+    ];
+    let mut table = Table::new([Column::new("NAME").names(), Column::new("COUNT")]);
+    names
+        .iter()
+        .for_each(|name| table.push(vec![name.into(), "1".into()]));
+    for width in 10..30 {
+        let terminal = Terminal {
+            width: Some(width),
+            colour: false,
+        };
+        let text = table.render(terminal);
+        assert_eq!(
+            std::collections::BTreeSet::from_iter(text.lines()).len(),
+            1 + names.len(),
+            "{text}"
+        );
+        assert!(
+            width < 20 || text.lines().all(|line| display_width(line) <= width),
+            "{text}"
+        );
+    }
 }
 
 #[test]

@@ -183,8 +183,13 @@ fn row(row: &Row) -> String {
     let number = row.number.map(|number| number.to_string()).unwrap_or_default();
     let [text, quantity, price, amount] =
         [&row.text, &row.quantity, &row.price, &row.amount].map(|text| escaped(text));
+    let plural = if row.per.is_empty() || quantity == "1" {
+        ""
+    } else {
+        "s"
+    };
     format!(
-        "<tr><td>{number}<th>{text}<td>{quantity} <small>{}</small><td>{price}<td>{amount}\n",
+        "<tr><td>{number}<th>{text}<td>{quantity} <small>{}{plural}</small><td>{price}<td>{amount}\n",
         row.per
     )
 }

@@ -37,7 +37,7 @@ pub use biller::{Affected, Biller, ContainerCost, Cost, Draft, Findings, Preview
 pub use coverage::Coverage;
 pub use error::BillingError;
 pub use file::{NotValid, StatementFile, Verified, confirm};
-pub use lines::RunPart;
+pub use lines::{RunPart, sort_by_container};
 pub use money::{Exact, exact, fixed, parse as parse_exact, shortened};
 pub use reconcile::{Bill, BilledRow, Comparison, Difference, Precision, What, reconcile};
 pub use record::{Record, Said, TariffName, statement_of};

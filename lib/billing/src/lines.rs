@@ -8,7 +8,8 @@ use crate::statement::{Line, TierPart};
 use crate::terms::Priced;
 use billing_terms::{Bills, Unit};
 use e2l_reader::{EventRef, HostCap, Interval, Life, Run, Share, rfc3339};
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What one run adds to a line.
 #[derive(Debug, Clone)]
@@ -67,6 +68,21 @@ impl RunPart {
             )
         })
     }
+}
+
+/// Sorts runs for people: the containers with the largest quantity come first. The runs of a container keep their order.
+pub fn sort_by_container(runs: &mut [RunPart]) {
+    let mut sums = BTreeMap::<String, Exact>::new();
+    for run in &*runs {
+        *sums.entry(run.container.clone()).or_default() += &run.exact;
+    }
+    runs.sort_by_cached_key(|run| {
+        (
+            Reverse(sums.get(&run.container)),
+            run.name.clone(),
+            run.container.clone(),
+        )
+    });
 }
 
 /// A line before it is written.

@@ -106,6 +106,16 @@ impl Statement {
         }
     }
 
+    /// What its verification proves.
+    pub fn proven_in_words(&self) -> &'static str {
+        match self.extras.is_empty() {
+            true => "every amount follows from the signed events and the agreed tariff",
+            false => {
+                "every amount follows from the signed events and the agreed tariff, except those that the issuer has added"
+            }
+        }
+    }
+
     fn zone(&self) -> &str {
         self.time_zone.as_ref().map_or("UTC", |(name, _)| name)
     }
@@ -272,7 +282,10 @@ impl Statement {
                 Some(_) => {}
             }
         }
-        remarks.push(self.events_in_words());
+        remarks.push(format!(
+            "Computed from {} signed events, up to block {}.",
+            self.events.counted, self.height
+        ));
         remarks
     }
 
@@ -312,20 +325,6 @@ impl Statement {
     fn decimals(&self) -> u8 {
         let fraction = self.total.split_once('.').map_or("", |(_, fraction)| fraction);
         u8::try_from(fraction.len()).unwrap_or(u8::MAX)
-    }
-
-    fn events_in_words(&self) -> String {
-        let events = self.events;
-        let left_out = [
-            (events.routine, "health checks or exec"),
-            (events.not_billed, "of containers that it does not bill"),
-        ];
-        let left_out = left_out.iter().filter(|(count, _)| *count > 0);
-        let left_out = String::from_iter(left_out.map(|(count, why)| format!(", without {count} {why}")));
-        format!(
-            "Computed from {} signed events up to block {}{left_out}.",
-            events.counted, self.height
-        )
     }
 }
 

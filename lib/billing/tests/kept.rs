@@ -1,4 +1,4 @@
-//! A statement that was issued on a real network, with its genesis.
+//! A bill that was issued on a real network, with its genesis.
 //! `E2L_BLESS=1 cargo test --workspace --test networks billing::a_bill_is_agreed` writes both files again.
 
 use e2l_billing::{StatementFile, TariffName};
@@ -11,8 +11,12 @@ fn read(name: &str) -> String {
     std::fs::read_to_string(format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
 }
 
+pub fn html() -> String {
+    read("bill.html")
+}
+
 pub fn file() -> StatementFile {
-    serde_json::from_str(&read("statement.json")).unwrap()
+    StatementFile::from_html(&html()).unwrap().unwrap()
 }
 
 pub fn anchor() -> Anchor {

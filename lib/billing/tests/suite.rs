@@ -6,6 +6,7 @@
     clippy::panic
 )]
 
+mod changed_bills;
 mod changed_statements;
 mod exchange;
 mod foreign_bills;

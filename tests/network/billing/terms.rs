@@ -94,3 +94,74 @@ fn november_costs_what_each_price_list_says() {
             .contains(&format!("ended it from {day}"))
     );
 }
+
+#[test]
+fn services_share_a_line_to_the_last_cent_and_an_invoice_shows_that() {
+    let scene = Scene::set();
+    let hostile = "</template><script>alert(1)</script>";
+    let life = |name| scene.life(name, 7200, 3600, &[PROJECT, ("com.docker.compose.service", name)]);
+    let office = Office::set(
+        &[
+            life("web"),
+            life(hostile),
+            scene.life("job", 7200, 3600, &[PROJECT]),
+        ],
+        scene,
+    );
+    let parties = ["seller", "buyer"]
+        .map(|side| format!("invoice.{side} = {{ name = '{side} & Co', address = ['Street 1'] }}\n"));
+    let fields = format!(
+        "taxes = [{{ name = 'VAT', percent = 19 }}]\ninvoice.due_days = 30\n{}",
+        parties.concat()
+    );
+    let tariff = of_november(
+        &fields,
+        "per = 'hour'\nprice = 0.50\ntiers = [{ above = 2.5, price = 0.00 }]\nfree = 0.5",
+    );
+    office.does(
+        "provider",
+        &[
+            "tariff",
+            "propose",
+            office.file("tariff.toml", &tariff).to_str().unwrap(),
+        ],
+    );
+    office.does("user", &["tariff", "agree", "provider/shop"]);
+    let bill = office.0.network.root().join("bill.html");
+    office.does(
+        "provider",
+        &["statement", "issue", "--out", bill.to_str().unwrap()],
+    );
+    office.does("user", &["verify", bill.to_str().unwrap()]);
+    let statement = office
+        .0
+        .network
+        .json("user", &["statement", "show", "provider/shop/1"])["statement"]
+        .take();
+    let cents = |amount: &Value| amount.as_str().unwrap().replace('.', "").parse::<i64>().unwrap();
+    let shares = Vec::from_iter(
+        statement["services"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|one| cents(&one["amount"])),
+    );
+    assert!(shares.len() == 3 && shares[0] - shares[2] <= 1, "{statement}");
+    assert_eq!(shares.iter().sum::<i64>(), cents(&statement["net"]));
+    let html = std::fs::read_to_string(&bill).unwrap();
+    for part in [
+        "<h1>Invoice",
+        "seller &amp; Co",
+        "<dt>Due date",
+        "shop/&lt;/template&gt;",
+        "Containers without a service",
+    ] {
+        assert!(html.contains(part), "no `{part}`");
+    }
+    assert!(!html.contains("<script"));
+    let accepted = office.does("user", &["statement", "accept", "provider/shop/1"]);
+    assert!(
+        accepted.contains("including") && accepted.contains("EUR VAT (19%)"),
+        "{accepted}"
+    );
+}

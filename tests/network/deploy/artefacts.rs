@@ -66,6 +66,12 @@ fn the_artefacts_are_the_tested_programs_small_and_confined() {
             "{digests}"
         );
     }
+    assert!(
+        std::fs::read_to_string(stage.dist.join("verify.html"))
+            .unwrap()
+            .contains("AGFzbQ"),
+        "it has the verifier"
+    );
     let sbom = std::fs::read_to_string(stage.dist.join("sbom.cdx.json")).unwrap();
     for (name, is_linked) in [
         ("librocksdb-sys", true),

@@ -6,8 +6,8 @@ use e2l_ledger::proof::Anchor;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Returns an object with a `verdict`: `valid`, `draft` or `contradicted` with the facts that it rests on, or else `invalid`, `unproven`
-/// or `unreadable` with `why`.
+/// Returns an object with a `verdict` and `why`. The verdicts `valid`, `draft` and `contradicted` come with the bill's main facts. The
+/// others are `invalid`, `unproven` and `unreadable`.
 pub fn check(html: &str, genesis: &str) -> Value {
     facts(html, genesis).unwrap_or_else(|(verdict, why)| json!({ "verdict": verdict, "why": why }))
 }
@@ -35,6 +35,6 @@ fn facts(html: &str, genesis: &str) -> Result<Value, (&'static str, String)> {
     Ok(json!({
         "verdict": verdict, "name": statement.name(), "total": format!("{} {}", statement.total, statement.currency),
         "issuer": statement.issuer, "customer": statement.customer, "period": statement.period_in_words(),
-        "events": statement.events.counted, "signed_by": verified.signed_by, "network": statement.network,
+        "why": statement.proven_in_words(), "signed_by": verified.signed_by, "network": statement.network,
     }))
 }

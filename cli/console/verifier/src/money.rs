@@ -4,8 +4,8 @@ use crate::page_source::Failure;
 use crate::question::milliseconds;
 use crate::reading::Desk;
 use e2l_billing::contract::{Deed, Exchange, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Record, Said, State, TariffName, deed_in_words};
-use e2l_reader::{EVENTS_CONTRACT, actors_of};
+use e2l_billing::{Biller, BillingError, CHAINCODE, Record, Said, State, TariffName, deed_in_words, sort_by_container};
+use e2l_reader::{EVENTS_CONTRACT, End, actors_of};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -157,13 +157,20 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
             statement.total, statement.currency
         )));
     }
-    let runs = biller.runs_of(&record, &statement).await.map_err(failed)?;
+    let mut runs = biller.runs_of(&record, &statement).await.map_err(failed)?;
+    runs.iter_mut().for_each(|parts| sort_by_container(parts));
     let runs = runs.iter().map(|parts| {
         let parts = parts.iter().map(|part| {
+            // A line that counts runs bills no time.
+            let time = part.time.or(part.run.as_ref().map(|run| run.time));
+            let exit_code = part.run.as_ref().and_then(|run| match run.end {
+                End::Ended { exit_code, .. } => exit_code,
+                End::Open | End::Unknown => None,
+            });
             json!({
                 "limits": Vec::from_iter(part.limits_in_words().map(|(since, words)| (milliseconds(since), words))),
                 "container": part.container, "name": part.name, "quantity": e2l_billing::shortened(&part.quantity(), 6),
-                "since": part.time.or(part.run.as_ref().map(|run| run.time)).map(|time| milliseconds(time.from)), "until": part.time.map(|time| milliseconds(time.to)),
+                "since": time.map(|time| milliseconds(time.from)), "until": time.map(|time| milliseconds(time.to)), "exit_code": exit_code,
             })
         });
         parts.collect::<Vec<_>>()

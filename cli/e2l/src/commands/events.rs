@@ -63,7 +63,7 @@ pub struct EventsArgs {
     /// Also those that are not in force, such as a witness's report: whatever their validation code
     #[arg(long)]
     pub any_code: bool,
-    /// Not before: RFC 3339, a date or time as it is printed here (UTC), seconds since 1970, or an age such as 10m or 2h (engine's
+    /// Not before: RFC 3339, a date or time as it is printed here (UTC), seconds since 1970, now, today, yesterday, or an age such as 10m or 2h (engine's
     /// time)
     #[arg(long, value_name = "MOMENT", value_parser = moment)]
     pub since: Option<i64>,

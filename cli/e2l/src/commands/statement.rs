@@ -20,7 +20,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::{quoted, sanitise, short_id};
 use crate::session::Session;
 use e2l_billing::contract::Deed;
-use e2l_billing::{Biller, BillingError, Record, State, Statement, TariffName, shortened};
+use e2l_billing::{Biller, BillingError, Record, State, Statement, TariffName, shortened, sort_by_container};
 use e2l_ledger::Role;
 use e2l_reader::EVENTS_CONTRACT;
 use file::OutFile;
@@ -359,13 +359,14 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     let record = biller.record().await?;
     let statement = biller.again(&record, name.number).await?;
     if let Some(line) = args.line {
-        let runs = biller.runs_of(&record, &statement).await?;
+        let mut runs = biller.runs_of(&record, &statement).await?;
         let place = (line as usize).checked_sub(1);
         let advice = format!("name a line from 1 to {}", runs.len());
-        let runs = place.and_then(|place| runs.get(place));
+        let runs = place.and_then(|place| runs.get_mut(place));
         let runs = runs.ok_or_else(|| {
             CliError::usage(format!("line {line} of {name} is not computed from runs"), advice)
         })?;
+        sort_by_container(runs);
         return show::runs(session, runs);
     }
     if let Some(out) = &args.out {

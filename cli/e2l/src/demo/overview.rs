@@ -44,13 +44,13 @@ pub fn render(demo: &Started, console: Option<&str>, terminal: Terminal) -> Stri
 fn facts(demo: &Started) -> Vec<(&'static str, String)> {
     let peers = demo.fleet.slots().iter().filter(|slot| slot.is_peer).map(|slot| {
         let leads = if slot.actor == demo.status.leader {
-            ", leader"
+            " (leader)"
         } else {
             ""
         };
-        format!("{} (pid {}{leads})", slot.actor, slot.pid().unwrap_or_default())
+        format!("{} {}{leads}", slot.actor, slot.pid().unwrap_or_default())
     });
-    let mut facts = vec![("peers", Vec::from_iter(peers).join(", "))];
+    let mut facts = vec![("peer pids", Vec::from_iter(peers).join(", "))];
     facts.extend(demo.bill.as_ref().map(|_| {
         (
             "sample",

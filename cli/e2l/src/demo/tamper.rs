@@ -107,8 +107,8 @@ pub async fn run(args: &TamperArgs, global: &Global) -> CliResult<()> {
         }
         _ => {}
     }
-    wait_for_all(session.client()).await?;
     let target = find_target(&verifier).await?;
+    wait_for_all(session.client()).await?;
     story.before(&target)?;
     let known = victim.incidents(IncidentsRequest::default()).await?;
     let since = known.incidents.last().map_or(0, |incident| incident.found_nano);

@@ -141,10 +141,13 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             json!({ "since": rfc3339(*since), "is_known": share.is_some(), "nano_cpus": cpus.map(|share| share.nano_cpus), "memory": memory.map(|share| share.memory) })
         }));
         // What a line counts by runs has no time of its own.
-        let started = part.time.or(part.run.as_ref().map(|run| run.time));
-        let started = started.map_or_else(|| "not known".to_owned(), |time| stamp(time.from));
+        let time = part.time.or(part.run.as_ref().map(|run| run.time));
+        let started = time.map_or_else(
+            || "not known".to_owned(),
+            |time| format!("{:.19}", stamp(time.from)),
+        );
         let length = |nano: u64| span(Duration::from_nanos(nano));
-        let billed = part.time.map_or_else(String::new, |time| length(time.length()));
+        let billed = time.map_or_else(String::new, |time| length(time.length()));
         let paused = if part.paused > 0 {
             length(part.paused)
         } else {

@@ -69,9 +69,10 @@ pub fn verify_statement(
         return Ok(writeln!(out, "{}", sanitise_json(&verdict.to_string()))?);
     }
     let verdict = match statement.contradictions.is_empty() {
-        true => "valid: every amount follows from the signed events and the agreed tariff",
-        false => "valid, but CONTRADICTED: a witness has recorded some containers otherwise",
+        true => format!("valid: {}", statement.proven_in_words()),
+        false => "valid, but CONTRADICTED: a witness has recorded some containers otherwise".to_owned(),
     };
+    let verdict = Terminal::stdout().wrap(&verdict, "       ");
     writeln!(out, "{verdict}\n\n{}", text(statement, Terminal::stdout()))?;
     for (what, fact) in facts(file, &verified, (checkpoint, customer.is_some())) {
         writeln!(out, "{what:<11} {}", sanitise(&fact))?;

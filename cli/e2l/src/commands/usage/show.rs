@@ -38,7 +38,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         Column::new("PAUSED").right().optional(3),
         Column::new("CPU-HOURS").right(),
         Column::new("GIB-HOURS").right(),
-        Column::new("STARTS").right(),
+        Column::new("STARTS").right().optional(5),
         Column::new("FAILED").right().optional(4),
         Column::new("RESTARTS").right().optional(2),
         Column::new("AVERAGE").right().optional(2),
