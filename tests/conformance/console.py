@@ -319,9 +319,9 @@ def verify_offline(page, bill, total, demo):
     page.browser.get((demo / "verify.html").as_uri())
     page.find("#genesis input")[0].send_keys(str(demo / "genesis.json"))
     for name, before, after, verdict in [
-        ("changed-page", f"<td>{total}", "<td>1.00", "NOT valid\nIts page was changed: it shows `Total, EUR 1.00`"),
-        ("unchanged", "\n", "\r\n", "This bill is valid"),
-        ("changed-data", f'"total":"{total}"', '"total":"1.00"', "NOT valid\nIts data differ"),
+        ("changed-page", f"<td>{total}", "<td>1.00", "NOT valid\nIts page was changed: it shows “Total, EUR 1.00”"),
+        ("unchanged", "\n", "\r\n", "This bill is valid\n"),
+        ("changed-data", f'"total":"{total}"', '"total":"1.00"', "NOT valid\nIts data were changed"),
     ]:
         file = page.directory / f"{name}.html"
         file.write_bytes(text.replace(before, after).encode())

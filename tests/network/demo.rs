@@ -157,7 +157,7 @@ fn the_sample_leads_from_the_overview_to_a_bill_that_is_verified_offline() {
         .unwrap();
     use_browser(entrance, &["demo", demo.directory.to_str().unwrap()]);
     for (file, code, words) in [
-        ("bill-provider-sample-1.html", 0, "valid: every amount"),
+        ("bill-provider-sample-1.html", 0, "valid: every charge"),
         ("changed-page.html", 1, "its page was changed"),
         ("changed-data.html", 1, "it says that `total` is"),
     ] {
@@ -181,9 +181,11 @@ fn the_sample_leads_from_the_overview_to_a_bill_that_is_verified_offline() {
             .count()
     };
     let recorded = events(&demo);
+    std::fs::remove_file(demo.directory.join("bill.html")).unwrap();
     drop(demo);
     let again = start();
     again.ready();
+    assert!(again.directory.join("bill.html").exists());
     assert!(
         recorded > 500 && events(&again) == recorded,
         "a restart records nothing twice"

@@ -4,7 +4,7 @@ import * as container from "./container.js";
 import * as cost from "./cost.js";
 import { h, heading, nodes } from "./draw.js";
 import * as find from "./find.js";
-import { KEYED } from "./key.js";
+import { KEYED, viewer } from "./key.js";
 import * as ledgerView from "./ledger.js";
 import * as overview from "./overview.js";
 import { ledger } from "./panel.js";
@@ -46,16 +46,15 @@ function show() {
   document.title = `${view.querySelector("h1").textContent} - event2ledger`;
 }
 
-// Says whose console this is. If it refuses this browser's key, the view is replaced by advice.
+// Replaces the view by advice if the console refuses this browser's key.
 async function checkKey() {
-  const answer = await fetch(`${KEYED}/trusted.json`).catch(() => null);
-  if (answer?.ok) document.getElementById("viewer").replaceChildren("Viewing as ", h("b", {}, (await answer.json()).at(-1)));
+  const answer = await fetch(`${KEYED}/genesis.json`, { method: "HEAD" }).catch(() => null);
   if (answer?.status !== 403) return;
   shown.abort();
   news.hidden = true;
   view.replaceChildren(...nodes([
     heading("This browser needs the console's key"),
-    h("p", { role: "alert" }, "Open the address that ", h("code", {}, "e2l console"), " has printed."),
+    h("p", { role: "alert" }, "Open the address that ", h("code", {}, "e2l console"), " or ", h("code", {}, "e2l demo"), " has printed last."),
   ]));
 }
 
@@ -97,4 +96,4 @@ addEventListener("popstate", show);
 document.addEventListener("visibilitychange", follow);
 show();
 follow();
-checkKey();
+viewer.then((known) => known && document.getElementById("viewer").append("Viewing as ", h("b", {}, known.actor)));

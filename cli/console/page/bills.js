@@ -41,7 +41,7 @@ const unread = (one) => h("article", {},
   note(one.unread.actor && ["This tariff is too large for the list: ", name(one.unread.actor), ` has written ${Math.ceil(one.unread.bytes / 1024)} KiB about it. `],
     link(`/bills/${one.tariff}`, "Read its prices and statements")));
 
-function tariff(one) {
+function tariff(one, viewer) {
   if (one.unread) return unread(one);
   const versions = one.said.map(({ deed }) => deed.propose).filter((terms) => terms && [one.agreed, one.open].includes(terms.version));
   return h("article", {},
@@ -51,19 +51,20 @@ function tariff(one) {
       ["State", (row) => [state(row.state), row.corrected_by && `, corrected by statement ${row.corrected_by}`]],
       [`Until (${zone()})`, (row) => stamp(row.until), "minor"],
       ["Total", (row) => [name(row.total), ` ${one.currency}`], "right"],
-    ], one.statements, ["No statement was issued yet. Its issuer runs ", h("code", {}, `e2l statement issue ${one.tariff}`), "."]),
+    ], one.statements, "No statement was issued yet."),
+    one.agreed && !one.statements.length && one.issuer === viewer && command(`e2l statement issue ${one.tariff} --out bill.html`),
     versions.map((terms) => prices(terms, terms.version === one.agreed)),
-    one.open && command(`e2l tariff agree ${one.tariff} --version ${one.open}`),
+    one.open && one.customer === viewer && command(`e2l tariff agree ${one.tariff} --version ${one.open}`),
     one.until && note(`It bills nothing from ${stamp(one.until)} ${zone()} on.`),
     one.excluded.map(excluded),
     one.requested.map(([exclusion, awaited]) => h("p", { class: "warn" }, name(awaited), " is asked to exclude ", events(exclusion), ".")),
     folded("History", () => exchange(one.said)));
 }
 
-function tariffs({ tariffs, is_deployed }) {
+function tariffs({ tariffs, is_deployed, viewer }) {
   if (!is_deployed) return [note("This network has no contract for bills yet."), command("e2l chaincode propose billing")];
   if (!tariffs.length) return [note("Nobody has proposed a tariff yet."), command("e2l tariff propose docs/tutorials/tariffs/demo.toml")];
-  return tariffs.map(tariff);
+  return tariffs.map((one) => tariff(one, viewer));
 }
 
 const runsOf = (runs) => [
@@ -108,7 +109,7 @@ function answers(id, { statement: { issuer, customer }, state, disputes, viewer 
     viewer === customer && /^(issued|answered)/.test(state) && [`accept ${id}`, `dispute ${id} --line 1 --reason "..."`],
     viewer === customer && state.startsWith("disputed") && lines.map((line) => `withdraw ${id} --line ${line}`),
   ].filter(Boolean).flat();
-  return commands.length > 0 && [h("h3", {}, "To answer"), commands.map((text) => command(`e2l statement ${text} --actor ${viewer}`))];
+  return commands.length > 0 && [h("h3", {}, "To answer"), commands.map((text) => command(`e2l statement ${text}`))];
 }
 
 // The console's program writes the bill with its proofs. A frame prints it.

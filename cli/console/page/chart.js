@@ -1,24 +1,15 @@
 // A chart of stacked bars, one for each day.
 import { h, picture } from "./draw.js";
-import { DAY, dayOf, stamp } from "./time.js";
 
 // Colours of the largest series. Green is kept for the mark.
 const FILLS = ["accent", "second", "third", "fourth", "fifth"];
-const MOST_BARS = 100;
 
-// The beginnings of the bars of a period, and the end of the last. In a long period a bar has several days.
-export function boundsOf({ since, until }) {
-  const days = Math.ceil((until - since) / DAY / MOST_BARS);
-  const bounds = [dayOf(since)];
-  while (bounds.at(-1) < until) bounds.push(dayOf(since, bounds.length * days));
-  return bounds;
-}
-
-// `series` are { label, values }, the largest first. `totals` also count what is in no series. `format` writes a value with its unit.
-export function bars({ title, bounds, totals, series, format, zone }) {
+// `days` name the bars. `series` are { label, values }, the largest first. `totals` also count what is in no series.
+// `format` writes a value with its unit.
+export function bars({ title, days, totals, series, format, zone }) {
   const largest = series.slice(0, FILLS.length);
   const most = Math.max(...totals, Number.MIN_VALUE);
-  const spoken = totals.map((total, bar) => `${stamp(bounds[bar], 10)}: ${format(total)}`);
+  const spoken = totals.map((total, bar) => `${days[bar]}: ${format(total)}`);
   const canvas = picture(190, `${title}. ${spoken.join("; ")}`, (context, width, height, colour) => {
     const [wide, tall] = [width / totals.length, (value) => (value / most) * (height - 40)];
     context.textAlign = "center";
@@ -39,7 +30,7 @@ export function bars({ title, bounds, totals, series, format, zone }) {
         context.fillText(text, Math.min(width - half, Math.max(half, middle)), y);
       };
       context.fillStyle = colour("soft");
-      if (bar % Math.ceil(56 / wide) === 0) write(stamp(bounds[bar], 10).slice(5), height - 4);
+      if (bar % Math.ceil(56 / wide) === 0) write(days[bar].slice(5), height - 4);
       if (total && (wide > 80 || bar === totals.indexOf(most))) write(format(total), height - 25 - tall(total));
     });
   });
@@ -48,5 +39,5 @@ export function bars({ title, bounds, totals, series, format, zone }) {
   return [canvas, h("div", { class: "legend" },
     largest.map(({ label }, index) => key(FILLS[index], label)),
     series.length > largest.length && key("quiet", "others"),
-    h("span", {}, "days in ", zone))];
+    h("span", {}, `${title}, `, zone))];
 }

@@ -1,13 +1,15 @@
 // What usage costs under the viewer's tariffs, whether it is billed yet or not.
 import { quantity, state } from "./bills.js";
-import { bars, boundsOf } from "./chart.js";
+import { bars } from "./chart.js";
 import { command, facts, h, heading, link, name, note, numbers, share, table } from "./draw.js";
 import { panel } from "./panel.js";
 import { addressWith, periodOf, periodPicker } from "./period.js";
 import { ask } from "./reader.js";
-import { MINUTE, dayOf, monthOf, stamp, zone } from "./time.js";
+import { MINUTE, stamp, zone } from "./time.js";
 
-const day = (moment) => stamp(moment, 10);
+// The days of each preset. The verifier counts them in the time zone of each tariff.
+const DAYS = { "today": { last: 1 }, "7d": { last: 7 }, "30d": { last: 30 }, "this-month": "this-month", "last-month": "last-month" };
+
 const money = (amount, { currency }) => `${amount} ${currency}`;
 const beforeTax = ({ is_taxed }) => (is_taxed ? ", before tax" : "");
 const groupLink = (group) => (group.is_service ? link(addressWith({ of: `service=${group.name}` }, "/services"), name(group.name)) : group.name);
@@ -20,7 +22,7 @@ const noTariff = (viewer) => [
   command("e2l tariff propose docs/tutorials/tariffs/demo.toml"),
 ];
 
-function chart({ of, steps }, bounds) {
+function chart(title, { of, steps, bars: days }) {
   const groups = new Map();
   steps.forEach((step, bar) => step.forEach(([group, amount]) => {
     const key = JSON.stringify(group);
@@ -29,8 +31,8 @@ function chart({ of, steps }, bounds) {
   }));
   const sum = (values) => values.reduce((sum, value) => sum + Number(value), 0);
   return bars({
-    title: "Cost by day",
-    bounds,
+    title,
+    days,
     totals: steps.map((step) => sum(step.map(([, amount]) => amount))),
     series: [...groups.values()].sort((a, b) => sum(b.values) - sum(a.values)),
     format: (amount) => money(amount.toFixed(of.decimals), of),
@@ -38,27 +40,26 @@ function chart({ of, steps }, bounds) {
   });
 }
 
-// A card with the cost from the day `since` to the end of the chart. `draw` makes the elements for one tariff.
-function costPanel(title, since, bounds, draw, options) {
+// A card with the cost of `days.period`, and of each day of `days.chart`. `draw` makes the elements for one tariff.
+function costPanel(title, days, draw, options) {
   return panel(title, {
     ...options,
-    load: (options) => ask({ ask: "cost", since: day(since), until: day(bounds.at(-1)), days: bounds.map(day) }, options),
+    load: (options) => ask({ ask: "cost", ...days, now: Date.now() }, options),
     draw: ({ viewer, tariffs }) => (tariffs.length ? tariffs.map((one) => h("article", {}, parties(one.of, viewer), draw(one))) : noTariff(viewer)),
   });
 }
 
 // The overview's card: this month so far, the last statement, and the last 30 days.
 export function thisMonth(signal) {
-  const bounds = boundsOf({ since: dayOf(Date.now(), -29), until: dayOf(Date.now(), 1) });
-  const draw = ({ of, total, last, steps }) => [
+  const draw = ({ of, total, last, ...rest }) => [
     numbers([
       [link("/cost", money(total, of)), `so far this month${beforeTax(of)}`],
-      last && [link(`/bills/${of.tariff}/${last.number}`, money(last.total, of)), ["last bill, ", state(last.state)]],
+      last && [link(`/bills/${of.tariff}/${last.number}`, money(last.total, of)), ["last bill (", state(last.state), ")"]],
     ].filter(Boolean)),
-    chart({ of, steps }, bounds),
+    chart("The last 30 days", { of, ...rest }),
   ];
   // It reads every container of the month, so it is not repeated for each block.
-  return costPanel("Cost", monthOf(Date.now()), bounds, draw, { signal, live: true, leastRest: MINUTE });
+  return costPanel("Cost", { period: DAYS["this-month"], chart: DAYS["30d"] }, draw, { signal, live: true, leastRest: MINUTE });
 }
 
 // The card of a container's page.
@@ -86,15 +87,15 @@ export function ofContainer(id, signal) {
 
 export function render({ query, go, signal }) {
   const period = periodOf(query, "this-month");
-  const bounds = boundsOf(period);
-  const draw = ({ of, total, services, steps }) => [
-    numbers([[money(total, of), `${day(bounds[0])} to ${day(bounds.at(-1) - 1)}${beforeTax(of)}`]]),
-    chart({ of, steps }, bounds),
+  const days = DAYS[period.last] ?? { between: [stamp(period.since, 10), stamp(period.until - 1, 10)] };
+  const draw = ({ of, total, services, last_day, ...rest }) => [
+    numbers([[money(total, of), `${rest.bars[0]} to ${last_day}${beforeTax(of)}`]]),
+    chart("Cost by day", { of, ...rest }),
     table([
       ["Service", ([group]) => groupLink(group)],
       [`Cost (${of.currency})`, ([, amount]) => amount, "right"],
       ["Share", ([, amount]) => share(Number(amount), Number(total)), "wide"],
     ], services, "This tariff bills nothing in this period."),
   ];
-  return [heading("Cost", periodPicker(period, go, true)), costPanel("By day and service", bounds[0], bounds, draw, { signal })];
+  return [heading("Cost", periodPicker(period, go, true)), costPanel("By day and service", { period: days, chart: days }, draw, { signal })];
 }

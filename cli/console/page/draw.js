@@ -1,4 +1,5 @@
 // Makes the page's elements. Texts of strangers are never markup: they become text nodes.
+import { viewer } from "./key.js";
 
 // Characters of a stranger's text that are shown.
 const LONGEST = 400;
@@ -71,13 +72,16 @@ export function share(part, all) {
 export const numbers = (all) =>
   h("div", { class: "numbers" }, all.map(([value, what, kind]) => h("div", {}, h("b", { class: kind }, value), what)));
 
+// A command to copy. One of `e2l` gets the options that name this console's network and actor.
 export function command(text) {
+  const code = h("code", {}, text);
+  viewer.then((known) => (code.textContent = text.replace(/^e2l/, () => `e2l${known?.flags ?? ""}`)));
   // A page has no clipboard over plain HTTP, except on loopback.
   const copy = ({ target }) => (navigator.clipboard?.writeText(text) ?? Promise.reject()).then(
     () => (target.textContent = "Copied"),
     () => getSelection().selectAllChildren(target.previousSibling),
   );
-  return h("div", { class: "command" }, h("code", {}, text), h("button", { type: "button", onclick: copy }, "Copy"));
+  return h("div", { class: "command" }, code, h("button", { type: "button", onclick: copy }, "Copy"));
 }
 
 // A canvas as wide as its place. `draw` gets the context, the width and height in the page's pixels, and a function that

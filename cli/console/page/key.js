@@ -10,3 +10,6 @@ addEventListener("storage", ({ key }) => key === "key" && location.reload());
 
 // Every request for data goes to a path below this one.
 export const KEYED = `/key/${localStorage.getItem("key")}`;
+
+// The `actor` whose console this is, and the `flags` that commands need to act for it. It is null without the right key.
+export const viewer = fetch(`${KEYED}/viewer.json`).then((answer) => answer.json()).catch(() => null);

@@ -77,7 +77,7 @@ const incidents = (all) => table([
   [`Found (${zone()})`, (one) => stamp(one.found_nano / 1e6)],
   ["Damaged", (one) => name(one.what)],
   ["Repaired from", (one) => (one.repaired_from ? name(one.repaired_from) : h("span", { class: "bad" }, "not repaired yet"))],
-], all, "The peer reports no damage in its database.");
+], all, "Your own peer reports no damage in its database.");
 
 const evidence = (all) => [
   table([

@@ -1,12 +1,13 @@
 // How long containers ran, and what they had reserved.
-import { bars, boundsOf } from "./chart.js";
+import { bars } from "./chart.js";
 import { h, heading, link, name, note, numbers, quote, share, table } from "./draw.js";
 import { panel } from "./panel.js";
 import { addressWith, filterNote, gapsNote, nothingRan, periodOf, periodPicker } from "./period.js";
 import { ask } from "./reader.js";
-import { span, zone } from "./time.js";
+import { DAY, dayOf, span, stamp, zone } from "./time.js";
 
 const KEYS = ["service", "project", "image", "host", "container"];
+const MOST_BARS = 100;
 const GIB_HOUR = 3600 * 2 ** 30;
 
 const range = (low, high) => (low === high ? low : `${low} to ${high}`);
@@ -25,9 +26,17 @@ const totals = (total) => numbers([
   [failures(total).toLocaleString("en"), "failed", failures(total) > 0 && "bad"],
 ]);
 
+// The beginnings of the chart's bars, and the end of the last. In a long period a bar has several days.
+function boundsOf({ since, until }) {
+  const days = Math.ceil((until - since) / DAY / MOST_BARS);
+  const bounds = [dayOf(since)];
+  while (bounds.at(-1) < until) bounds.push(dayOf(since, bounds.length * days));
+  return bounds;
+}
+
 const chart = ({ lines, times }, bounds, by) => bars({
   title: "Run time by day",
-  bounds,
+  days: bounds.map((bound) => stamp(bound, 10)),
   totals: times,
   series: lines.map((line) => ({ label: groupLink(by, line), values: line.times })),
   format: (time) => duration(time / 1000),

@@ -21,6 +21,8 @@ pub(crate) async fn run_as(network: &Path, actor: &str, arguments: &[&OsStr]) ->
         .args(["--actor", actor, "--network"])
         .arg(network)
         .args(arguments)
+        // The caller's checkpoint is of another network.
+        .env_remove("E2L_CHECKPOINT")
         // Ctrl-C reaches us alone: what is half done would leave a proposal behind that nobody wants.
         .process_group(0)
         .kill_on_drop(true)

@@ -5,7 +5,7 @@ use crate::error::{CliError, CliResult};
 use crate::network_dir::read_genesis;
 use crate::output::{Format, Style, Terminal, sanitise_message};
 use crate::say;
-use crate::settings::{Place, Settings};
+use crate::settings::{Place, Settings, network_flag};
 use e2l_client::{
     AdministrationClient, ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events,
     wire,
@@ -36,6 +36,8 @@ pub struct Session {
     /// Actors whose peers are asked first.
     prefer: Vec<String>,
     timeout: Duration,
+    /// See [`Session::flags`].
+    flags: String,
 }
 
 impl Session {
@@ -75,7 +77,16 @@ impl Session {
             (Place::Network(network), Some(actor)) => Some(network.actor_dir(actor).join("peer/chaincode")),
             _ => None,
         };
+        let flags = match &settings.place {
+            Place::Network(network) => format!(
+                "{} --actor {}",
+                network_flag(network.path()),
+                identity.certificate().member().actor
+            ),
+            Place::Profile(_) => String::new(),
+        };
         Ok(Self {
+            flags,
             client: LedgerClient::following(peers, &tls, options, introduction)?,
             anchor,
             genesis: material.genesis,
@@ -87,6 +98,12 @@ impl Session {
             chaincode_dir,
             checkpoint: settings.checkpoint,
         })
+    }
+
+    /// The options with which another command acts for the same actor and network, each after a space. They name no profile, because
+    /// the other command may need another role.
+    pub fn flags(&self) -> &str {
+        &self.flags
     }
 
     /// The same session with another client.

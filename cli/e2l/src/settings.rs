@@ -4,7 +4,7 @@
 use crate::error::{CliError, CliResult};
 use crate::limits::parse_size;
 use crate::network_dir::NetworkDir;
-use crate::output::{Format, parse_duration};
+use crate::output::{Format, parse_duration, shell_quote};
 use crate::profile::Profile;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -195,4 +195,32 @@ pub struct Settings {
     pub checkpoint: Option<PathBuf>,
     /// Bytes of memory that one answer may take.
     pub read_limit: u64,
+}
+
+/// ` --network DIR`, where it is not the default.
+pub fn network_flag(directory: &Path) -> String {
+    directory_flag("--network", directory)
+}
+
+/// ` OPTION DIR`, where it is not the default.
+pub fn directory_flag(option: &str, directory: &Path) -> String {
+    if directory == Path::new(DEMO_DIR) {
+        return String::new();
+    }
+    format!(" {option} {}", shell_quote(directory))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_directory_with_a_blank_is_one_word_of_the_command() {
+        assert_eq!(network_flag(Path::new("my demo")), " --network 'my demo'");
+        assert_eq!(
+            directory_flag("--dir", Path::new("/srv/demo")),
+            " --dir /srv/demo"
+        );
+        assert_eq!(network_flag(Path::new(DEMO_DIR)), "");
+    }
 }

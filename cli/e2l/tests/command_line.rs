@@ -126,11 +126,7 @@ fn a_genesis_that_is_none_is_refused() {
 
 #[test]
 fn wrong_arguments_are_usage() {
-    fails(
-        &here(&["events", "--since", "yesterday"]),
-        2,
-        &["yesterday", "10m"],
-    );
+    fails(&here(&["events", "--since", "lately"]), 2, &["lately", "10m"]);
     fails(
         &here(&["events", "--type", "volume"]),
         2,

@@ -95,7 +95,7 @@ fn a_quoted_word_is_one_word_of_a_shell() {
 fn what_is_no_moment_says_what_is() {
     for text in [
         "",
-        "yesterday",
+        "last week",
         "10",
         "-5",
         "5 m",

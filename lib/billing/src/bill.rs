@@ -34,9 +34,10 @@ pub fn write(file: &StatementFile, record: &Record) -> String {
     )
 }
 
-/// The first lines in which a bill differs from the true one, without their tags; `None` if they are equal. Mail programs may change
-/// line ends, and browsers ignore them too.
+/// The first lines in which a bill differs from the true one, without their tags; `None` if they are equal. Mail programs and editors
+/// may change line ends or add a byte order mark, and browsers ignore both.
 pub fn difference(shown: &str, written: &str) -> Option<(String, String)> {
+    let shown = shown.strip_prefix('\u{feff}').unwrap_or(shown);
     let mut pairs = shown
         .lines()
         .map(Some)
@@ -62,6 +63,10 @@ fn page(statement: &Statement, record: &Record) -> String {
         (_, Some(_), _) => (
             "Cancelled statement",
             "Its issuer has cancelled this statement. Do not pay it.",
+        ),
+        _ if statement.issuer == statement.customer => (
+            "Internal statement",
+            "Its issuer bills itself. No customer has agreed to these prices.",
         ),
         (_, _, Some(_)) => ("Invoice", ""),
         (_, _, None) => ("Statement", ""),
@@ -119,8 +124,8 @@ fn page(statement: &Statement, record: &Record) -> String {
 {sums}</table>
 {services}{notes}<footer>
 <h2>Check this bill yourself</h2>
-<p>This file carries the signed events and the agreed tariff that every amount is computed from. Drop it on event2ledger's page <code>verify.html</code>, or run <code>e2l verify</code>. Take that page and the network's genesis from a source that you trust, and never from the sender of this bill.
-<p class="digest">Network {network}<br>Statement {digest}
+<p>This file carries the signed events and the agreed tariff that its usage and fees are computed from. Open <code>verify.html</code> from a release of event2ledger, and drop on it this file and your own copy of the genesis, with which the parties founded their ledger. Take neither the page nor the genesis from the sender of this bill. <code>e2l verify</code> makes the same check.
+<p class="digest">Genesis {network}<br>Statement {digest}
 </footer>
 "#,
         name = escaped(&statement.name()),
@@ -142,7 +147,12 @@ fn page(statement: &Statement, record: &Record) -> String {
         ),
         payment = paragraph("payment", payment.unwrap_or_default()),
         rows = String::from_iter(statement.rows().iter().map(row)),
-        sums = String::from_iter(statement.sums().iter().map(row)),
+        sums = String::from_iter(
+            statement
+                .sums()
+                .into_iter()
+                .map(|sum| row(&Row { number: None, ..sum }))
+        ),
         services = match statement.services.is_empty() {
             true => String::new(),
             false => format!(
@@ -165,7 +175,7 @@ fn days_later(date: &str, days: u16) -> Option<String> {
     ))
 }
 
-/// A party without legal details is shown by its actor's name.
+/// The issuer writes the legal details, so they never stand without the actor whose keys have signed.
 fn party(title: &str, actor: &str, legal: Option<&Party>) -> String {
     let name = legal.map_or(actor, |party| &party.name);
     let details = legal.into_iter().flat_map(|party| {
@@ -173,7 +183,12 @@ fn party(title: &str, actor: &str, legal: Option<&Party>) -> String {
             .tax_number
             .iter()
             .map(|number| format!("Tax number {number}"));
-        party.address.iter().cloned().chain(tax_number)
+        party
+            .address
+            .iter()
+            .cloned()
+            .chain(tax_number)
+            .chain([format!("On the ledger: {actor}")])
     });
     let details = String::from_iter(details.map(|line| format!("<br>{}", escaped(&line))));
     format!("<div><h2>{title}</h2><b>{}</b>{details}</div>\n", escaped(name))

@@ -25,7 +25,7 @@ use crate::reporting::Words;
 use crate::selection::LabelDays;
 use crate::statement::{EventCounts, Statement, TaxAmount};
 use crate::terms::Terms;
-use billing_terms::{Extra, Issued, Rounding, Tariff};
+use billing_terms::{Calendar, Extra, Issued, Rounding, Tariff};
 use e2l_ledger::event::labels::is_always_recorded;
 use e2l_reader::{
     Container, Gathered, Interval, Key, RULES, Shelf, Source, Unproven, Verifier, actor_of, actors_of,
@@ -112,7 +112,10 @@ impl<'a, S: Source> Biller<'a, S> {
         };
         if until <= since {
             return Err(BillingError::request(
-                format!("nothing is left to bill before {}", rfc3339(since)),
+                format!(
+                    "nothing is left to bill up to that end: the next statement begins at {} UTC",
+                    Calendar::default().show(since)
+                ),
                 "name a later end, or wait until the collectors have reported more",
             ));
         }
@@ -239,7 +242,10 @@ impl<'a, S: Source> Biller<'a, S> {
         let customer = &record.exchange.customer;
         BillingError::tariff(
             format!("{customer} has not agreed to tariff {}", self.name),
-            format!("{customer} agrees with `e2l tariff agree {}`", self.name),
+            format!(
+                "{customer} agrees with `e2l --actor {customer} tariff agree {}`",
+                self.name
+            ),
         )
     }
 

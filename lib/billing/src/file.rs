@@ -61,6 +61,29 @@ pub struct Verified {
 }
 
 impl Verified {
+    /// What a valid statement is, for people.
+    pub const VALID: &str = "every charge follows from the signed events and the agreed tariff";
+
+    /// The reasons not to pay the verified statement as it is, each a clause that can follow "but".
+    pub fn reservations(&self, statement: &Statement) -> Vec<String> {
+        let all = [
+            self.issued
+                .is_none()
+                .then(|| "it is a DRAFT that nobody has issued".to_owned()),
+            (statement.issuer == statement.customer).then(|| {
+                format!(
+                    "NO CUSTOMER has agreed to its tariff: {} bills itself",
+                    statement.issuer
+                )
+            }),
+            (!statement.contradictions.is_empty()).then(|| "CONTRADICTED by a witness".to_owned()),
+            statement
+                .added_charges()
+                .map(|sum| format!("{sum} before tax are NOT PROVEN: its issuer has added them")),
+        ];
+        all.into_iter().flatten().collect()
+    }
+
     /// Whether only the issuer's own peer has signed the ledger. One actor can make up such a ledger, so the statement is not proven.
     pub fn rests_on_issuer(&self) -> bool {
         let issuer = &self.record.name.issuer;
@@ -75,12 +98,14 @@ pub enum NotValid {
     #[error("the file has version {0}, and this release reads version {VERSION}")]
     Version(u32),
     /// The statement in the file differs from this one, which follows from the proofs.
-    #[error("its data differ from what the signed events and the agreed tariff give: a total of {} {}", .0.total, .0.currency)]
+    #[error("its data were changed: they do not follow from its proofs")]
     Other(Box<Statement>),
     /// The visible page of a bill differs from the one that follows from its proofs.
-    #[error("its page was changed{}", match shown == proven {
-        true => String::new(),
-        false => format!(": it shows `{shown}` in place of `{proven}`"),
+    #[error("its page was changed{}", match (shown.as_str(), proven.as_str()) {
+        _ if shown == proven => String::new(),
+        (_, "") => format!(": “{shown}” was added"),
+        ("", _) => format!(": “{proven}” is missing"),
+        _ => format!(": it shows “{shown}” in place of “{proven}”"),
     })]
     Page {
         /// The text of the first line that differs.

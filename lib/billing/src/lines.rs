@@ -7,7 +7,7 @@ use crate::reasons::Reasons;
 use crate::statement::{Line, TierPart};
 use crate::terms::Priced;
 use billing_terms::{Bills, Unit};
-use e2l_reader::{EventRef, HostCap, Interval, Life, Run, Share, rfc3339};
+use e2l_reader::{End, EventRef, HostCap, Interval, Life, Run, Share, rfc3339};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,6 +46,14 @@ impl RunPart {
     /// What it adds to the line's quantity, as text: a decimal number, or a fraction.
     pub fn quantity(&self) -> String {
         exact(&self.exact)
+    }
+
+    /// The exit code of its run, if that has ended with one.
+    pub fn exit_code(&self) -> Option<i64> {
+        match self.run.as_ref()?.end {
+            End::Ended { exit_code, .. } => exit_code,
+            End::Open | End::Unknown => None,
+        }
     }
 
     /// Its limits for people, one text for each: `0.5 CPU, 256 MiB`.

@@ -1,6 +1,6 @@
 //! A statement in words. The terminal, the printed page and the console all show these rows and notes.
 
-use crate::money::{Exact, fixed, number, parse, shortened, whole};
+use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
 use crate::statement::{CostGroup, Line, Statement};
 use crate::terms::unit_name;
 use billing_terms::{Calendar, Deed};
@@ -106,16 +106,6 @@ impl Statement {
         }
     }
 
-    /// What its verification proves.
-    pub fn proven_in_words(&self) -> &'static str {
-        match self.extras.is_empty() {
-            true => "every amount follows from the signed events and the agreed tariff",
-            false => {
-                "every amount follows from the signed events and the agreed tariff, except those that the issuer has added"
-            }
-        }
-    }
-
     fn zone(&self) -> &str {
         self.time_zone.as_ref().map_or("UTC", |(name, _)| name)
     }
@@ -138,15 +128,17 @@ impl Statement {
                 "Correction of statement {}, line {}: {}",
                 one.statement, one.line, one.name
             );
-            (text, &one.amount)
+            (text, one.amount.clone())
         });
-        let extras = self
-            .extras
-            .iter()
-            .map(|extra| (format!("{} (added by the issuer)", extra.text), &extra.amount));
+        let extras = self.extras.iter().map(|extra| {
+            (
+                format!("{} (added by the issuer)", extra.text),
+                self.padded(&extra.amount),
+            )
+        });
         let others = corrections.chain(extras).zip((1..).skip(self.lines.len()));
         lines
-            .chain(others.map(|((text, amount), number)| Row::sum(Some(number), text, amount)))
+            .chain(others.map(|((text, amount), number)| Row::sum(Some(number), text, &amount)))
             .collect()
     }
 
@@ -321,11 +313,30 @@ impl Statement {
         groups.into_iter().map(sentence).collect()
     }
 
+    /// An amount with at least the decimals of the others.
+    fn padded(&self, amount: &str) -> String {
+        fixed(&number(amount), self.decimals().max(decimals_of(amount)))
+    }
+
+    /// The sum of the charges that its issuer has added, with the currency; `None` if there is none. Credits do not count.
+    pub(crate) fn added_charges(&self) -> Option<String> {
+        let sum: Exact = self
+            .extras
+            .iter()
+            .map(|extra| number(&extra.amount).max(whole(0)))
+            .sum();
+        (sum > whole(0)).then(|| format!("{} {}", self.padded(&exact(&sum)), self.currency))
+    }
+
     /// Decimals of its amounts.
     fn decimals(&self) -> u8 {
-        let fraction = self.total.split_once('.').map_or("", |(_, fraction)| fraction);
-        u8::try_from(fraction.len()).unwrap_or(u8::MAX)
+        decimals_of(&self.total)
     }
+}
+
+fn decimals_of(amount: &str) -> u8 {
+    let fraction = amount.split_once('.').map_or("", |(_, fraction)| fraction);
+    u8::try_from(fraction.len()).unwrap_or(u8::MAX)
 }
 
 /// The first sentences, and how many of `what` follow.

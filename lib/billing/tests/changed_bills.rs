@@ -14,6 +14,7 @@ fn verify(html: &str) -> Result<(), NotValid> {
 fn the_kept_bill_is_valid_with_any_line_ends() {
     verify(&kept::html()).unwrap();
     verify(&kept::html().replace('\n', "\r\n")).unwrap();
+    verify(&format!("\u{feff}{}", kept::html())).unwrap();
 }
 
 #[test]

@@ -321,3 +321,33 @@ fn finance_settles_bills_and_cannot_change_the_network() {
     );
     e2l_tests::assert_python_audit(network);
 }
+
+#[test]
+fn an_invoice_to_which_its_addressee_has_not_agreed_says_so() {
+    let office = super::terms::november();
+    let parties =
+        ["seller", "buyer"].map(|side| format!("invoice.{side} = {{ name = 'User Ltd', address = [] }}\n"));
+    let tariff = super::terms::of_november(
+        &format!("invoice.due_days = 1\n{}", parties.concat()),
+        "per = 'hour'\nprice = 9",
+    );
+    let tariff = office.file("tariff.toml", &tariff.replace("\"user\"", "\"provider\""));
+    office.does("provider", &["tariff", "propose", tariff.to_str().unwrap()]);
+    office.does("provider", &["tariff", "agree", "provider/shop"]);
+    let bill = office.0.network.root().join("bill.html");
+    let bill = bill.to_str().unwrap();
+    office.does(
+        "provider",
+        &["statement", "issue", "--add", "Support=500", "--out", bill],
+    );
+    let verdict = office.does("user", &["verify", bill]);
+    for part in [
+        "valid, but NO CUSTOMER",
+        "500.00 EUR before tax are NOT PROVEN",
+        "NOT FOR YOU",
+    ] {
+        assert!(verdict.contains(part), "{verdict}");
+    }
+    let html = std::fs::read_to_string(bill).unwrap();
+    assert!(html.contains("No customer has agreed") && !html.contains("On the ledger: user"));
+}

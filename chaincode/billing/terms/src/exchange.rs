@@ -346,7 +346,7 @@ impl Exchange {
         let agreed = self.versions.iter().rfind(|version| version.is_agreed);
         let (_, from_nano) = tariff.beginning()?;
         if agreed.is_some_and(|agreed| agreed.from_nano >= from_nano) {
-            return Err("it must hold from a later day than the version before".to_owned());
+            return Err("`from` must be a later day than in the agreed version".to_owned());
         }
         self.can_begin(from_nano)?;
         self.customer.clone_from(&tariff.customer);

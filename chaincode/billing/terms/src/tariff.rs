@@ -342,13 +342,14 @@ impl Extra {
     /// Says what is wrong.
     pub fn check(&self) -> Result<(), String> {
         let amount = self.amount.strip_prefix('-').unwrap_or(&self.amount);
-        if is_text(&self.text) && is_decimal(amount) {
-            return Ok(());
+        match (is_text(&self.text), is_decimal(amount)) {
+            (false, _) => Err("an added amount needs a text of 1 to 256 visible characters".to_owned()),
+            (_, false) => Err(format!(
+                "`{}` is not an amount such as -5.00",
+                self.amount.escape_debug()
+            )),
+            _ => Ok(()),
         }
-        Err(format!(
-            "`{}` is not a text with a decimal amount",
-            self.text.escape_debug()
-        ))
     }
 }
 

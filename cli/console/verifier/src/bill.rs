@@ -1,12 +1,12 @@
 //! Checks a bill for `verify.html`, as `e2l verify` does.
 
-use e2l_billing::{NotValid, StatementFile};
+use e2l_billing::{NotValid, StatementFile, Verified};
 use e2l_ledger::GenesisFile;
 use e2l_ledger::proof::Anchor;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Returns an object with a `verdict` and `why`. The verdicts `valid`, `draft` and `contradicted` come with the bill's main facts. The
+/// Returns an object with a `verdict` and `why`. The verdicts `valid` and `qualified` come with the bill's main facts. The
 /// others are `invalid`, `unproven` and `unreadable`.
 pub fn check(html: &str, genesis: &str) -> Value {
     facts(html, genesis).unwrap_or_else(|(verdict, why)| json!({ "verdict": verdict, "why": why }))
@@ -27,14 +27,13 @@ fn facts(html: &str, genesis: &str) -> Result<Value, (&'static str, String)> {
         let why = format!("only {}, who has issued it, has signed its ledger. One actor can make up such a ledger", statement.issuer);
         return Err(("unproven", why));
     }
-    let verdict = match (&verified.issued, statement.contradictions.is_empty()) {
-        (None, _) => "draft",
-        (_, false) => "contradicted",
-        (_, true) => "valid",
+    let (verdict, why) = match verified.reservations(statement).join("; and ") {
+        none if none.is_empty() => ("valid", Verified::VALID.to_owned()),
+        reservations => ("qualified", reservations),
     };
     Ok(json!({
         "verdict": verdict, "name": statement.name(), "total": format!("{} {}", statement.total, statement.currency),
         "issuer": statement.issuer, "customer": statement.customer, "period": statement.period_in_words(),
-        "why": statement.proven_in_words(), "signed_by": verified.signed_by, "network": statement.network,
+        "why": why, "signed_by": verified.signed_by, "network": statement.network,
     }))
 }

@@ -4,10 +4,15 @@ use crate::money::{biller, failed, names_of, state};
 use crate::page_source::Failure;
 use crate::question::milliseconds;
 use crate::reading::Desk;
-use e2l_billing::contract::{Deed, Exchange};
+use e2l_billing::contract::{Calendar, Deed, Exchange};
 use e2l_billing::{CHAINCODE, CostGroup, Record, State, TariffName, Terms, exact, fixed, shortened, unit_name};
-use e2l_reader::Interval;
+use e2l_ledger::event::Day;
+use e2l_reader::{DAY, Interval};
+use serde::Deserialize;
 use serde_json::{Value, json};
+
+/// In a longer period a bar of the chart has several days.
+const MOST_BARS: usize = 100;
 
 /// The tariffs that the viewer issues or pays.
 #[derive(Default)]
@@ -48,17 +53,46 @@ fn group(group: &CostGroup) -> Value {
     json!({ "name": group.to_string(), "is_service": matches!(group, CostGroup::Service(_)) })
 }
 
-/// The cost of a period under each own tariff, and that between consecutive `days`. All are days such as `2026-12-01` in the tariff's
-/// time zone. Nothing counts after `now_nano`.
-pub async fn of_period(desk: &Desk, [since, until]: [&str; 2], days: &[String], now_nano: i64) -> Result<Value, Failure> {
+/// Whole days in a tariff's time zone. Which day it is depends on that zone.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Days {
+    /// Up to the end of today.
+    ThisMonth,
+    /// The month before.
+    LastMonth,
+    /// So many, today included.
+    Last(u16),
+    /// The first and the last, such as `2026-12-01`.
+    Between(String, String),
+}
+
+impl Days {
+    /// The same dates in UTC, where all days are equally long.
+    fn in_utc(&self, today: &str) -> Option<Interval> {
+        let utc = Calendar::default();
+        let tomorrow = utc.day(today)? + DAY;
+        let month = utc.month(tomorrow - DAY).start;
+        Some(match self {
+            Self::ThisMonth => Interval::new(month, tomorrow),
+            Self::LastMonth => Interval::new(utc.month(month - 1).start, month),
+            Self::Last(days) => Interval::new(tomorrow - i64::from(*days) * DAY, tomorrow),
+            Self::Between(first, last) => Interval::new(utc.day(first)?, utc.day(last)?.checked_add(DAY)?),
+        })
+    }
+}
+
+/// The cost of a period under each own tariff, and that of each bar of a chart. Nothing counts after `now_nano`.
+pub async fn of_period(desk: &Desk, [period, chart]: [&Days; 2], now_nano: i64) -> Result<Value, Failure> {
     let mut shown = Vec::new();
     for (record, terms) in own_tariffs(desk).await?.agreed {
-        let start = |day: &str| {
-            let start = terms.calendar.day(day).map(|start| start.min(now_nano));
-            start.ok_or_else(|| Failure::NoAnswer(format!("`{day}` is not a day")))
-        };
-        let period = Interval::new(start(since)?, start(until)?);
-        let bounds = days.iter().map(|day| start(day)).collect::<Result<Vec<_>, _>>()?;
+        let today = format!("{:.10}", terms.calendar.show(now_nano));
+        let (period, chart) = period.in_utc(&today).zip(chart.in_utc(&today)).ok_or(Failure::NoAnswer("these are no days".to_owned()))?;
+        let days = Vec::from_iter(Day::of(chart.from).through(Day::of(chart.to - 1)));
+        let bars = Vec::from_iter(days.iter().step_by(days.len().div_ceil(MOST_BARS).max(1)).copied());
+        let start = |day: Day| terms.calendar.day(&day.to_string()).map_or(now_nano, |start| start.min(now_nano));
+        let period = Interval::new(start(Day::of(period.from)), start(Day::of(period.to)));
+        let bounds = Vec::from_iter(bars.iter().copied().chain([Day::of(chart.to)]).map(start));
         if terms.until <= bounds.first().map_or(period.from, |first| period.from.min(*first)) {
             continue;
         }
@@ -69,6 +103,7 @@ pub async fn of_period(desk: &Desk, [since, until]: [&str; 2], days: &[String], 
         });
         shown.push(json!({
             "of": heading(&record, &terms), "total": cost.total, "steps": Vec::from_iter(steps), "last": last,
+            "bars": Vec::from_iter(bars.iter().map(Day::to_string)), "last_day": days.last().map(Day::to_string),
             "services": Vec::from_iter(cost.services.iter().map(|one| (group(&one.group), &one.amount))),
         }));
     }

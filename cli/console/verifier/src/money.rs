@@ -5,7 +5,7 @@ use crate::question::milliseconds;
 use crate::reading::Desk;
 use e2l_billing::contract::{Deed, Exchange, logs};
 use e2l_billing::{Biller, BillingError, CHAINCODE, Record, Said, State, TariffName, deed_in_words, sort_by_container};
-use e2l_reader::{EVENTS_CONTRACT, End, actors_of};
+use e2l_reader::{EVENTS_CONTRACT, actors_of};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,7 +46,7 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
         };
         tariffs.push(shown);
     }
-    Ok(json!({ "tariffs": tariffs, "is_deployed": true }))
+    Ok(json!({ "tariffs": tariffs, "is_deployed": true, "viewer": desk.viewer }))
 }
 
 /// The names of all tariffs, and for each whether another actor than its issuer is the customer.
@@ -70,7 +70,7 @@ pub async fn names_of(desk: &Desk, actor: &str) -> Result<BTreeSet<TariffName>, 
 /// One tariff with its statements, however much was said about it.
 pub async fn one_tariff(desk: &Desk, tariff: &str) -> Result<Value, Failure> {
     let shown = whole(desk, &tariff.parse().map_err(Failure::NoAnswer)?).await?;
-    Ok(json!({ "tariffs": [shown], "is_deployed": true }))
+    Ok(json!({ "tariffs": [shown], "is_deployed": true, "viewer": desk.viewer }))
 }
 
 /// What the list shows in place of a tariff that is too large for it. `None` if the tariff is small.
@@ -163,14 +163,10 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
         let parts = parts.iter().map(|part| {
             // A line that counts runs bills no time.
             let time = part.time.or(part.run.as_ref().map(|run| run.time));
-            let exit_code = part.run.as_ref().and_then(|run| match run.end {
-                End::Ended { exit_code, .. } => exit_code,
-                End::Open | End::Unknown => None,
-            });
             json!({
                 "limits": Vec::from_iter(part.limits_in_words().map(|(since, words)| (milliseconds(since), words))),
                 "container": part.container, "name": part.name, "quantity": e2l_billing::shortened(&part.quantity(), 6),
-                "since": time.map(|time| milliseconds(time.from)), "until": time.map(|time| milliseconds(time.to)), "exit_code": exit_code,
+                "since": time.map(|time| milliseconds(time.from)), "until": time.map(|time| milliseconds(time.to)), "exit_code": part.exit_code(),
             })
         });
         parts.collect::<Vec<_>>()

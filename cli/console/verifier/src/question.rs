@@ -71,14 +71,14 @@ pub enum Question {
         /// How many.
         count: u32,
     },
-    /// What a period costs under the viewer's tariffs. Days are such as `2026-12-01`, in each tariff's time zone.
+    /// What a period costs under the viewer's tariffs.
     Cost {
-        /// The first day.
-        since: String,
-        /// The day after the last.
-        until: String,
-        /// Ascending days between which the cost is wanted too, for a chart.
-        days: Vec<String>,
+        /// The days that are added up.
+        period: cost::Days,
+        /// The days of the chart.
+        chart: cost::Days,
+        /// The browser's time.
+        now: f64,
     },
     /// What one container has cost under the viewer's tariffs.
     ContainerCost {
@@ -125,7 +125,7 @@ impl Question {
     pub async fn answer(self, desk: &Desk) -> Result<Value, Failure> {
         // This also learns the configuration that is in force.
         let (_, newest) = desk.verifier.state_value(&StateKey::headers()).await?;
-        let (newest, now_nano) = (newest.header.height, newest.header.time_nano);
+        let newest = newest.header.height;
         let is_limited = matches!(
             self,
             Self::Runs { .. }
@@ -149,7 +149,7 @@ impl Question {
             Self::History { id } => find::history(desk, &id).await?,
             Self::Find { text, in_all_names } => find::find(desk, &text, in_all_names).await?,
             Self::Blocks { from, count } => ledger::blocks(desk, from, count, newest).await?,
-            Self::Cost { since, until, days } => cost::of_period(desk, [&since, &until], &days, now_nano).await?,
+            Self::Cost { period, chart, now } => cost::of_period(desk, [&period, &chart], nanoseconds(now)).await?,
             Self::ContainerCost { id } => cost::of_container(desk, &id).await?,
             Self::Tasks => cost::tasks(desk).await?,
             Self::Bills => money::bills(desk).await?,

@@ -124,7 +124,10 @@ impl EndArgs {
         });
         match month.map(Until::Moment).or(self.until) {
             Some(Until::Moment(until)) if until > crate::unix_now_nano() => Err(CliError::usage(
-                format!("{} UTC is still to come", crate::output::stamp(until)),
+                format!(
+                    "that period has not ended: it lasts until {:.19} UTC",
+                    crate::output::stamp(until)
+                ),
                 "bill up to a moment that has passed, or leave --month and --until out",
             )),
             until => Ok(until.unwrap_or(Until::Reported)),
@@ -336,7 +339,18 @@ pub async fn say(session: &Session, name: &TariffName, deed: Deed) -> CliResult<
 fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
     match deed {
         _ if why.starts_with("this is no message") => DEPLOY.to_owned(),
-        _ if why.starts_with("only ") => "act in that name, with --actor NAME or --profile FILE".to_owned(),
+        _ if let Some(rest) = why.strip_prefix("only ") => {
+            let actor = rest.split([' ', ',']).next().unwrap_or_default();
+            format!(
+                "run it with --actor {}, or with that actor's --profile",
+                crate::output::quoted(actor)
+            )
+        }
+        Deed::Accept { statement, .. } if why.contains("withdraw") => {
+            format!(
+                "wait for the issuer's answer, or run `e2l statement withdraw {issuer}/{tariff}/{statement} --line N`"
+            )
+        }
         Deed::Propose(_) => {
             format!("correct the file; `e2l tariff show {issuer}/{tariff}` shows the versions so far")
         }

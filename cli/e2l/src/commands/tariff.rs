@@ -132,7 +132,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     let wrong = |error: String| {
         CliError::usage(
             format!("{}: {}", file.display(), quoted(error)),
-            "correct the tariff; docs/tutorials/tariffs has examples",
+            "correct the file; docs/reference/tariff.md explains each field, and links to examples",
         )
     };
     let mut tariff = file::parse(&text).map_err(wrong)?;
@@ -255,7 +255,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         prices(&terms)
     ));
     session.note(&format!(
-        "it bills {}, if that is recorded within {} days",
+        "it applies to {}; usage that is recorded more than {} days late is free",
         sanitise(&tariff.containers.join(", ")),
         tariff.late_days
     ));
@@ -317,7 +317,20 @@ fn prices(terms: &Terms) -> String {
         .taxes
         .iter()
         .map(|tax| format!("plus {}% {}", tax.percent, sanitise(&tax.name)));
-    Vec::from_iter(lines.chain(taxes)).join("; ")
+    let invoice = terms.tariff.invoice.iter().map(|invoice| {
+        let payment = invoice
+            .payment
+            .as_ref()
+            .map(|text| format!(" ({text})"))
+            .unwrap_or_default();
+        let (seller, buyer) = (&invoice.seller.name, &invoice.buyer.name);
+        sanitise(&format!(
+            "{buyer} pays {seller} within {} days{payment}",
+            invoice.due_days
+        ))
+        .into_owned()
+    });
+    Vec::from_iter(lines.chain(taxes).chain(invoice)).join("; ")
 }
 
 /// The version that was proposed last.

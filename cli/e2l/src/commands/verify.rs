@@ -70,13 +70,10 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) 
         let session = settings
             .map(|settings| Session::open(settings, Role::Client))
             .transpose()?;
-        let customer = session
-            .as_ref()
-            .filter(|session| session.actor() == file.statement.customer);
         return verify_statement(
             (&file, html.as_deref()),
             anchor,
-            (checkpoint.as_deref(), customer),
+            (checkpoint.as_deref(), session.as_ref()),
             format,
         );
     }

@@ -85,6 +85,7 @@ pub fn trust_routes() -> Router<Console> {
     Router::new()
         .route("/genesis.json", get(genesis))
         .route("/trusted.json", get(trusted))
+        .route("/viewer.json", get(viewer))
 }
 
 /// The page and its files.
@@ -126,6 +127,12 @@ async fn file(Path(name): Path<String>) -> Response {
 
 async fn genesis(State(console): State<Console>) -> Response {
     axum::Json(console.session().genesis_file()).into_response()
+}
+
+/// The user's actor, and the options that the commands on the page need.
+async fn viewer(State(console): State<Console>) -> Response {
+    let session = console.session();
+    axum::Json(serde_json::json!({ "actor": session.actor(), "flags": session.flags() })).into_response()
 }
 
 /// All that the page trusts: the genesis, the user's checkpoint as height and digest, the read limit, whose recordings count, and the

@@ -95,7 +95,7 @@ fn is_key(console: &Console, text: &str) -> bool {
 /// Serves the page, which saves the key and removes it from its address.
 fn enter(console: &Console, key: &str) -> Response {
     if !is_key(console, key) {
-        let why = "this key is of an earlier console: open the address that `e2l console` has printed last";
+        let why = "this key is of an earlier console: open the address that `e2l console` or `e2l demo` has printed last";
         return (StatusCode::FORBIDDEN, why).into_response();
     }
     files::page()

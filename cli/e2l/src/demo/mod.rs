@@ -12,7 +12,7 @@ mod watch;
 
 pub use live::StopSignal;
 pub(crate) use narrator::Narrator;
-pub(crate) use overview::{network_flag, own_name};
+pub(crate) use overview::own_name;
 pub use source::DemoSource;
 pub(crate) use start::{Started, start};
 pub use watch::{Sight, look};
@@ -22,8 +22,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::Terminal;
 use crate::say;
 use crate::session::Session;
-use crate::settings::{DEMO_DIR, Global};
-use overview::directory_flag;
+use crate::settings::{DEMO_DIR, Global, directory_flag};
 use std::path::PathBuf;
 use std::time::Duration;
 

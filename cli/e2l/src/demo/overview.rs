@@ -3,7 +3,7 @@
 use crate::demo::sample::{STATEMENT, SampleBill};
 use crate::demo::start::Started;
 use crate::output::{Style, Terminal, shell_quote};
-use std::path::Path;
+use crate::settings::{directory_flag, network_flag};
 
 /// Widest text, also on a wider terminal.
 const COLUMNS: usize = 80;
@@ -54,7 +54,7 @@ fn facts(demo: &Started) -> Vec<(&'static str, String)> {
     facts.extend(demo.bill.as_ref().map(|_| {
         (
             "sample",
-            "an invented shop since last month, with a disputed bill".to_owned(),
+            "an invented shop since last month, and its bill".to_owned(),
         )
     }));
     facts.push(match &demo.source {
@@ -125,32 +125,4 @@ fn with_events(demo: &Started) -> [Suggestion; 3] {
 pub fn own_name() -> String {
     let name = std::env::args().next().filter(|name| name.contains('/'));
     name.map_or_else(|| "e2l".to_owned(), shell_quote)
-}
-
-/// ` --network DIR`, where it is not the default.
-pub fn network_flag(directory: &Path) -> String {
-    directory_flag("--network", directory)
-}
-
-/// ` OPTION DIR`, where it is not the default.
-pub fn directory_flag(option: &str, directory: &Path) -> String {
-    if directory == Path::new(crate::settings::DEMO_DIR) {
-        return String::new();
-    }
-    format!(" {option} {}", shell_quote(directory))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_directory_with_a_blank_is_one_word_of_the_command() {
-        assert_eq!(network_flag(Path::new("my demo")), " --network 'my demo'");
-        assert_eq!(
-            directory_flag("--dir", Path::new("/srv/demo")),
-            " --dir /srv/demo"
-        );
-        assert_eq!(network_flag(Path::new(crate::settings::DEMO_DIR)), "");
-    }
 }

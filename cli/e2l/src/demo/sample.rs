@@ -4,6 +4,7 @@
 
 use crate::actor_process::run_as;
 use crate::commands::billing::biller;
+use crate::commands::statement::bill_html;
 use crate::console::verify_page;
 use crate::demo::watch::wait_for_all;
 use crate::error::{CliError, CliResult};
@@ -85,11 +86,7 @@ impl Sample<'_> {
         let steps: [(_, &[&str], _); 4] = [
             (ISSUER, &["tariff", "propose"], Some(file("sample.toml"))),
             (CUSTOMER, &["tariff", "agree", &tariff], None),
-            (
-                ISSUER,
-                &["statement", "issue", &tariff, "--month", &month, "--out"],
-                Some(file("bill.html")),
-            ),
+            (ISSUER, &["statement", "issue", &tariff, "--month", &month], None),
             (
                 CUSTOMER,
                 &[
@@ -111,6 +108,10 @@ impl Sample<'_> {
             self.run(actor, arguments, path).await?;
         }
         wait_for_all(session.client()).await?;
+        let name = STATEMENT
+            .parse()
+            .map_err(|why| CliError::usage(why, "report this as a defect"))?;
+        replace_file(&file("bill.html"), bill_html(session, &name).await?.as_bytes())?;
         let total = record(session)
             .await?
             .and_then(|record| Some(record.issued(1)?.0.total.clone()));

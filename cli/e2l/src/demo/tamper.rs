@@ -12,8 +12,10 @@ use e2l_client::wire::IncidentsRequest;
 use e2l_client::{ClientError, LedgerClient, Verifier, wire};
 use e2l_event::Event;
 use e2l_ledger::{Canonical, Digest, Envelope, Role, ValidationCode};
+use futures::TryStreamExt;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -25,8 +27,8 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 const EVERY: Duration = Duration::from_millis(20);
 /// Newest blocks left alone: the peer rests on them, and restores its whole ledger if they are damaged.
 const LEFT_ALONE: u64 = 2;
-/// Blocks looked at for an event to falsify.
-const LOOKED_AT: u64 = 200;
+/// The newest events among which one is chosen.
+const LOOKED_AT: u64 = 2000;
 /// What an event is turned into: as long, and something else.
 const LIES: [(&str, &str); 8] = [
     ("start", "pause"),
@@ -107,7 +109,7 @@ pub async fn run(args: &TamperArgs, global: &Global) -> CliResult<()> {
         }
         _ => {}
     }
-    let target = find_target(&verifier).await?;
+    let target = find_target(&session, &verifier).await?;
     wait_for_all(session.client()).await?;
     story.before(&target)?;
     let known = victim.incidents(IncidentsRequest::default()).await?;
@@ -133,11 +135,27 @@ fn only(client: &LedgerClient, actor: &str) -> CliResult<LedgerClient> {
     client.ok_or_else(|| CliError::usage(format!("actor `{actor}` has no peer"), "name one that has"))
 }
 
-/// The newest event that the peer does not rest on and that another word can replace.
-async fn find_target(verifier: &Verifier) -> CliResult<Target> {
-    let status = verifier.source().status().await?;
-    let newest = status.final_height.saturating_sub(LEFT_ALONE);
-    for height in (newest.saturating_sub(LOOKED_AT).max(1)..=newest).rev() {
+/// A recent event that the peer does not rest on and that another word can replace.
+async fn find_target(session: &Session, verifier: &Verifier) -> CliResult<Target> {
+    let newest = session.status().await?.final_height.saturating_sub(LEFT_ALONE);
+    // Most blocks of a quiet demo have only heartbeats.
+    let request = wire::EventsRequest {
+        filter: Some(wire::EventFilter {
+            r#type: "container".to_owned(),
+            ..wire::EventFilter::default()
+        }),
+        limit: LOOKED_AT,
+        newest: true,
+        ..wire::EventsRequest::default()
+    };
+    let replies: Vec<_> = session.events(request, false).await?.try_collect().await?;
+    let heights = BTreeSet::from_iter(
+        replies
+            .iter()
+            .flat_map(|reply| &reply.events)
+            .map(|event| event.height),
+    );
+    for height in heights.range(..=newest).rev().copied() {
         let (block, _) = verifier.block(height).await?;
         for outcome in block.outcomes().filter(|outcome| !outcome.refused) {
             let Envelope::Batch(batch) = outcome.envelope else {
@@ -397,11 +415,7 @@ impl Story {
         let took = incident.repaired_nano.saturating_sub(incident.found_nano) / 1_000_000;
         let lines = [
             format!("what    {}", incident.what),
-            format!("why     {}", incident.why),
-            format!(
-                "found   by a {}, {} records kept aside as evidence",
-                incident.found_by, incident.quarantined
-            ),
+            format!("kept    {} records, as evidence", incident.quarantined),
             format!(
                 "mended  {took} ms later, with the true block from {}'s peer",
                 incident.repaired_from
@@ -410,7 +424,7 @@ impl Story {
         self.step(
             5,
             Style::Good,
-            "The incident, as `e2l incidents` lists it",
+            "The peer has repaired itself; `e2l incidents` has the details",
             &lines,
         )
     }

@@ -147,11 +147,11 @@ pub struct Layout {
     terminal: Terminal,
 }
 
-/// The least width, up to `most`, at which different names still look different.
-fn distinct_width<'a>(cells: impl Iterator<Item = &'a Cell>, most: usize) -> usize {
+/// The least width, up to [`WIDEST`], at which different names still look different.
+fn distinct_width<'a>(cells: impl Iterator<Item = &'a Cell>) -> usize {
     let names: HashSet<&str> = cells.map(|cell| cell.text.as_str()).collect();
     let looks = |width: usize| HashSet::<_>::from_iter(names.iter().map(|name| fit_name(name, width))).len();
-    Vec::from_iter(0..most).partition_point(|width| looks(*width) < names.len())
+    Vec::from_iter(0..WIDEST).partition_point(|width| looks(*width) < names.len())
 }
 
 impl Layout {
@@ -176,9 +176,8 @@ impl Layout {
         };
         if let Some(width) = terminal.width.filter(|width| layout.total() > *width) {
             let names = (0..columns.len()).filter(|i| columns[*i].is_name);
-            let distinct = Vec::from_iter(
-                names.map(|i| (i, distinct_width(rows.iter().filter_map(|row| row.get(i)), width))),
-            );
+            let distinct =
+                Vec::from_iter(names.map(|i| (i, distinct_width(rows.iter().filter_map(|row| row.get(i))))));
             for least in [READABLE_NAME, SHORTEST_NAME] {
                 for (i, distinct) in &distinct {
                     layout.columns[*i].least = Some(least.max(*distinct));

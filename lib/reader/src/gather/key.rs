@@ -127,7 +127,7 @@ impl Filter {
     pub fn parse(text: &str) -> Result<Self, String> {
         let (key, value) = text
             .split_once('=')
-            .ok_or("write KEY=VALUE, such as service=web")?;
+            .ok_or("write KEY=VALUE, such as project=shop, service=web or container=NAME")?;
         if value.is_empty() {
             return Err("the value is empty".to_owned());
         }

@@ -10,11 +10,11 @@ mod round;
 mod watch;
 
 use super::contract::{SourceArgs, kept};
-use crate::demo::{DemoSource, StopSignal, network_flag, own_name};
+use crate::demo::{DemoSource, StopSignal, own_name};
 use crate::error::{CliError, CliResult};
 use crate::output::{Style, Terminal};
 use crate::say;
-use crate::settings::{Global, Surroundings};
+use crate::settings::{Global, Surroundings, network_flag};
 use e2l_chaincode_builder::SourceTree;
 use place::DevPlace;
 use report::Report;

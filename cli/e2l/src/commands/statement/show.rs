@@ -111,6 +111,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         Column::new("BILLED FROM (UTC)"),
         Column::new("FOR").right(),
         Column::new("PAUSED").right().optional(2),
+        Column::new("EXIT").right().optional(4),
         Column::new("LIMITS").shrink(8),
         Column::new("QUANTITY").right(),
         Column::new("COLLECTOR").names().optional(1),
@@ -160,6 +161,10 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             started.into(),
             billed.into(),
             paused.into(),
+            part.exit_code()
+                .map(|code| code.to_string())
+                .unwrap_or_default()
+                .into(),
             limits_shown.into(),
             format!("{mark}{}", shortened(&part.quantity(), DECIMALS)).into(),
             Cell::new(&part.recorder, Style::Dim),

@@ -17,17 +17,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// Verifies a statement against a genesis, and prints the verdict. `html` is the bill that has carried the file, if one has.
-/// `customer` is the session of the caller, if that is who pays.
+/// `caller` is the session of the user, if it has named a network or a profile.
 ///
 /// # Errors
 /// The statement is false (exit 1), or nobody but its issuer vouches for it (exit 3).
 pub fn verify_statement(
     (file, html): (&StatementFile, Option<&str>),
     anchor: Anchor,
-    (checkpoint, customer): (Option<&Path>, Option<&Session>),
+    (checkpoint, caller): (Option<&Path>, Option<&Session>),
     format: Format,
 ) -> CliResult<()> {
     let (anchor, statement) = (Arc::new(anchor), &file.statement);
+    let customer = caller.filter(|session| session.actor() == statement.customer);
     // Reading a checkpoint teaches the anchor who may sign at each height.
     let checkpoint = checkpoint
         .map(|path| checkpoint_file::require(path, &anchor))
@@ -57,20 +58,31 @@ pub fn verify_statement(
             "one actor can make up such a ledger alone: ask for a network in which you or a third actor run a peer",
         ));
     }
+    let mut reservations = verified.reservations(statement);
+    if let Some(caller) = caller.map(Session::actor).filter(|actor| {
+        ![&statement.issuer, &statement.customer]
+            .iter()
+            .any(|party| party == actor)
+    }) {
+        reservations.push(format!(
+            "NOT FOR YOU: {} has agreed to its tariff, and not {caller}",
+            statement.customer
+        ));
+    }
     let mut out = std::io::stdout().lock();
     if format != Format::Table {
         let said = |said: &e2l_billing::Said| json!({ "by": said.by.to_string(), "height": said.height });
         let verdict = json!({
-            "valid": true, "kind": "statement", "statement": statement, "issued": verified.issued.as_ref().map(said),
+            "valid": true, "reservations": reservations, "kind": "statement", "statement": statement, "issued": verified.issued.as_ref().map(said),
             "height": verified.block.height, "signed_by": verified.signed_by, "is_own_agreement": customer.is_some(),
             "agreed": Vec::from_iter(verified.agreements.iter().map(|(agreement, _)| said(agreement))),
             "differences": verified.comparison.as_ref().map(|found| objects(&found.differences, &statement.currency)),
         });
         return Ok(writeln!(out, "{}", sanitise_json(&verdict.to_string()))?);
     }
-    let verdict = match statement.contradictions.is_empty() {
-        true => format!("valid: {}", statement.proven_in_words()),
-        false => "valid, but CONTRADICTED: a witness has recorded some containers otherwise".to_owned(),
+    let verdict = match reservations.is_empty() {
+        true => format!("valid: {}", Verified::VALID),
+        false => format!("valid, but {}", sanitise(&reservations.join("; and "))),
     };
     let verdict = Terminal::stdout().wrap(&verdict, "       ");
     writeln!(out, "{verdict}\n\n{}", text(statement, Terminal::stdout()))?;
