@@ -121,7 +121,8 @@ class Page:
 
     def fits(self, what):
         width, needed = self.browser.execute_script("return [document.documentElement.clientWidth, document.documentElement.scrollWidth]")
-        assert needed <= width, f"{what} needs {needed} pixels of {width}"
+        beyond = "return [...document.querySelectorAll('main *')].find((it) => it.getBoundingClientRect().right > arguments[0] && !it.closest('.scroll'))?.outerHTML"
+        assert needed <= width, f"{what} needs {needed} pixels of {width}: {self.browser.execute_script(beyond, width)}"
 
     def check(self, name):
         self.verified(name)

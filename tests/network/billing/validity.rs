@@ -197,7 +197,7 @@ fn a_raised_limit_is_shown() {
     expect(
         &mut network.e2l_command("provider", &["statement", "issue"]),
         0,
-        "line 1: the limit of 1 container has changed",
+        "Line 1: the limit of 1 container has changed",
     );
     let runs = ["statement", "show", "provider/shop/1", "--line", "1"];
     expect(
