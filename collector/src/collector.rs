@@ -351,7 +351,9 @@ impl Collector {
             stats: self.stats.clone(),
             pace: Pace::new(
                 Duration::from_millis(self.options.batch.linger_ms),
-                self.options.batch.gather(watches_engine),
+                self.options
+                    .batch
+                    .gather(watches_engine || self.options.source == SourceSpec::Synthetic),
             ),
             unsynced: None,
             full: None,

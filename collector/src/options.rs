@@ -130,12 +130,12 @@ pub struct BatchOptions {
     /// milliseconds.
     pub linger_ms: u64,
     /// Least time between two batches that are not full, milliseconds, at most 10,000; what is taken meanwhile is synced with
-    /// the next, or after 150. Without it: 150 for engines, 0 for other sources.
+    /// the next, or after 150. Without it: 500, and 0 for a replay.
     pub gather_ms: Option<u64>,
 }
 
-/// For an engine's events: at 100 a second fifteen share a sync, a signature and a round trip.
-const GATHER_MS: u64 = 150;
+/// The leader gathers as long again, so an event waits for a second at most.
+const GATHER_MS: u64 = 500;
 /// And longest that they wait for each other where they are read.
 const GATHER_READ: Duration = Duration::from_millis(50);
 /// Largest `gather_ms`.
@@ -145,9 +145,9 @@ const MAX_GATHER_MS: u64 = 10_000;
 const MAX_WINDOW: usize = 32;
 
 impl BatchOptions {
-    /// Least time between two batches that are not full.
-    pub fn gather(&self, of_engine: bool) -> Duration {
-        let usual = if of_engine { GATHER_MS } else { 0 };
+    /// Least time between two batches that are not full. A source `is_live` if its events come as they happen.
+    pub fn gather(&self, is_live: bool) -> Duration {
+        let usual = if is_live { GATHER_MS } else { 0 };
         Duration::from_millis(self.gather_ms.unwrap_or(usual))
     }
 

@@ -190,10 +190,7 @@ impl Pipeline {
             };
             let gathers = few && self.full_disk.is_none() && self.gathers();
             // While the disk is full the source's events wait in its memory.
-            let takes = open
-                && self.full_disk.is_none()
-                && !gathers
-                && !(self.options.waits && (self.backlog_is_full() || self.is_over_bound()));
+            let takes = open && self.full_disk.is_none() && !gathers && !self.holds_source_back();
             tokio::select! {
                 count = self.events.recv_many(&mut taken, ROUND), if takes => open = count > 0,
                 progress = self.progress.recv() => match progress {
@@ -213,9 +210,14 @@ impl Pipeline {
         }
     }
 
+    /// Whether a source that can wait must do so now.
+    fn holds_source_back(&self) -> bool {
+        self.options.waits && (self.backlog_is_full() || self.is_over_bound())
+    }
+
     /// What came while a batch gathered belongs to it, and to the sync that is due before.
     fn take_what_waits(&mut self, taken: &mut Vec<Given>) {
-        if self.pace.gather.is_zero() || self.gathers() {
+        if self.pace.gather.is_zero() || self.gathers() || self.holds_source_back() {
             return;
         }
         while taken.len() < ROUND

@@ -130,7 +130,44 @@ fn one_load_in_closed_and_one_in_open_loop() {
         let report: Value = serde_json::from_slice(&output.stdout).unwrap();
         assert_eq!(report["events"], events, "{what}");
         check(&report, what);
+        assert!(
+            report["events_per_block"].as_f64() > Some(20.0),
+            "{what}: events are gathered"
+        );
         check_svg(&directory.path().join("chart.svg"));
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn the_plan_of_a_disk_is_within_a_quarter_of_what_is_measured() {
+    const SECONDS: u32 = 60;
+    /// As the plan assumes.
+    const EVENTS_PER_RUN: u32 = 6;
+    let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(|failed| failed.into_inner());
+    let directory = tempfile::tempdir().unwrap();
+    let json = |output: Output| -> Value { serde_json::from_slice(&output.stdout).unwrap() };
+    for (hosts, rate) in [(3, 24), (12, 12), (3, 600)] {
+        let containers = rate * SECONDS / EVENTS_PER_RUN;
+        let load =
+            format!("--collectors {hosts} --rate {rate} --duration {SECONDS} --containers {containers}");
+        let report = json(bench(&Vec::from_iter(load.split(' ')), directory.path()));
+        let measured = report["compacted_bytes_per_event"].as_f64().unwrap() * f64::from(rate * 86_400);
+        let plan = format!(
+            "storage plan -o json --hosts {hosts} --runs-per-day {}",
+            rate * 86_400 / EVENTS_PER_RUN
+        );
+        let plan = json(
+            Command::new(binary("e2l"))
+                .args(plan.split(' '))
+                .output()
+                .unwrap(),
+        );
+        let ratio = plan["ledger_bytes_per_day"].as_f64().unwrap() / measured;
+        assert!(
+            (0.75..=1.25).contains(&ratio),
+            "{load}: the plan is {ratio} times what is measured"
+        );
     }
 }
 
@@ -192,6 +229,10 @@ fn the_suite_writes_a_report_of_every_row() {
     for row in [
         "saturated throughput",
         "latency at 200/s",
+        "CPU per event at 20/s",
+        "against saturation",
+        "idle peer: CPU",
+        "containers: most memory",
         "overload",
         "leader killed",
         "getHistory p99",

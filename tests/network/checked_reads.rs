@@ -113,7 +113,7 @@ fn what_no_checksum_protects_is_checked_by_the_read_that_needs_it() {
     let batches = runtime.block_on(fill(&members));
     network.stop_peer("user");
     network.configure_peer("user", |settings| {
-        format!("{settings}\n[scrub]\nblocks_per_second = 0\n")
+        format!("{settings}\n[scrub]\ncpu_percent = 0\n")
     });
     let home = network.root().join("actors/user/peer");
     let intruder = Intruder::open(&home.join("data/ledger")).unwrap();
@@ -245,9 +245,9 @@ fn it_is_said_soon_that_a_transaction_is_not_there_and_never_of_one_that_is() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let batches = runtime.block_on(fill(&members));
     network.stop_peer("user");
-    // It takes the background check as many seconds to be everywhere as there are blocks, and more.
+    // The scrubber takes days for one pass.
     network.configure_peer("user", |settings| {
-        format!("{settings}\n[scrub]\nblocks_per_second = 1\n")
+        format!("{settings}\n[scrub]\ncpu_percent = 0.000001\n")
     });
     let hidden = batches[3].header.transaction_id(0);
     let intruder = Intruder::open(&network.root().join("actors/user/peer/data/ledger")).unwrap();

@@ -67,7 +67,7 @@ fn tamper(intruder: &Intruder) -> Vec<u64> {
 #[test]
 fn what_an_intruder_edited_is_not_shown_and_is_repaired() {
     // The background check is everywhere again soon.
-    let mut network = Network::start_with(1, "[scrub]\nrest_seconds = 1");
+    let mut network = Network::start_with(1, "[scrub]\ncpu_percent = 20\nrest_seconds = 1");
     let members = Members::of(&network).unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     runtime.block_on(async {

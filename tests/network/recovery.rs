@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 const VICTIM: &str = "user";
 /// The background check is everywhere again soon.
-const RESTLESS: &str = "[scrub]\nrest_seconds = 1\n";
+const RESTLESS: &str = "[scrub]\ncpu_percent = 20\nrest_seconds = 1\n";
 
 struct Stage {
     network: Network,

@@ -29,7 +29,7 @@ struct Stage {
 impl Stage {
     fn set() -> Self {
         // The background check is everywhere again soon.
-        let network = Network::start_with(1, "[scrub]\nrest_seconds = 1");
+        let network = Network::start_with(1, "[scrub]\ncpu_percent = 20\nrest_seconds = 1");
         let collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
         let mut stage = Self {
             network,

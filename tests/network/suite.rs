@@ -36,6 +36,7 @@ mod refusals;
 mod resume;
 mod rotation;
 mod running;
+mod storage;
 mod subjects;
 mod swarm;
 mod throttling;

@@ -1,8 +1,10 @@
 // Blocks and transactions, who takes part, what is proposed, and what went wrong.
 import { blockLink, command, containerLink, count, facts, h, heading, link, name, note, quote, table, transactionLink } from "./draw.js";
+import { viewer } from "./key.js";
 import { panel } from "./panel.js";
 import { collectors, peers } from "./peers.js";
 import { ask, told } from "./reader.js";
+import { storage } from "./storage.js";
 import { stamp, zone } from "./time.js";
 
 const BLOCKS_SHOWN = 10;
@@ -93,6 +95,11 @@ async function loadEvidence(options) {
   return { answer, verified: answer.length > 0 && verified };
 }
 
+async function loadStorage() {
+  const [status, known] = await Promise.all([told("status"), viewer]);
+  return { ...status, answer: { all: status.answer, actor: known?.actor } };
+}
+
 export function render({ path: [, part, id], signal }) {
   const card = (title, question, draw, live) => panel(title, { signal, draw, live, load: (options) => ask(question, options) });
   if (part === "tx") return [heading("Transaction"), card("Receipt", { ask: "transaction", id }, transaction)];
@@ -107,6 +114,7 @@ export function render({ path: [, part, id], signal }) {
       panel("Peers", { signal, live: true, load: () => told("status"), draw: peers }),
       panel("Collectors", { signal, live: true, load: () => told("collectors"), draw: collectors })),
     card("Newest blocks", { ask: "blocks", count: BLOCKS_SHOWN }, blocks, true),
+    panel("Storage", { signal, live: true, load: loadStorage, draw: ({ all, actor }) => storage(all, actor) }),
     card("Network", { ask: "network" }, network, true),
     h("div", { class: "grid" },
       panel("Incidents", { signal, live: true, load: () => told("incidents"), draw: incidents }),

@@ -16,6 +16,7 @@ use crate::commands::peer::PeerCommand;
 use crate::commands::proposal::ProposalCommand;
 use crate::commands::receipt::ReceiptArgs;
 use crate::commands::statement::{ReconcileArgs, StatementCommand};
+use crate::commands::storage::StorageArgs;
 use crate::commands::tariff::TariffCommand;
 use crate::commands::token::TokenCommand;
 use crate::commands::usage::UsageArgs;
@@ -85,6 +86,8 @@ pub enum Command {
     Evidence(EvidenceArgs),
     /// See which collectors there are, when each was heard last, and how it is
     Collectors,
+    /// See what the ledger takes on disk and when the disk is full, or plan a disk
+    Storage(StorageArgs),
     /// See what damage a peer has found in its own database, and from whom it repaired it
     Incidents(IncidentsArgs),
     /// See how peers are, back one up, have actors join and leave

@@ -6,7 +6,7 @@ use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::network::NetworkCommand;
 use crate::commands::{
     audit, bench, cert, chaincode, collectors, console, doctor, events, evidence, export, history, incidents,
-    network, peer, proposal, receipt, shell, statement, tariff, token, usage, verify,
+    network, peer, proposal, receipt, shell, statement, storage, tariff, token, usage, verify,
 };
 use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
@@ -165,6 +165,12 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
             with_session(settings()?, Role::Client, async |s| evidence::run(s, args).await)
         }
         Command::Collectors => with_session(settings()?, Role::Client, async |s| collectors::run(s).await),
+        Command::Storage(args) => match &args.command {
+            Some(storage::StorageCommand::Plan(plan)) => {
+                storage::plan::run(plan, cli.global.format(&around)?)
+            }
+            None => with_session(settings()?, Role::Client, async |s| storage::run(s).await),
+        },
         Command::Incidents(args) => {
             with_session(settings()?, Role::Client, async |s| incidents::run(s, args).await)
         }

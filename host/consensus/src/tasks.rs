@@ -11,8 +11,8 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
-/// How often it is looked whether the log is too large.
-const LOG_CHECK: Duration = Duration::from_millis(250);
+/// Least time between two purges of the log for its size.
+const PURGE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A proposal on its way to Raft, and who waits for it.
 pub(crate) struct Proposed {
@@ -22,10 +22,8 @@ pub(crate) struct Proposed {
 
 /// Has the log purged when it is large in bytes, whatever the number of its entries: blocks are the archive.
 pub(crate) async fn bound_log(raft: Raft<TypeConfig>, recent: Arc<Mutex<RecentEntries>>) {
-    let mut ticks = tokio::time::interval(LOG_CHECK);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
+    let mut metrics = raft.data_metrics();
+    while metrics.changed().await.is_ok() {
         let excess = recent.lock().excess();
         let Some(last) = excess else { continue };
         // Only what a snapshot covers is purged, and a snapshot points to a final height.
@@ -33,6 +31,7 @@ pub(crate) async fn bound_log(raft: Raft<TypeConfig>, recent: Arc<Mutex<RecentEn
         if trigger.snapshot().await.is_err() || trigger.purge_log(last).await.is_err() {
             return;
         }
+        tokio::time::sleep(PURGE_INTERVAL).await;
     }
 }
 

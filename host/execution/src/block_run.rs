@@ -6,7 +6,7 @@ use crate::error::ExecutionError;
 use crate::governance::{Called, Governance};
 use crate::host::CallHost;
 use crate::output_shares::OutputShares;
-use crate::overlay::{Caches, MapChange, Overlay, SharedArgument, Writes};
+use crate::overlay::{Caches, Overlay, SharedArgument, Writes};
 use crate::signatures::SignatureCache;
 use crate::write_shares::WriteShares;
 use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE, Written};
@@ -172,10 +172,6 @@ impl<'a> BlockRun<'a> {
     /// The member of `actor` that has last signed with this key.
     pub(crate) fn holder(&mut self, key: &Digest, actor: &str) -> Result<Option<Member>, ExecutionError> {
         let name = StateKey::holder(key, actor);
-        // Most actors do not hold a given key, and `has` reads nothing from disk.
-        if !self.overlay().has(&name) {
-            return Ok(None);
-        }
         let Some(Ok(digest)) = self.overlay().get(&name)?.map(<[u8; 32]>::try_from) else {
             return Ok(None);
         };
@@ -531,12 +527,13 @@ impl<'a> BlockRun<'a> {
         Ok(Some(Outcome::Failed { kind, fuel, detail }))
     }
 
-    /// What the block writes and changes in the state map, the caches for the next block, and its results.
-    pub(crate) fn finish(self) -> (Writes, Vec<MapChange>, Caches, Vec<TransactionResult>) {
-        let finished = self.overlay.map(|overlay| overlay.finish());
-        let (writes, changes, caches) =
-            finished.unwrap_or_else(|| unreachable!("a session gives the overlay back or the block fails"));
-        (writes, changes, caches, self.results)
+    /// What the block writes, the caches for the next block, and its results.
+    pub(crate) fn finish(self) -> Result<(Writes, Caches, Vec<TransactionResult>), ExecutionError> {
+        let overlay = self.overlay;
+        let overlay =
+            overlay.unwrap_or_else(|| unreachable!("a session gives the overlay back or the block fails"));
+        let (writes, caches) = overlay.finish()?;
+        Ok((writes, caches, self.results))
     }
 }
 

@@ -6,15 +6,13 @@ use crate::error::ExecutionError;
 use crate::overlay::{Caches, Overlay, Writes};
 use crate::query::QueryRunner;
 use crate::signatures::SignatureCache;
-use crate::state_history::StateHistory;
 use e2l_ledger::governance::{Preparations, ProposalIndex, ProposalRecord};
-use e2l_ledger::proof::MapProof;
 use e2l_ledger::{
-    Block, Canonical, ChaincodeDefinition, Digest, Domain, Header, InForce, InspectedProposal, NetworkConfig,
-    PackedCalls, StateKey, StateMap, transactions_root,
+    Block, Canonical, ChaincodeDefinition, Digest, Header, InForce, InspectedProposal, NetworkConfig,
+    PackedCalls, StateKey, transactions_root,
 };
 use e2l_runtime::Runtime;
-use e2l_store::{LedgerStore, View};
+use e2l_store::{BlockWrite, View};
 use std::sync::Arc;
 
 /// What came of a proposal.
@@ -29,121 +27,44 @@ pub struct Execution {
     pub next_config: Option<InForce>,
 }
 
-/// Executes proposals. Holds the state map, which is rebuilt from the store at start and compared with the
-/// last header.
+impl Execution {
+    /// What the store must write. It leaves the block and the next configuration here.
+    pub fn take_write(&mut self) -> BlockWrite<'_> {
+        let Writes { state, map, logs } = std::mem::take(&mut self.writes);
+        BlockWrite {
+            block: &self.block,
+            state,
+            map,
+            logs,
+            packed: std::mem::take(&mut self.packed),
+        }
+    }
+}
+
+/// Executes proposals. It holds only caches: compiled contracts, and parts of the newest state.
 pub struct Executor {
     chaincodes: Chaincodes,
     signatures: Arc<SignatureCache>,
-    state: StateHistory,
     caches: Caches,
 }
 
 impl Executor {
-    /// Reads the whole state, and refuses one that does not hash to the last header's root.
-    ///
-    /// # Errors
-    /// The store cannot be read, or its state is not the endorsed one.
+    /// Begins with empty caches.
     pub fn new(
-        store: &LedgerStore,
         runtime: Arc<Runtime>,
         components: Arc<dyn Components>,
         signatures: Arc<SignatureCache>,
-    ) -> Result<Self, ExecutionError> {
-        let tip = store.tip()?;
-        let mut leaves = Vec::new();
-        store.for_each_state(|key, value| leaves.push((key.hash(), Some(Domain::Value.hash(value)))))?;
-        let mut map = StateMap::default();
-        let found = map.update(leaves);
-        if found != tip.header.state_root {
-            return Err(ExecutionError::StateRoot {
-                height: tip.height,
-                expected: tip.header.state_root,
-                found,
-            });
-        }
-        Ok(Self {
+    ) -> Self {
+        Self {
             chaincodes: Chaincodes::new(runtime, components),
             signatures,
-            state: StateHistory::new(map, tip.height),
             caches: Caches::default(),
-        })
+        }
     }
 
     /// A runner of queries that uses the contracts which this executor compiles, now and later.
     pub fn query_runner(&self) -> QueryRunner {
         QueryRunner::of(self.chaincodes.share())
-    }
-
-    /// Proof of what the state holds under a key as of the newest block.
-    pub fn prove(&self, key: &StateKey) -> MapProof {
-        self.state.prove(&key.hash())
-    }
-
-    /// Compares what was read as of a height with what was executed: state keys with the digests of their values,
-    /// `None` where nothing was found.
-    ///
-    /// # Errors
-    /// A value is not the one that was executed; the height is not remembered.
-    pub fn check_values<'a>(
-        &self,
-        height: u64,
-        values: impl IntoIterator<Item = (&'a StateKey, &'a Option<Digest>)>,
-    ) -> Result<(), ExecutionError> {
-        for (key, seen) in values {
-            let held = self.state.get(height, &key.hash());
-            if held.ok_or(ExecutionError::StateForgotten { height })? != *seen {
-                return Err(altered(key));
-            }
-        }
-        Ok(())
-    }
-
-    /// Checks that keys were there as of a height.
-    ///
-    /// # Errors
-    /// One was not; the height is not remembered.
-    pub fn check_keys(&self, height: u64, keys: &[StateKey]) -> Result<(), ExecutionError> {
-        for key in keys {
-            let held = self.state.get(height, &key.hash());
-            if held.ok_or(ExecutionError::StateForgotten { height })?.is_none() {
-                return Err(altered(key));
-            }
-        }
-        Ok(())
-    }
-
-    /// How many keys there were as of a height.
-    ///
-    /// # Errors
-    /// The height is not remembered.
-    pub fn keys_at(&self, height: u64) -> Result<usize, ExecutionError> {
-        self.state
-            .keys(height)
-            .ok_or(ExecutionError::StateForgotten { height })
-    }
-
-    /// Number of keys that the state has as of the newest block.
-    pub fn state_keys(&self) -> usize {
-        self.state.len()
-    }
-
-    /// Compares the state after `after`, at most `limit` keys of it, with the map; returns the last key looked at,
-    /// `None` at the end.
-    ///
-    /// # Errors
-    /// A value is not the one that was executed; the store cannot be read.
-    pub fn check_state(
-        &self,
-        view: &View,
-        after: Option<&StateKey>,
-        limit: usize,
-    ) -> Result<Option<StateKey>, ExecutionError> {
-        let pairs = view.next_state(after, limit)?;
-        let height = view.height();
-        for (key, value) in &pairs {
-            self.check_values(height, [(key, &Some(Domain::Value.hash(value)))])?;
-        }
-        Ok(pairs.into_iter().last().map(|(key, _)| key))
     }
 
     /// Compiles every active chaincode, and those that are being prepared, so that a peer that lacks one says so when it starts;
@@ -199,12 +120,7 @@ impl Executor {
             config,
             previous,
             &proposal.header,
-            Overlay::new(
-                base,
-                self.state.newest(),
-                std::mem::take(&mut self.caches),
-                label_keys(config),
-            ),
+            Overlay::new(base, std::mem::take(&mut self.caches), label_keys(config)),
         );
         run.append_header(previous)?;
         run.register_certificates(&proposal.certificates)?;
@@ -212,7 +128,7 @@ impl Executor {
             true => Some(run.resume(&proposal)?),
             false => run.proposal(&proposal, &inspections)?,
         };
-        let (writes, changes, caches, results) = run.finish();
+        let (writes, caches, results) = run.finish()?;
         let config_root = config.root();
         let next_config_root = next_config.as_ref().map_or(config_root, |next| next.root());
         if let Some(next) = &next_config {
@@ -225,7 +141,6 @@ impl Executor {
         {
             self.caches = caches;
         }
-        let state_root = self.state.update(proposal.header.height, changes);
         let header = Header {
             network: previous.network,
             height: proposal.header.height,
@@ -233,7 +148,7 @@ impl Executor {
             proposal: proposal.header.digest(),
             transactions_root: transactions_root(&proposal.envelopes, &results),
             transactions: u32::try_from(results.len()).unwrap_or(u32::MAX),
-            state_root,
+            state_root: writes.map.root,
             config_root,
             next_config_root,
             time_nano: proposal.header.time_nano,
@@ -264,10 +179,4 @@ fn definitions(view: &View, proposal: &Digest) -> Result<Vec<ChaincodeDefinition
     };
     let record = ProposalRecord::decode(&record)?;
     Ok(record.proposal.definitions().cloned().collect())
-}
-
-fn altered(key: &StateKey) -> ExecutionError {
-    ExecutionError::StateValue {
-        key: String::from_utf8_lossy(key.as_bytes()).into_owned(),
-    }
 }

@@ -3,7 +3,7 @@
 use crate::error::ExecutionError;
 use crate::overlay::Overlay;
 use e2l_ledger::governance::{GovernanceProposal, authorities_digest};
-use e2l_ledger::{Member, NetworkConfig, PeerConfig, PublicKey, StateKey};
+use e2l_ledger::{Member, NetworkConfig, PeerConfig, StateKey};
 
 /// The state's records of those who are in `before` and not in `next`.
 pub(crate) fn records(before: &NetworkConfig, next: &NetworkConfig) -> Vec<(StateKey, Vec<u8>)> {
@@ -46,21 +46,24 @@ pub(crate) fn name_conflict(
         }
     }
     // Two replacements in one proposal can lead back to the present name.
-    let is_used = |peer: &Member| before.peer_of(peer).is_some() || overlay.has(&StateKey::former_peer(peer));
-    if let Some((member, _)) = peers_only_in(next, before).find(|(member, _)| is_used(member)) {
-        return Ok(Some(format!(
-            "an earlier peer was named {member}: choose another name"
-        )));
+    for (member, _) in peers_only_in(next, before) {
+        if before.peer_of(&member).is_some() || overlay.has(&StateKey::former_peer(&member))? {
+            return Ok(Some(format!(
+                "an earlier peer was named {member}: choose another name"
+            )));
+        }
     }
-    let is_known = |key: &PublicKey| {
+    for (member, PeerConfig { signing_key, .. }) in peers_only_in(next, before) {
         let mut peers = before.actors.iter().filter_map(|actor| actor.peer.as_ref());
-        peers.any(|peer| peer.signing_key == *key) || overlay.has(&StateKey::former_signing_key(key))
-    };
-    let reused = peers_only_in(next, before).find(|(_, peer)| is_known(&peer.signing_key));
-    Ok(
-        reused
-            .map(|(member, _)| format!("an earlier peer had the signing key of {member}: create a new key")),
-    )
+        if peers.any(|peer| peer.signing_key == *signing_key)
+            || overlay.has(&StateKey::former_signing_key(signing_key))?
+        {
+            return Ok(Some(format!(
+                "an earlier peer had the signing key of {member}: create a new key"
+            )));
+        }
+    }
+    Ok(None)
 }
 
 /// The peers of `config` whose Raft ids `other` lacks.

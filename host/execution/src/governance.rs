@@ -391,16 +391,16 @@ impl Governance<'_> {
                 return refused(code_of(&error), error.for_the_ledger());
             }
             let key = StateKey::component(&digest);
-            if !self.overlay.has(&key) {
+            if !self.overlay.has(&key)? {
                 self.put(key, bytes.clone());
             }
             brought.push((digest, bytes));
         }
         // The others are not read: a call is charged for its own bytes only. They are compiled when they come into force.
-        if let Some(digest) = wanted
-            .iter()
-            .find(|digest| !self.overlay.has(&StateKey::component(digest)))
-        {
+        for digest in &wanted {
+            if self.overlay.has(&StateKey::component(digest))? {
+                continue;
+            }
             return refused(
                 ValidationCode::BadPayload,
                 format!("it deploys component {digest}, which neither comes with it nor is on the ledger"),

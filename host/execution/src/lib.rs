@@ -10,7 +10,6 @@ mod error;
 mod executor;
 mod former_members;
 mod governance;
-mod head_cache;
 mod host;
 mod key_space;
 mod output_shares;
@@ -23,7 +22,7 @@ mod quota_reset;
 mod scan_index;
 mod shares;
 mod signatures;
-mod state_history;
+mod state_cache;
 mod trial;
 mod write_shares;
 

@@ -5,16 +5,22 @@ mod value;
 
 pub use value::{SharedArgument, Value};
 
-use crate::head_cache::HeadCache;
 use crate::scan_index::ScanIndex;
+use crate::state_cache::state_cache;
 use e2l_ledger::governance::Written;
 use e2l_ledger::{
-    Canonical, Digest, Domain, LogEntry, LogHead, NetworkConfig, Provenance, StateKey, StateMap,
+    Canonical, Digest, Domain, LogEntry, LogHead, MapChange, MapUpdate, MerkleMap, NetworkConfig, Provenance,
+    StateKey,
 };
 use e2l_store::{LogItem, LogNode, LogRun, StoreError, View};
+use lru::LruCache;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
+
+/// Most bytes of a cached value, with its key.
+const MAX_CACHED: usize = 512;
 
 /// A value appended within the block, before the store knows it.
 struct Appended {
@@ -44,21 +50,31 @@ impl BlockLog {
 }
 
 /// What one block hands on to the next. It only saves time: results are the same with empty caches.
-#[derive(Default)]
 pub struct Caches {
-    /// Heads of logs as of the newest finished block.
-    heads: HeadCache,
+    /// Heads of logs as of the newest finished block, each with the hash of its key.
+    heads: LruCache<StateKey, (Digest, LogHead)>,
+    /// Small values as of the newest finished block.
+    values: RefCell<LruCache<StateKey, Vec<u8>>>,
     /// Follows every write, also those of the current call.
     keys: ScanIndex,
     /// Value digests of all configurations after the genesis's. `None` until a change needs them.
     configs: Option<HashSet<Digest>>,
 }
 
+impl Default for Caches {
+    fn default() -> Self {
+        Self {
+            heads: state_cache(),
+            values: RefCell::new(state_cache()),
+            keys: ScanIndex::default(),
+            configs: None,
+        }
+    }
+}
+
 /// The state of a block in execution.
 pub struct Overlay {
     base: Arc<View>,
-    /// The state map as of the base. It is in memory, so a key that does not exist costs no search through the database's files.
-    map: Arc<StateMap>,
     caches: Caches,
     /// What the actors have agreed on for the block: keys of the labels by which containers are to be found.
     pub label_keys: Arc<[String]>,
@@ -67,6 +83,8 @@ pub struct Overlay {
     places: HashMap<StateKey, usize, lru::DefaultHasher>,
     logs: Vec<BlockLog>,
     call: CallWrites,
+    /// Keys whose writes were dropped, and which the scan index has not looked up again yet.
+    dropped: Vec<StateKey>,
     savepoint: Option<savepoint::Savepoint>,
 }
 
@@ -85,29 +103,29 @@ struct PendingAppend {
     digest: Digest,
 }
 
-/// A changed key's hash, and the digest of its new value, if it has one.
-pub type MapChange = (Digest, Option<Digest>);
-
 /// What a block writes in all.
+#[derive(Default)]
 pub struct Writes {
     /// New values of state keys, log heads among them; `None` removes.
     pub state: Vec<(StateKey, Option<Vec<u8>>)>,
+    /// What that makes of the state's Merkle map.
+    pub map: MapUpdate,
     /// What was appended to each log.
     pub logs: Vec<LogRun>,
 }
 
 impl Overlay {
     /// Nothing written yet. `caches` must be empty, or come from the block that made `base`.
-    pub fn new(base: Arc<View>, map: Arc<StateMap>, caches: Caches, label_keys: Arc<[String]>) -> Self {
+    pub fn new(base: Arc<View>, caches: Caches, label_keys: Arc<[String]>) -> Self {
         Self {
             base,
-            map,
             caches,
             label_keys,
             written: BTreeMap::new(),
             places: HashMap::default(),
             logs: Vec::new(),
             call: CallWrites::default(),
+            dropped: Vec::new(),
             savepoint: None,
         }
     }
@@ -120,17 +138,28 @@ impl Overlay {
         if let Some(value) = self.call.written.get(key).or_else(|| self.written.get(key)) {
             return Ok(value.clone());
         }
-        match self.map.get(&key.hash()) {
-            Some(_) => self.base.get(key),
-            None => Ok(None),
+        let mut cached = self.caches.values.borrow_mut();
+        if let Some(value) = cached.get(key) {
+            return Ok(Some(value.clone()));
         }
+        let value = self.base.get(key)?;
+        if let Some(value) = value
+            .as_ref()
+            .filter(|value| key.as_bytes().len() + value.len() <= MAX_CACHED)
+        {
+            cached.put(key.clone(), value.clone());
+        }
+        Ok(value)
     }
 
-    /// Whether a key has a value, as the current call sees it. Nothing is read from the store.
-    pub fn has(&self, key: &StateKey) -> bool {
+    /// Whether a key has a value, as the current call sees it. The value is not read.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn has(&self, key: &StateKey) -> Result<bool, StoreError> {
         match self.call.written.get(key).or_else(|| self.written.get(key)) {
-            Some(value) => value.is_some(),
-            None => self.map.get(&key.hash()).is_some(),
+            Some(value) => Ok(value.is_some()),
+            None => Ok(self.base.digest(&key.hash())?.is_some()),
         }
     }
 
@@ -163,7 +192,10 @@ impl Overlay {
                 let keys = self
                     .base
                     .keys(&StateKey::config_from(0), &StateKey::configs_end())?;
-                keys.iter().filter_map(|key| self.map.get(&key.hash())).collect()
+                let digests = keys
+                    .iter()
+                    .filter_map(|key| self.base.digest(&key.hash()).transpose());
+                digests.collect::<Result<_, _>>()?
             }
         };
         Ok(self.caches.configs.insert(configs))
@@ -196,6 +228,7 @@ impl Overlay {
     /// # Errors
     /// The store cannot be read.
     pub fn index(&mut self, range: &Range<StateKey>) -> Result<(), StoreError> {
+        self.index_dropped()?;
         let index = &mut self.caches.keys;
         if range.is_empty() || index.covers(range) {
             return Ok(());
@@ -205,6 +238,15 @@ impl Overlay {
             for (key, value) in layer.range(&range.start..&range.end) {
                 index.update(key, value.is_some());
             }
+        }
+        Ok(())
+    }
+
+    /// Takes the dropped writes out of the scan index.
+    fn index_dropped(&mut self) -> Result<(), StoreError> {
+        for key in std::mem::take(&mut self.dropped) {
+            let exists = self.has(&key)?;
+            self.caches.keys.update(&key, exists);
         }
         Ok(())
     }
@@ -251,12 +293,10 @@ impl Overlay {
         if let Some(place) = self.places.get(&key) {
             return Ok(*place);
         }
-        let (hash, head) = match self.caches.heads.get(&key) {
-            Some(known) => known,
-            None => match key.hash() {
-                hash if self.map.get(&hash).is_some() => (hash, self.base.log_head(&key)?),
-                hash => (hash, LogHead::default()),
-            },
+        // The block's `put` marks it as used.
+        let (hash, head) = match self.caches.heads.peek(&key) {
+            Some(known) => known.clone(),
+            None => (key.hash(), self.base.log_head(&key)?),
         };
         self.logs.push(BlockLog {
             key: key.clone(),
@@ -363,12 +403,9 @@ impl Overlay {
             self.roll_back();
             return self.set_savepoint();
         }
-        for key in std::mem::take(&mut self.call.written).into_keys() {
-            if self.caches.keys.tracks(&key) {
-                let exists = self.has(&key);
-                self.caches.keys.update(&key, exists);
-            }
-        }
+        let keys = std::mem::take(&mut self.call.written).into_keys();
+        self.dropped
+            .extend(keys.filter(|key| self.caches.keys.tracks(key)));
         for append in self.call.appends.drain(..) {
             self.logs[append.log].pending.clear();
         }
@@ -402,8 +439,12 @@ impl Overlay {
         }
     }
 
-    /// What the block writes, what that changes in the state map, and the caches for the next block.
-    pub fn finish(mut self) -> (Writes, Vec<MapChange>, Caches) {
+    /// What the block writes, and the caches for the next block.
+    ///
+    /// # Errors
+    /// The store cannot be read.
+    pub fn finish(mut self) -> Result<(Writes, Caches), StoreError> {
+        self.index_dropped()?;
         let mut state: Vec<_> = self.written.into_iter().collect();
         let value = |value: &Vec<u8>| Domain::Value.hash(value);
         let changes = state.iter();
@@ -415,7 +456,7 @@ impl Overlay {
             let head = log.head.encode();
             changes.push((log.hash, Some(value(&head))));
             state.push((log.key.clone(), Some(head)));
-            self.caches.heads.put(log.key, log.hash, log.head);
+            self.caches.heads.put(log.key, (log.hash, log.head));
             let items = log.entries.iter().map(|entry| LogItem {
                 index: entry.provenance.index,
                 value: entry.value.stored(),
@@ -427,7 +468,11 @@ impl Overlay {
                 log: log.hash,
             });
         }
-        (Writes { state, logs }, changes, self.caches)
+        for (key, _) in &state {
+            self.caches.values.get_mut().pop(key);
+        }
+        let map = self.base.updated(changes)?;
+        Ok((Writes { state, map, logs }, self.caches))
     }
 }
 
@@ -440,12 +485,7 @@ mod tests {
     fn a_dropped_call_leaves_no_log_in_memory() {
         let directory = tempfile::tempdir().unwrap();
         let store = LedgerStore::open(directory.path(), &StoreOptions::default()).unwrap();
-        let mut overlay = Overlay::new(
-            Arc::new(store.view()),
-            Arc::default(),
-            Default::default(),
-            Arc::default(),
-        );
+        let mut overlay = Overlay::new(Arc::new(store.view()), Default::default(), Arc::default());
         for name in [b"a", b"b", b"a"] {
             let log = StateKey::log("any", name);
             overlay

@@ -1,12 +1,12 @@
-//! What a query reads, noted as it was seen: nothing on the disk is believed before it was compared with what the
-//! state commits to.
+//! The state as a query sees it. The store checks each value. Log entries and the completeness of scans are noted here, and checked
+//! before the answer leaves.
 
 use crate::key_space::KeySpace;
-use e2l_ledger::{Canonical, Digest, Domain, LogEntry, LogHead, StateKey};
+use e2l_ledger::{Digest, LogEntry, LogHead, StateKey};
 use e2l_runtime::{HostError, HostState, LogRecord};
 use e2l_store::{StoreError, View};
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 /// Most memory for the notes of what one query has read, bytes.
@@ -29,11 +29,9 @@ pub struct ReadRun {
     pub entries: Vec<Digest>,
 }
 
-/// All that a query has read.
+/// What a query has read that is not checked yet.
 #[derive(Debug, Clone, Default)]
 pub struct Reads {
-    /// State keys, each with the digest of the value that was seen; `None` where nothing was.
-    pub values: BTreeMap<StateKey, Option<Digest>>,
     /// Entries of logs.
     pub runs: Vec<ReadRun>,
     /// Heights of the blocks that these entries refer to.
@@ -42,8 +40,6 @@ pub struct Reads {
     pub scanned: bool,
     /// The log that it was reading when the store failed.
     pub failed_log: Option<StateKey>,
-    /// A key that was not the same at two looks.
-    pub unsteady: Option<StateKey>,
     /// Memory that all of this takes, estimated in bytes.
     bytes: usize,
 }
@@ -58,25 +54,9 @@ impl Reads {
             return Ok(());
         }
         Err(format!(
-            "it has read more keys and entries than a peer can check in {} MiB: ask for less at once",
+            "it has read more entries than a peer can check in {} MiB: ask for less at once",
             MAX_NOTED >> 20
         ))
-    }
-
-    fn value(&mut self, key: StateKey, value: Option<&[u8]>) {
-        let seen = value.map(|value| Domain::Value.hash(value));
-        let noted = self.values.entry(key.clone()).or_insert_with(|| {
-            self.bytes += NOTE + key.as_bytes().len();
-            seen
-        });
-        if *noted != seen {
-            self.unsteady = Some(key);
-        }
-    }
-
-    fn head(&mut self, log: &StateKey, head: &LogHead) {
-        let seen = (*head != LogHead::default()).then(|| head.encode());
-        self.value(log.clone(), seen.as_deref());
     }
 
     fn run(&mut self, run: ReadRun) {
@@ -143,10 +123,7 @@ impl QueryHost {
 impl HostState for QueryHost {
     fn get(&mut self, key: &[u8]) -> Result<Option<Vec<u8>>, HostError> {
         self.go_on()?;
-        let key = self.keys.key(key);
-        let value = self.view.get(&key).map_err(failed)?;
-        self.reads.lock().value(key, value.as_deref());
-        Ok(value)
+        self.view.get(&self.keys.key(key)).map_err(failed)
     }
 
     fn put(&mut self, _key: &[u8], _value: Vec<u8>) -> Result<(), HostError> {
@@ -161,13 +138,10 @@ impl HostState for QueryHost {
         self.go_on()?;
         let (start, end) = self.keys.range(start, end);
         let found = self.view.scan(&start, &end, limit).map_err(failed)?;
-        let mut reads = self.reads.lock();
-        reads.scanned = true;
-        let pairs = found.into_iter().map(|(key, value)| {
-            let local = key.local().to_vec();
-            reads.value(key, Some(&value));
-            (local, value)
-        });
+        self.reads.lock().scanned = true;
+        let pairs = found
+            .into_iter()
+            .map(|(key, value)| (key.local().to_vec(), value));
         Ok(pairs.collect())
     }
 
@@ -181,10 +155,7 @@ impl HostState for QueryHost {
 
     fn log_length(&mut self, log: &[u8]) -> Result<u64, HostError> {
         self.go_on()?;
-        let log = self.keys.log(log);
-        let head = self.view.log_head(&log).map_err(failed)?;
-        self.reads.lock().head(&log, &head);
-        Ok(head.length)
+        Ok(self.view.log_head(&self.keys.log(log)).map_err(failed)?.length)
     }
 
     fn log_read(&mut self, log: &[u8], start: u64, limit: usize) -> Result<Vec<LogRecord>, HostError> {
@@ -193,7 +164,6 @@ impl HostState for QueryHost {
         let mut reads = self.reads.lock();
         reads.failed_log = Some(log.clone());
         let head = self.view.log_head(&log).map_err(failed)?;
-        reads.head(&log, &head);
         let end = head.length.min(start.saturating_add(limit as u64));
         let found = self.view.log_read(&log, start, limit).map_err(failed)?;
         reads.failed_log = None;

@@ -21,21 +21,22 @@ impl BlockRun<'_> {
                 .flat_map(|old| old.authorities.iter());
             if had.any(|authority| !actor.authorities.contains(authority)) {
                 for role in WRITERS {
-                    self.reset_quota(StateKey::quota_of(&actor.name, role));
+                    self.reset_quota(StateKey::quota_of(&actor.name, role))?;
                 }
             }
             for key in revoked.iter() {
                 if let Some(holder) = self.holder(key, &actor.name)? {
-                    self.reset_quota(StateKey::quota(&holder));
+                    self.reset_quota(StateKey::quota(&holder))?;
                 }
             }
         }
         Ok(())
     }
 
-    fn reset_quota(&mut self, key: StateKey) {
-        if self.overlay().has(&key) {
+    fn reset_quota(&mut self, key: StateKey) -> Result<(), ExecutionError> {
+        if self.overlay().has(&key)? {
             self.overlay().remove_system(key);
         }
+        Ok(())
     }
 }

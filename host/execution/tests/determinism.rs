@@ -117,7 +117,7 @@ fn host(members: &Members, tables: &[u8], runtime: Arc<Runtime>) -> Peer {
     let mut shelf = Shelf::full();
     shelf.0.insert(Domain::Chaincode.hash(tables), tables.to_vec());
     let signatures = Arc::new(SignatureCache::default());
-    peer.executor = Executor::new(&peer.store, runtime, Arc::new(shelf), signatures).unwrap();
+    peer.executor = Executor::new(runtime, Arc::new(shelf), signatures);
     peer
 }
 

@@ -332,20 +332,16 @@ fn a_peer_without_the_component_stops_and_says_which() {
 
         let mut shelf = Shelf::full();
         shelf.0.remove(digest);
-        let error = executor(&peer.store, shelf)
-            .prepare(config, &peer.store.view())
-            .unwrap_err();
+        let error = executor(shelf).prepare(config, &peer.store.view()).unwrap_err();
         assert!(error.to_string().contains(&format!("{digest}.wasm")), "{error}");
         assert!(matches!(error, ExecutionError::MissingComponent { name: found, .. } if found == *name));
 
         let mut shelf = Shelf::full();
         shelf.0.insert(*digest, bytes[1..].to_vec());
-        let error = executor(&peer.store, shelf)
-            .prepare(config, &peer.store.view())
-            .unwrap_err();
+        let error = executor(shelf).prepare(config, &peer.store.view()).unwrap_err();
         assert!(matches!(error, ExecutionError::WrongComponent { name: found, .. } if found == *name));
 
-        executor(&peer.store, Shelf::full())
+        executor(Shelf::full())
             .prepare(config, &peer.store.view())
             .unwrap();
     });
@@ -361,7 +357,7 @@ fn a_chaincode_that_is_not_admissible_stops_the_peer() {
         let peer = Peer::new(&members);
         let mut shelf = Shelf::full();
         shelf.0.insert(digest, junk);
-        let error = executor(&peer.store, shelf)
+        let error = executor(shelf)
             .prepare(&members.genesis.config, &peer.store.view())
             .unwrap_err();
         assert!(matches!(error, ExecutionError::Admission { .. }), "{error}");
@@ -369,87 +365,27 @@ fn a_chaincode_that_is_not_admissible_stops_the_peer() {
 }
 
 #[test]
-fn a_state_that_does_not_hash_to_the_header_is_refused() {
+fn a_block_is_not_executed_on_an_altered_value() {
     deep(|| {
         let members = Members::new(Limits::default());
         let mut peer = Peer::new(&members);
         let mut orderer = Orderer::new(&members);
-        let batch = orderer.batch(vec![count()]);
-        let proposal = orderer.propose(&peer, vec![batch]);
-        let tip = peer.store.tip().unwrap();
-        let config = &members.genesis.in_force();
-        let view = Arc::new(peer.store.view());
-        let mut done = peer
-            .executor
-            .execute(InspectedProposal::of(proposal), &tip.header, config, view)
-            .unwrap();
+        let mut execute = |peer: &mut Peer| {
+            let batch = orderer.batch(vec![count()]);
+            let proposal = InspectedProposal::of(orderer.propose(peer, vec![batch]));
+            let (tip, view) = (peer.store.tip().unwrap(), Arc::new(peer.store.view()));
+            peer.executor
+                .execute(proposal, &tip.header, &members.genesis.in_force(), view)
+        };
+        let mut done = execute(&mut peer).unwrap();
         // A disk, or its owner, changes one value.
         let value = StateKey::value("hostile", b"count");
-        for (key, found) in &mut done.writes.state {
-            if *key == value {
-                *found = Some(b"2".to_vec());
-            }
-        }
-        let write = e2l_store::BlockWrite {
-            block: &done.block,
-            state: done.writes.state,
-            logs: done.writes.logs,
-            packed: Vec::new(),
-        };
-        peer.store.write_block(&write).unwrap();
-        let runtime = Arc::new(e2l_runtime::Runtime::new().unwrap());
-        let opened = e2l_execution::Executor::new(
-            &peer.store,
-            runtime,
-            Arc::new(Shelf::full()),
-            Arc::new(e2l_execution::SignatureCache::default()),
-        );
-        assert!(matches!(
-            opened.err(),
-            Some(ExecutionError::StateRoot { height: 1, .. })
-        ));
-    });
-}
-
-#[test]
-fn a_state_that_lacks_a_key_has_too_few() {
-    deep(|| {
-        let members = Members::new(Limits::default());
-        let mut peer = Peer::new(&members);
-        let mut orderer = Orderer::new(&members);
-        let batch = orderer.batch(vec![count()]);
-        let proposal = orderer.propose(&peer, vec![batch]);
-        let tip = peer.store.tip().unwrap();
-        let config = &members.genesis.in_force();
-        let view = Arc::new(peer.store.view());
-        let mut done = peer
-            .executor
-            .execute(InspectedProposal::of(proposal), &tip.header, config, view)
-            .unwrap();
-        // A disk, or its owner, loses one value.
-        let value = StateKey::value("hostile", b"count");
-        done.writes.state.retain(|(key, _)| *key != value);
-        let write = e2l_store::BlockWrite {
-            block: &done.block,
-            state: done.writes.state,
-            logs: done.writes.logs,
-            packed: Vec::new(),
-        };
-        peer.store.write_block(&write).unwrap();
-        let view = peer.store.view();
-        let mut after = None;
-        while let Some(last) = peer.executor.check_state(&view, after.as_ref(), 2).unwrap() {
-            after = Some(last);
-        }
-        let (mut after, mut found) = (None, 0);
-        while let (Some(last), count) = view.count_state(after.as_ref(), 2).unwrap() {
-            found += count;
-            after = Some(last);
-        }
-        assert_eq!(
-            found + 1,
-            peer.executor.state_keys(),
-            "all that is there is right"
+        done.writes.state.push((value, Some(b"2".to_vec())));
+        peer.store.write_block(done.take_write()).unwrap();
+        let error = execute(&mut peer).err().unwrap();
+        assert!(
+            matches!(&error, ExecutionError::Store(error) if error.is_state_damage()),
+            "{error}"
         );
     });
 }

@@ -91,6 +91,10 @@ async fn run(options: &PeerOptions, mut stop: impl Future<Output = ()> + Unpin) 
 
 async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
     let open_files = raise_open_file_limit().unwrap_or(usize::MAX);
+    anyhow::ensure!(
+        (0.0..=100.0).contains(&options.scrub.cpu_percent),
+        "`scrub.cpu_percent` must be between 0 and 100"
+    );
     check_writable(&options.data_dir)?;
     let wanted = Wanted {
         network: read_genesis(&options.genesis)?.config.network,

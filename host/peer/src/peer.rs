@@ -13,7 +13,7 @@ use crate::sync::{
     Links, Peers, check_own_files, get_introduced, join, keep_up, learn_from, leave_when_removed,
     maintain_links, observe_without_vote,
 };
-use crate::watch::{Monitor, look_out, tell_expiry, watch_silence};
+use crate::watch::{Monitor, look_out, tell_expiry, watch_silence, watch_storage};
 use anyhow::{Result, bail};
 use e2l_client::wire::administration_server::AdministrationServer;
 use e2l_client::{ledger_server, peering_server};
@@ -108,7 +108,7 @@ impl Peer {
         let peers = Peers::new(
             chain.clone(),
             evidence_pool,
-            executor.clone(),
+            executor,
             Links::new(&chain, &tls, &moved),
         );
         if let Some(nano) = options.accept_time_nano {
@@ -120,7 +120,7 @@ impl Peer {
         let (integrity, damage_reports) = Integrity::new(chain.clone());
         Ok(Self {
             options: options.clone(),
-            reader: Reader::new(integrity.clone(), executor, queries),
+            reader: Reader::new(integrity.clone(), queries),
             monitor: Monitor::new(peers.clone(), intake.clone(), ordering.clone(), integrity.clone()),
             enrolment: Enrolment::open(chain.clone(), options)?,
             chain,
@@ -202,6 +202,7 @@ impl Peer {
         process.spawn(tell_engines(intake.clone(), options.releases.clone()));
         process.spawn(look_out(monitor.clone()));
         process.spawn(watch_silence(monitor.clone()));
+        process.spawn(watch_storage(monitor.clone(), self.options.data_dir.clone()));
         process.spawn(tell_expiry(self.chain.clone()));
         process.spawn(watch_reach(ordering.clone()));
         let groups = Groups {
@@ -255,7 +256,7 @@ impl Peer {
 
     /// Begins to check the whole ledger in the background, again and again.
     pub fn start_scrubber(&self, options: ScrubOptions) {
-        let scrubbing = scrub(self.integrity.clone(), self.peers.executor.clone(), options);
+        let scrubbing = scrub(self.integrity.clone(), options);
         self.chain.process.spawn(scrubbing);
     }
 

@@ -7,7 +7,7 @@
 mod common;
 
 use common::{Chain, genesis};
-use e2l_store::{BlockWrite, LedgerStore, StoreOptions};
+use e2l_store::{LedgerStore, StoreOptions};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -56,14 +56,7 @@ fn main() {
         let begin = thread_nanos();
         let prepared = chain.events(&store.tip().unwrap(), EVENTS, 600);
         let (made, start) = (thread_nanos(), Instant::now());
-        store
-            .write_block(&BlockWrite {
-                block: &prepared.block,
-                state: prepared.state,
-                logs: prepared.logs,
-                packed: Vec::new(),
-            })
-            .unwrap();
+        prepared.write(&store);
         wall += start.elapsed();
         writing += thread_nanos() - made;
         making += made - begin;

@@ -11,6 +11,8 @@ pub(crate) const BLOCKS: &str = "blocks";
 pub(crate) const TRANSACTIONS: &str = "transactions";
 /// State key → value. Not sealed: the state root covers it.
 pub(crate) const STATE: &str = "state";
+/// Path → [`MapPage`](e2l_ledger::MapPage) of the state's Merkle map. Not sealed: the page above it holds its hash.
+pub(crate) const MAP: &str = "map";
 /// Log, position of the first → where the entries stand that one block appended.
 pub(crate) const LOGS: &str = "logs";
 /// Start of a transaction id → height, index.

@@ -1,5 +1,6 @@
 //! What can go wrong with the disk.
 
+use crate::columns::{MAP, STATE};
 use crate::reason::Reason;
 use e2l_ledger::Digest;
 use std::path::PathBuf;
@@ -130,6 +131,12 @@ impl StoreError {
         }
     }
 
+    /// Whether the state or its Merkle map is damaged. Only executing all blocks again repairs that.
+    pub fn is_state_damage(&self) -> bool {
+        matches!(self, Self::Corrupt { column, .. } | Self::Read { column, .. } if [STATE, MAP].contains(column))
+            && self.is_damage()
+    }
+
     /// The height whose records are damaged or unreadable, where the error is about one.
     pub fn damaged_height(&self) -> Option<u64> {
         let Self::Corrupt { column, record, .. } = self else {
@@ -147,7 +154,7 @@ impl StoreError {
     pub fn corrupt_state(key: &e2l_ledger::StateKey, why: String) -> Self {
         Self::Corrupt {
             dir: PathBuf::new(),
-            column: "state",
+            column: STATE,
             record: String::from_utf8_lossy(key.as_bytes()).into_owned(),
             why,
             remedy: "remove this peer's data directory and let it fetch the ledger from the other peers",

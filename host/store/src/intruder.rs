@@ -2,7 +2,7 @@
 //! their checksums are made.
 
 use crate::columns::{
-    BATCHES, BLOCKS, HEADERS, LOGS, META, STATE, TRANSACTIONS, TX_INDEX, VOTES, parse_transaction_key,
+    BATCHES, BLOCKS, HEADERS, LOGS, MAP, META, STATE, TRANSACTIONS, TX_INDEX, VOTES, parse_transaction_key,
     transaction_key,
 };
 use crate::error::StoreError;
@@ -31,11 +31,12 @@ pub struct Intruder {
 
 impl Intruder {
     /// All columns of a ledger.
-    pub const COLUMNS: [&'static str; 9] = [
+    pub const COLUMNS: [&'static str; 10] = [
         HEADERS,
         BLOCKS,
         TRANSACTIONS,
         STATE,
+        MAP,
         LOGS,
         TX_INDEX,
         BATCHES,

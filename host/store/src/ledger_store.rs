@@ -3,16 +3,18 @@
 use crate::columns::{BLOCKS, HEADERS, META, STATE};
 use crate::database::Database;
 use crate::error::StoreError;
-use crate::memory::StoreMemory;
-use crate::options::StoreOptions;
+use crate::options::{StoreOptions, column_names};
 use crate::reason::Reason;
 use crate::records::Skeleton;
 use crate::seal::seal;
+use crate::sizes::StoreSizes;
 use crate::skeleton_cache::SkeletonCache;
+use crate::state::{PageCache, put_pages};
+use crate::totals::Totals;
 use crate::view::View;
 use crate::votes::{ActorVote, NewestVotes, votes_at};
 use crate::write::BlockWrite;
-use e2l_ledger::{Canonical, Digest, Genesis, Header, StateKey};
+use e2l_ledger::{Canonical, Digest, Genesis, Header, MerkleMap, StateMap};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::WriteBatch;
 use rocksdb::checkpoint::Checkpoint;
@@ -36,16 +38,24 @@ pub struct Tip {
     pub header_digest: Digest,
     /// Digest of its proposal, of the genesis at height 0: what the next proposal names.
     pub proposal_digest: Digest,
+    /// Sums over all blocks up to it.
+    pub totals: Totals,
 }
 
 impl Tip {
-    fn of(header: Header, header_digest: Digest) -> Self {
+    fn of(header: Header, header_digest: Digest, totals: Totals) -> Self {
         Self {
+            totals,
             height: header.height,
             header_digest,
             proposal_digest: header.proposal,
             header,
         }
+    }
+
+    fn record(&self) -> Vec<u8> {
+        // Writing to memory cannot fail.
+        borsh::to_vec(&(self.height, self.header_digest, &self.totals)).unwrap_or_default()
     }
 }
 
@@ -60,7 +70,7 @@ struct Inner {
     view: RwLock<View>,
     tip: RwLock<Option<Arc<Tip>>>,
     skeletons: Arc<SkeletonCache>,
-
+    pages: Arc<PageCache>,
     newest_votes: NewestVotes,
     final_height: RwLock<u64>,
     sealed_height: RwLock<u64>,
@@ -82,18 +92,19 @@ impl LedgerStore {
             .map(|content| Genesis::decode(&content).map_err(|error| database.corrupt(META, GENESIS, error)))
             .transpose()?;
         let tip = load_tip(&database, genesis.as_ref())?;
-        let view = View::take(Arc::clone(&database), tip.clone(), Arc::clone(&skeletons));
+        let pages = Arc::<PageCache>::default();
+        let view = View::take(database.clone(), tip.clone(), skeletons.clone(), pages.clone());
         check_tip(&view, genesis.as_ref())?;
         Ok(Self(Arc::new(Inner {
             genesis: RwLock::new(genesis),
             view: RwLock::new(view),
             tip: RwLock::new(tip),
-
             newest_votes: NewestVotes::load(&database)?,
             final_height: RwLock::new(load_height(&database, FINAL)?),
             sealed_height: RwLock::new(load_height(&database, SEALED)?),
             writing: Mutex::new(()),
             skeletons,
+            pages,
             database,
         })))
     }
@@ -132,11 +143,11 @@ impl LedgerStore {
         }
         let database = &inner.database;
         let header = genesis.header();
-        let digest = header.digest();
+        let tip = Tip::of(header.clone(), header.digest(), Totals::default());
         let key = header.height.to_be_bytes();
         let mut batch = WriteBatch::default();
         database.put_named(&mut batch, META, GENESIS, &genesis.encode())?;
-        database.put_named(&mut batch, META, TIP, &tip_record(0, &digest))?;
+        database.put_named(&mut batch, META, TIP, &tip.record())?;
         batch.put_cf(
             database.column(HEADERS)?,
             key,
@@ -145,9 +156,11 @@ impl LedgerStore {
         for (key, value) in genesis.initial_state() {
             batch.put_cf(database.column(STATE)?, key.as_bytes(), value);
         }
+        let Ok(map) = StateMap::default().updated(genesis.initial_leaves());
+        put_pages(database, &mut batch, &map)?;
         database.write(batch, true)?;
         *inner.genesis.write() = Some(genesis.clone());
-        self.publish(Tip::of(header, digest));
+        self.publish(tip);
         Ok(())
     }
 
@@ -158,6 +171,7 @@ impl LedgerStore {
             Arc::clone(&inner.database),
             Some(Arc::clone(&tip)),
             Arc::clone(&inner.skeletons),
+            Arc::clone(&inner.pages),
         );
         *inner.view.write() = view;
         *inner.tip.write() = Some(tip);
@@ -172,8 +186,22 @@ impl LedgerStore {
     ///
     /// # Errors
     /// The database cannot say.
-    pub fn memory(&self) -> Result<StoreMemory, StoreError> {
-        StoreMemory::of(&self.0.database)
+    pub fn sizes(&self) -> Result<StoreSizes, StoreError> {
+        StoreSizes::of(&self.0.database)
+    }
+
+    /// Writes all new records to files and merges those, as the database does by itself over time.
+    ///
+    /// # Errors
+    /// A column is missing.
+    pub fn compact(&self) -> Result<(), StoreError> {
+        let database = &self.0.database;
+        for name in column_names() {
+            database
+                .db()
+                .compact_range_cf(database.column(name)?, None::<&[u8]>, None::<&[u8]>);
+        }
+        Ok(())
     }
 
     /// The genesis.
@@ -202,30 +230,27 @@ impl LedgerStore {
     ///
     /// # Errors
     /// The block is not the next one or is not consistent; a write that failed, now or before. Nothing is written then.
-    pub fn write_block(&self, write: &BlockWrite<'_>) -> Result<(), StoreError> {
+    pub fn write_block(&self, write: BlockWrite<'_>) -> Result<(), StoreError> {
         let inner = &self.0;
         let _one_at_a_time = inner.writing.lock();
         let database = &inner.database;
         database.check_writable()?;
         let height = write.block.header.height;
         let bad_block = |why| StoreError::BadBlock { height, why };
-        write.check(&*self.current()?).map_err(bad_block)?;
+        let below = self.current()?;
+        write.check(&below).map_err(bad_block)?;
         let skeleton = Skeleton::of(write.block).map_err(bad_block)?;
-        let digest = write.block.header.digest();
+        let header = &write.block.header;
+        let mut totals = below.totals.clone();
+        totals.add(write.block);
+        let tip = Tip::of(header.clone(), header.digest(), totals);
         let mut batch = WriteBatch::with_capacity_bytes(write.size());
         write.put(database, &mut batch, &skeleton)?;
-        database.put_named(&mut batch, META, TIP, &tip_record(height, &digest))?;
+        database.put_named(&mut batch, META, TIP, &tip.record())?;
         database.write(batch, true)?;
-        self.publish(Tip::of(write.block.header.clone(), digest));
+        inner.pages.keep(write.map);
+        self.publish(tip);
         Ok(())
-    }
-
-    /// All of the state as of the newest block: [`View::for_each_state`].
-    ///
-    /// # Errors
-    /// The database cannot be read.
-    pub fn for_each_state(&self, f: impl FnMut(&StateKey, &[u8])) -> Result<(), StoreError> {
-        self.view().for_each_state(f)
     }
 
     pub(crate) fn database(&self) -> &Database {
@@ -344,13 +369,6 @@ impl LedgerStore {
     }
 }
 
-fn tip_record(height: u64, digest: &Digest) -> [u8; 40] {
-    let mut record = [0; 40];
-    record[..8].copy_from_slice(&height.to_be_bytes());
-    record[8..].copy_from_slice(digest.as_bytes());
-    record
-}
-
 fn load_tip(database: &Database, genesis: Option<&Genesis>) -> Result<Option<Arc<Tip>>, StoreError> {
     let corrupt = |why: &str| database.corrupt(META, TIP, why);
     let record = match (database.get_named(META, TIP)?, genesis) {
@@ -359,10 +377,8 @@ fn load_tip(database: &Database, genesis: Option<&Genesis>) -> Result<Option<Arc
         (None, Some(_)) => return Err(corrupt("it is missing although there is a genesis")),
         (Some(_), None) => return Err(corrupt("there is no genesis below it")),
     };
-    let (height, digest) = record
-        .split_first_chunk::<8>()
-        .and_then(|(height, digest)| Some((u64::from_be_bytes(*height), Digest(digest.try_into().ok()?))))
-        .ok_or_else(|| corrupt("it is not a height and a digest"))?;
+    let (height, digest, totals): (u64, Digest, Totals) =
+        borsh::from_slice(&record).map_err(|error| corrupt(&error.to_string()))?;
     let key = height.to_be_bytes();
     let header = database
         .db()
@@ -377,7 +393,7 @@ fn load_tip(database: &Database, genesis: Option<&Genesis>) -> Result<Option<Arc
             let why = "it is missing or not the newest header that was written";
             database.corrupt(HEADERS, format!("height {height}"), why)
         })?;
-    Ok(Some(Arc::new(Tip::of(header, digest))))
+    Ok(Some(Arc::new(Tip::of(header, digest, totals))))
 }
 
 /// The newest block must be whole, and the chain must start at the genesis.

@@ -1,6 +1,6 @@
 //! Memory and background work of the ledger's database.
 
-use crate::columns::{BATCHES, BLOCKS, HEADERS, LOGS, META, STATE, TRANSACTIONS, TX_INDEX, VOTES};
+use crate::columns::{BATCHES, BLOCKS, HEADERS, LOGS, MAP, META, STATE, TRANSACTIONS, TX_INDEX, VOTES};
 use crate::database::durable_options;
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompactionStyle, DBCompressionType, Options};
 
@@ -30,98 +30,19 @@ impl Default for StoreOptions {
     }
 }
 
-/// Size of blocks in files: larger ones compress better, smaller ones cost less to look one record up.
-const COLUMNS: [(&str, Shape); 9] = [
-    (
-        TRANSACTIONS,
-        Shape {
-            share: 24,
-            block: 16 << 10,
-            bloom: false,
-            appended: true,
-            packed: true,
-        },
-    ),
-    (
-        LOGS,
-        Shape {
-            share: 20,
-            block: 8 << 10,
-            bloom: false,
-            appended: false,
-            packed: false,
-        },
-    ),
-    (
-        TX_INDEX,
-        Shape {
-            share: 24,
-            block: 8 << 10,
-            bloom: true,
-            appended: false,
-            packed: false,
-        },
-    ),
-    (
-        STATE,
-        Shape {
-            share: 17,
-            block: 8 << 10,
-            bloom: true,
-            appended: false,
-            packed: false,
-        },
-    ),
-    (
-        BLOCKS,
-        Shape {
-            share: 5,
-            block: 16 << 10,
-            bloom: false,
-            appended: true,
-            packed: false,
-        },
-    ),
-    (
-        HEADERS,
-        Shape {
-            share: 2,
-            block: 8 << 10,
-            bloom: false,
-            appended: true,
-            packed: false,
-        },
-    ),
-    (
-        BATCHES,
-        Shape {
-            share: 3,
-            block: 8 << 10,
-            bloom: true,
-            appended: false,
-            packed: false,
-        },
-    ),
-    (
-        VOTES,
-        Shape {
-            share: 3,
-            block: 8 << 10,
-            bloom: false,
-            appended: true,
-            packed: false,
-        },
-    ),
-    (
-        META,
-        Shape {
-            share: 2,
-            block: 4 << 10,
-            bloom: false,
-            appended: false,
-            packed: false,
-        },
-    ),
+/// Each column's percent of the write buffers, KiB of a block in a file, and kind of records. Larger blocks compress better, and
+/// smaller ones cost less to look one record up.
+const COLUMNS: [(&str, Shape); 10] = [
+    (TRANSACTIONS, Shape(20, 16, Records::Packed)),
+    (LOGS, Shape(16, 8, Records::Ranged)),
+    (TX_INDEX, Shape(18, 8, Records::Keyed)),
+    (STATE, Shape(14, 8, Records::Keyed)),
+    (MAP, Shape(20, 4, Records::Hashes)),
+    (BLOCKS, Shape(4, 16, Records::Appended)),
+    (HEADERS, Shape(2, 8, Records::Appended)),
+    (BATCHES, Shape(2, 8, Records::Keyed)),
+    (VOTES, Shape(2, 8, Records::Appended)),
+    (META, Shape(2, 4, Records::Ranged)),
 ];
 
 /// Names of the ledger's columns.
@@ -130,17 +51,21 @@ pub(crate) fn column_names() -> impl Iterator<Item = &'static str> {
 }
 
 #[derive(Clone, Copy)]
-struct Shape {
-    /// Percent of the write buffers.
-    share: usize,
-    /// Bytes of a block in a file.
-    block: usize,
-    /// Whether most look-ups of absent keys must not touch a file.
-    bloom: bool,
-    /// Whether new keys are always behind all others.
-    appended: bool,
-    /// Whether most of a record is compressed already.
-    packed: bool,
+struct Shape(usize, usize, Records);
+
+/// How a column is written and read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Records {
+    /// New keys are always behind all others.
+    Appended,
+    /// As `Appended`, and compressed already.
+    Packed,
+    /// Written anywhere, and read in ranges.
+    Ranged,
+    /// Written anywhere, and looked up by key.
+    Keyed,
+    /// As `Keyed`, and incompressible.
+    Hashes,
 }
 
 /// Bytes of a part of a file's index or filter.
@@ -174,9 +99,11 @@ impl StoreOptions {
 
 impl Shape {
     fn options(self, cache: &Cache, buffers: usize) -> Options {
+        let Self(percent, block_kib, records) = self;
+        let is_appended = matches!(records, Records::Appended | Records::Packed);
         let mut table = BlockBasedOptions::default();
         table.set_block_cache(cache);
-        table.set_block_size(self.block);
+        table.set_block_size(block_kib << 10);
         table.set_cache_index_and_filter_blocks(true);
         table.set_pin_l0_filter_and_index_blocks_in_cache(true);
         // A merged file's whole index or filter has megabytes, which one look-up after the other would read, check and
@@ -185,7 +112,7 @@ impl Shape {
         table.set_partition_filters(true);
         table.set_metadata_block_size(METADATA_BLOCK);
         table.set_pin_top_level_index_and_filter(true);
-        if self.bloom {
+        if matches!(records, Records::Keyed | Records::Hashes) {
             table.set_bloom_filter(10.0, false);
         }
         let mut options = Options::default();
@@ -193,20 +120,22 @@ impl Shape {
         options.set_enable_blob_files(true);
         options.set_min_blob_size(MIN_BLOB);
         options.set_blob_compression_type(DBCompressionType::Lz4);
-        options.set_enable_blob_gc(!self.appended);
-        if self.packed {
-            options.set_compression_type(DBCompressionType::None);
-        } else if self.appended {
+        options.set_enable_blob_gc(!is_appended);
+        match records {
+            Records::Packed | Records::Hashes => options.set_compression_type(DBCompressionType::None),
+            Records::Ranged | Records::Keyed => options.set_compression_type(DBCompressionType::Lz4),
             // Files of keys that only grow are never merged, only moved down: they are compressed once, for good.
-            options.set_compression_type(DBCompressionType::Zstd);
-            options.set_compression_options(-14, ZSTD_LEVEL, 0, 0);
-        } else {
-            options.set_compression_type(DBCompressionType::Lz4);
+            Records::Appended => {
+                options.set_compression_type(DBCompressionType::Zstd);
+                options.set_compression_options(-14, ZSTD_LEVEL, 0, 0);
+            }
+        }
+        if !is_appended {
             // Each file has keys from everywhere: levels would rewrite all of a column for every few files, which costs
             // more the longer the ledger is.
             options.set_compaction_style(DBCompactionStyle::Universal);
         }
-        options.set_write_buffer_size((buffers / 100 * self.share).max(64 << 10));
+        options.set_write_buffer_size((buffers / 100 * percent).max(64 << 10));
         options.set_max_write_buffer_number(2);
         options
     }

@@ -188,6 +188,7 @@ impl LedgerStore {
         let write = BlockWrite {
             block,
             state: Vec::new(),
+            map: Default::default(),
             logs: Vec::new(),
             packed: Vec::new(),
         };

@@ -1,8 +1,8 @@
 //! A consistent view of the ledger as of one height.
 
 use crate::columns::{
-    BATCHES, BLOCKS, HEADERS, INDEXED_BYTES, STATE, TRANSACTIONS, TX_INDEX, batch_key, half,
-    parse_transaction_key, transaction_key,
+    BATCHES, BLOCKS, HEADERS, INDEXED_BYTES, TRANSACTIONS, TX_INDEX, batch_key, half, parse_transaction_key,
+    transaction_key,
 };
 use crate::database::Database;
 use crate::error::StoreError;
@@ -11,9 +11,10 @@ use crate::records::Skeleton;
 use crate::seal::unseal;
 use crate::skeleton_cache::SkeletonCache;
 use crate::snapshot::OwnedSnapshot;
+use crate::state::PageCache;
 use crate::transactions::{StoredTransaction, TransactionChunk, read_transactions};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::{Block, Canonical, Digest, Header, LogHead, Member, SignedProposal, StateKey};
+use e2l_ledger::{Block, Canonical, Digest, Header, Member, SignedProposal};
 use rocksdb::{DBPinnableSlice, DBRawIterator, ReadOptions};
 use std::sync::Arc;
 
@@ -40,6 +41,7 @@ struct Inner {
     snapshot: OwnedSnapshot,
     tip: Option<Arc<Tip>>,
     skeletons: Arc<SkeletonCache>,
+    pages: Arc<PageCache>,
     /// Generation of the cache when the snapshot was taken.
     generation: u64,
 }
@@ -49,6 +51,7 @@ impl View {
         database: Arc<Database>,
         tip: Option<Arc<Tip>>,
         skeletons: Arc<SkeletonCache>,
+        pages: Arc<PageCache>,
     ) -> Self {
         let generation = skeletons.generation();
         Self(Arc::new(Inner {
@@ -56,7 +59,12 @@ impl View {
             snapshot: OwnedSnapshot::take(database),
             tip,
             skeletons,
+            pages,
         }))
+    }
+
+    pub(crate) fn pages(&self) -> &PageCache {
+        &self.0.pages
     }
 
     pub(crate) fn tip(&self) -> Option<&Arc<Tip>> {
@@ -142,127 +150,6 @@ impl View {
     /// Height of the newest block in this view; 0 with nothing but a genesis, or not even that.
     pub fn height(&self) -> u64 {
         self.tip().map_or(0, |tip| tip.height)
-    }
-
-    /// Value of a state key.
-    ///
-    /// # Errors
-    /// The database cannot be read.
-    pub fn get(&self, key: &StateKey) -> Result<Option<Vec<u8>>, StoreError> {
-        Ok(self.read(STATE, key.as_bytes())?.map(|value| value.to_vec()))
-    }
-
-    /// State from `start` up to, without, `end`, in the order of the keys' bytes; at most `limit` pairs.
-    ///
-    /// # Errors
-    /// The database cannot be read.
-    pub fn scan(
-        &self,
-        start: &StateKey,
-        end: &StateKey,
-        limit: usize,
-    ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
-        self.scan_within(start, end, limit, usize::MAX)
-    }
-
-    /// All state keys with `start <= key < end`, in ascending order.
-    ///
-    /// # Errors
-    /// The database cannot be read.
-    pub fn keys(&self, start: &StateKey, end: &StateKey) -> Result<Vec<StateKey>, StoreError> {
-        let mut keys = Vec::new();
-        let mut iterator = self.iterate(STATE, start.as_bytes(), end.as_bytes())?;
-        while let Some(key) = iterator.key() {
-            keys.push(StateKey::from_bytes(key.to_vec()));
-            iterator.next();
-        }
-        self.finish(STATE, &iterator)?;
-        Ok(keys)
-    }
-
-    /// The next piece of a walk over the whole state: at most `limit` pairs after the key `after`. It is empty at the end.
-    ///
-    /// A value can have megabytes, so the piece also ends when its values have 1 MiB.
-    ///
-    /// # Errors
-    /// The database cannot be read.
-    pub fn next_state(
-        &self,
-        after: Option<&StateKey>,
-        limit: usize,
-    ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
-        let start = after.map_or_else(Vec::new, |after| [after.as_bytes(), &[0]].concat());
-        // Keys start with a small prefix byte.
-        let end = StateKey::from_bytes(vec![u8::MAX]);
-        self.scan_within(&StateKey::from_bytes(start), &end, limit, PIECE_BYTES)
-    }
-
-    fn scan_within(
-        &self,
-        start: &StateKey,
-        end: &StateKey,
-        limit: usize,
-        mut bytes: usize,
-    ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
-        let mut pairs = Vec::new();
-        if start >= end || limit == 0 {
-            return Ok(pairs);
-        }
-        let mut iterator = self.iterate(STATE, start.as_bytes(), end.as_bytes())?;
-        while let Some((key, value)) = iterator.item() {
-            bytes = bytes.saturating_sub(value.len());
-            pairs.push((StateKey::from_bytes(key.to_vec()), value.to_vec()));
-            // Stop before the next step, which would already read the next value.
-            if pairs.len() == limit || bytes == 0 {
-                break;
-            }
-            iterator.next();
-        }
-        self.finish(STATE, &iterator)?;
-        Ok(pairs)
-    }
-
-    /// All of the state, in the order of the keys' bytes. Whoever rebuilds the state map from it compares
-    /// the root with the header's: that is the check that nothing was altered.
-    ///
-    /// # Errors
-    /// The database cannot be read.
-    pub fn for_each_state(&self, mut f: impl FnMut(&StateKey, &[u8])) -> Result<(), StoreError> {
-        // Keys start with a small prefix byte.
-        let mut iterator = self.iterate(STATE, &[], &[0xff])?;
-        while let Some((key, value)) = iterator.item() {
-            f(&StateKey::from_bytes(key.to_vec()), value);
-            iterator.next();
-        }
-        self.finish(STATE, &iterator)
-    }
-
-    /// Counts state keys after `after`, at most `limit`; returns the last one counted, `None` at the end, and how many.
-    ///
-    /// # Errors
-    /// The database cannot be read.
-    pub fn count_state(
-        &self,
-        after: Option<&StateKey>,
-        limit: usize,
-    ) -> Result<(Option<StateKey>, usize), StoreError> {
-        let mut pairs = self.next_state(after, limit)?;
-        let count = pairs.len();
-        Ok((pairs.pop().map(|(key, _)| key), count))
-    }
-
-    /// Head of a log; the empty head where there is none.
-    ///
-    /// # Errors
-    /// It is corrupt or cannot be read.
-    pub fn log_head(&self, log: &StateKey) -> Result<LogHead, StoreError> {
-        let Some(value) = self.read(STATE, log.as_bytes())? else {
-            return Ok(LogHead::default());
-        };
-        LogHead::decode(&value).map_err(|error| {
-            let name = format!("log {}", String::from_utf8_lossy(log.local()));
-            self.database().corrupt(STATE, name, error)
-        })
     }
 
     /// Header of a height; `None` above this view.

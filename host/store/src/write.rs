@@ -11,10 +11,11 @@ use crate::log_run::{self, LogItem, LogRun};
 use crate::origins::{self, LARGE_SKELETON};
 use crate::records::Skeleton;
 use crate::seal::{seal, seal_with};
+use crate::state::put_pages;
 use crate::transactions::TransactionWriter;
 use crate::view::BatchPlace;
 use borsh::BorshSerialize;
-use e2l_ledger::{Block, Canonical, Digest, PackedCalls, StateKey, StatementHeader, pack_calls};
+use e2l_ledger::{Block, Canonical, Digest, MapUpdate, PackedCalls, StateKey, StatementHeader, pack_calls};
 use rocksdb::WriteBatch;
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -27,6 +28,8 @@ pub struct BlockWrite<'a> {
     pub block: &'a Block,
     /// New values of state keys, log heads among them; `None` removes. Of several for a key the last counts.
     pub state: Vec<(StateKey, Option<Vec<u8>>)>,
+    /// What that makes of the state's Merkle map.
+    pub map: MapUpdate,
     /// New entries of logs.
     pub logs: Vec<LogRun>,
     /// How the calls of each envelope are packed; those of an envelope that is not there are packed here.
@@ -52,6 +55,9 @@ impl BlockWrite<'_> {
         if header.time_nano < tip.header.time_nano {
             return Err("its time is before the last block's".to_owned());
         }
+        if header.state_root != self.map.root {
+            return Err("its state root is not that of its map".to_owned());
+        }
         if !self.block.is_consistent() {
             return Err("its header does not describe its proposal and results".to_owned());
         }
@@ -74,6 +80,7 @@ impl BlockWrite<'_> {
         envelopes
             + state.sum::<usize>()
             + 64 * (self.block.results.len() + self.state.len() + self.logs.len())
+            + 512 * self.map.pages.len()
             + 8192
     }
 
@@ -97,6 +104,7 @@ impl BlockWrite<'_> {
         self.put_transactions(database, batch, skeleton)?;
         self.put_batches(database, batch, skeleton)?;
         self.put_state(database, batch)?;
+        put_pages(database, batch, &self.map)?;
         self.put_logs(database, batch, skeleton)
     }
 

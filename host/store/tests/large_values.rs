@@ -64,7 +64,7 @@ fn a_changed_cut_or_missing_blob_file_is_damage() {
             .unwrap();
         edit(&blob, std::fs::read(&blob).unwrap()).unwrap();
         let by_key = open(dir.path()).and_then(|store| store.view().get(&key(b"b")).map(drop));
-        let by_walk = open(dir.path()).and_then(|store| store.for_each_state(|_, _| ()));
+        let by_walk = open(dir.path()).and_then(|store| e2l_store::StateCheck::new(store.view()).finish());
         for error in [by_key.unwrap_err(), by_walk.unwrap_err()] {
             assert!(error.is_damage(), "{error}");
         }

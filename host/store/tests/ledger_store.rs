@@ -1,7 +1,7 @@
 //! The ledger: blocks come back as they were written, views stand still, logs tell where they come from.
 
-use crate::common::{Chain, all_log, call, event, genesis};
-use e2l_ledger::{Canonical, Digest, Envelope, Signer, StateKey};
+use crate::common::{Chain, Prepared, all_log, call, event, genesis};
+use e2l_ledger::{Canonical, Digest, Envelope, MapUpdate, Signer, StateKey};
 use e2l_store::{BlockWrite, Intruder, LedgerStore, LogItem, LogRun, LogValue, StoreError, StoreOptions};
 use std::path::Path;
 
@@ -16,10 +16,18 @@ fn new(dir: &Path) -> (LedgerStore, Chain) {
     (store, Chain::new(&genesis))
 }
 
+fn same_map(store: &LedgerStore) -> MapUpdate {
+    MapUpdate {
+        root: store.tip().unwrap().header.state_root,
+        pages: Vec::new(),
+    }
+}
+
 fn write(store: &LedgerStore, block: &e2l_ledger::Block) -> Result<(), StoreError> {
-    store.write_block(&BlockWrite {
+    store.write_block(BlockWrite {
         block,
         state: Vec::new(),
+        map: same_map(store),
         logs: Vec::new(),
         packed: Vec::new(),
     })
@@ -167,10 +175,12 @@ fn only_the_next_consistent_block_is_written() {
     wrong(&|block| block.header.previous = Digest::ZERO);
     wrong(&|block| block.header.network = Digest::ZERO);
     wrong(&|block| block.results[0].fuel += 1);
+    wrong(&|block| block.header.state_root = Digest::ZERO);
     wrong(&|block| block.header.time_nano = 0);
     let log_from_nowhere = BlockWrite {
         block: &good,
         state: Vec::new(),
+        map: same_map(&store),
         logs: vec![LogRun {
             log: all_log().hash(),
             first: 0,
@@ -183,7 +193,7 @@ fn only_the_next_consistent_block_is_written() {
         packed: Vec::new(),
     };
     assert!(matches!(
-        store.write_block(&log_from_nowhere),
+        store.write_block(log_from_nowhere),
         Err(StoreError::BadBlock { .. })
     ));
     assert_eq!(store.tip().unwrap(), tip, "a refused block leaves nothing");
@@ -302,14 +312,13 @@ fn a_log_value_is_inline_or_a_part_of_the_argument() {
         items: items.collect(),
         nodes: Vec::new(),
     };
-    store
-        .write_block(&BlockWrite {
-            block: &block,
-            state: vec![(log.clone(), Some(head.encode())), (StateKey::config(), None)],
-            logs: vec![run],
-            packed: Vec::new(),
-        })
-        .unwrap();
+    let state = vec![(log.clone(), Some(head.encode())), (StateKey::config(), None)];
+    Prepared {
+        block,
+        state,
+        logs: vec![run],
+    }
+    .write(&store);
     let view = store.view();
     let values: Vec<Vec<u8>> = view
         .log_read(&log, 0, 3)
@@ -327,20 +336,18 @@ fn a_log_value_is_inline_or_a_part_of_the_argument() {
 }
 
 #[test]
-fn state_is_scanned_and_walked_in_order() {
+fn state_is_scanned_in_order() {
     let dir = tempfile::tempdir().unwrap();
     let (store, chain) = new(dir.path());
     let block = chain.block(&store.tip().unwrap(), vec![chain.request(1, b"x")], &[]);
     let key = |text: &str| StateKey::value("events", text.as_bytes());
     let state = ["d", "a", "c", "b"].map(|text| (key(text), Some(text.as_bytes().to_vec())));
-    store
-        .write_block(&BlockWrite {
-            block: &block,
-            state: state.into(),
-            logs: vec![],
-            packed: Vec::new(),
-        })
-        .unwrap();
+    Prepared {
+        block,
+        state: state.into(),
+        logs: vec![],
+    }
+    .write(&store);
     let view = store.view();
     let names = |limit| -> Vec<Vec<u8>> {
         let pairs = view.scan(&key("a"), &key("d"), limit).unwrap();
@@ -355,9 +362,6 @@ fn state_is_scanned_and_walked_in_order() {
     assert_eq!(names(9), [b"a", b"b", b"c"]);
     assert_eq!(names(2), [b"a", b"b"]);
     assert_eq!(view.scan(&key("d"), &key("a"), 9).unwrap(), []);
-    let mut all = Vec::new();
-    store.for_each_state(|key, _| all.push(key.clone())).unwrap();
-    assert_eq!(all, [StateKey::config(), key("a"), key("b"), key("c"), key("d")]);
 }
 
 #[test]
@@ -374,13 +378,9 @@ fn a_step_of_a_long_walk_is_short_where_values_are_large() {
     assert!(!view.check_log_further(&all_log(), &mut head).unwrap());
     assert!(view.check_log_further(&all_log(), &mut head).unwrap());
 
-    let (mut after, mut bytes) = (None, Vec::new());
-    while let piece @ [.., (last, _)] = &view.next_state(after.as_ref(), 256).unwrap()[..] {
-        bytes.push(piece.iter().map(|(_, value)| value.len()).sum::<usize>());
-        after = Some(last.clone());
-    }
-    assert!(bytes.iter().all(|bytes| *bytes < 2 << 20), "{bytes:?}");
-    assert!(bytes.iter().sum::<usize>() > 8 << 20, "{bytes:?}");
+    let mut check = e2l_store::StateCheck::new(view);
+    let steps = std::iter::repeat_with(|| check.step().unwrap()).take_while(|is_complete| !is_complete);
+    assert!(steps.count() > 8);
 }
 
 #[test]

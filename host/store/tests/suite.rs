@@ -8,4 +8,5 @@ mod large_values;
 mod ledger_store;
 mod mutated_records;
 mod raft_log;
+mod state;
 mod votes;

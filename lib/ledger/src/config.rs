@@ -193,12 +193,12 @@ macro_rules! limits {
 
 limits! {
     /// Most transactions in a block.
-    block_max_transactions: 1000, 1..=100_000;
+    block_max_transactions: 4000, 1..=100_000;
     /// Most bytes of envelopes in a block. Certificates and results can make a block 18 times as large, and it must fit into a message of 64 MiB.
     block_max_bytes: 2_097_152, 65_536..=3_145_728;
     /// Longest time a transaction waits for its block to fill, milliseconds; with 0 a block is
     /// cut when those before it are final, or soon after.
-    block_timeout_ms: 0, 0..=60_000;
+    block_timeout_ms: 500, 0..=60_000;
     /// Most transactions in a batch.
     batch_max_transactions: 500, 1..=100_000;
     /// Most bytes in a batch.

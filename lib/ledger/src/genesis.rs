@@ -7,7 +7,7 @@ use crate::config::{ConfigError, NetworkConfig};
 use crate::hash::{Digest, Domain};
 use crate::in_force::{InForce, Revocations};
 use crate::keys::StateKey;
-use crate::map::StateMap;
+use crate::map::{MapChange, StateMap};
 use crate::member::Role;
 use crate::merkle::merkle_root;
 use crate::signature::{Algorithm, Signature, SignatureError, Signer};
@@ -86,14 +86,17 @@ impl Genesis {
         vec![(StateKey::config(), self.config.encode())]
     }
 
+    /// The leaves of the state's Merkle map before the first block.
+    pub fn initial_leaves(&self) -> Vec<MapChange> {
+        let state = self.initial_state().into_iter();
+        state
+            .map(|(key, value)| (key.hash(), Some(Domain::Value.hash(&value))))
+            .collect()
+    }
+
     /// The header of block 0.
     pub fn header(&self) -> Header {
-        let mut map = StateMap::default();
-        let leaves = self.initial_state();
-        let changes = leaves
-            .iter()
-            .map(|(key, value)| (key.hash(), Some(Domain::Value.hash(value))));
-        let state_root = map.update(changes.collect());
+        let state_root = StateMap::default().update(self.initial_leaves());
         Header {
             network: self.digest(),
             height: 0,

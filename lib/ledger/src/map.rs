@@ -1,238 +1,199 @@
-//! The state commitment: a compact sparse Merkle tree over hashed keys (a subtree with one leaf is that
-//! leaf, an empty one is zero, as in Jellyfish Merkle trees), so that its root depends on the contents alone.
+//! The state commitment: a compact sparse Merkle tree over hashed keys. A subtree with one leaf is that leaf and an empty one is
+//! zero, as in a Jellyfish Merkle tree (Gao, Hu and Wu, 2021), so the root depends on the contents alone.
+//!
+//! The tree is binary, and is stored in pages of four levels:
+//!
+//! ```text
+//!   page []        16 slots, one for each first nibble of a key
+//!     slot 3  ─►   page [3]
+//!                    slot a  ─►  page [3, a]       two keys or more begin with 3a
+//!                    slot b      leaf              one key begins with 3b
+//! ```
+//!
+//! A slot holds the hash of the page below it. So each page can be checked when it is read, beginning with a trusted root.
 
-use crate::hash::{Digest, Domain};
+mod page;
+
+pub use page::MapPage;
+
+use crate::hash::Digest;
 use crate::proof::MapProof;
+use page::Node;
+use std::collections::HashMap;
+use std::convert::Infallible;
+use std::sync::Arc;
 
-type NodeId = u32;
-const EMPTY: NodeId = 0;
+/// A hashed key, and the digest of its new value. `None` removes the key.
+pub type MapChange = (Digest, Option<Digest>);
 
-#[derive(Debug, Clone)]
-enum Node {
-    Empty,
-    Leaf {
-        key: Digest,
-        value: Digest,
-    },
-    Inner {
-        left: NodeId,
-        right: NodeId,
-        hash: Digest,
-    },
+/// The first nibbles of the keys in a page, one in each byte. It is empty for the root page, and has at most 63.
+pub type PagePath = Vec<u8>;
+
+/// What changes make of a map.
+#[derive(Debug, Clone, Default)]
+pub struct MapUpdate {
+    /// The new root.
+    pub root: Digest,
+    /// The pages to write, each with its hash. `None` removes a page.
+    pub pages: Vec<(PagePath, Option<(Digest, Arc<MapPage>)>)>,
 }
 
-/// The tree, kept in memory; rebuilt from the state when a peer starts.
-#[derive(Debug, Clone)]
-pub struct StateMap {
-    nodes: Vec<Node>,
-    free: Vec<NodeId>,
-    root: NodeId,
-    leaves: usize,
-}
+/// A map whose pages are stored somewhere. All provided methods fail only if [`page`](Self::page) does.
+pub trait MerkleMap {
+    /// Why a page cannot be read.
+    type Error;
 
-impl Default for StateMap {
-    fn default() -> Self {
-        Self {
-            nodes: vec![Node::Empty],
-            free: Vec::new(),
-            root: EMPTY,
-            leaves: 0,
-        }
+    /// The commitment to the contents. It is zero for an empty map.
+    fn root(&self) -> Digest;
+
+    /// The page at a path.
+    ///
+    /// # Errors
+    /// It cannot be read, or it does not have this hash.
+    fn page(&self, path: &[u8], hash: &Digest) -> Result<Arc<MapPage>, Self::Error>;
+
+    /// The digest of the value under a hashed key.
+    ///
+    /// # Errors
+    /// A page cannot be read.
+    fn digest(&self, key: &Digest) -> Result<Option<Digest>, Self::Error> {
+        Ok(match descend(self, key, |page, nibble| page.slots[nibble])? {
+            Node::Leaf(found, value) if found == *key => Some(value),
+            _ => None,
+        })
+    }
+
+    /// Proves what is, or is not, under a hashed key.
+    ///
+    /// # Errors
+    /// A page cannot be read.
+    fn prove(&self, key: &Digest) -> Result<MapProof, Self::Error> {
+        let mut siblings = Vec::new();
+        let other = match descend(self, key, |page, nibble| page.prove(nibble, &mut siblings))? {
+            Node::Leaf(found, value) if found != *key => Some((found, value)),
+            _ => None,
+        };
+        Ok(MapProof { siblings, other })
+    }
+
+    /// Computes the map after some changes, and leaves this one as it is. Of several changes to one key, the last counts.
+    ///
+    /// # Errors
+    /// A page cannot be read.
+    fn updated(&self, mut changes: Vec<MapChange>) -> Result<MapUpdate, Self::Error> {
+        changes.reverse();
+        changes.sort_by_key(|(key, _)| *key);
+        changes.dedup_by_key(|(key, _)| *key);
+        let mut page = match self.root() {
+            Digest::ZERO => MapPage::default(),
+            root => MapPage::clone(&*self.page(&[], &root)?),
+        };
+        let mut updater = Updater {
+            map: self,
+            path: PagePath::new(),
+            update: MapUpdate::default(),
+        };
+        updater.apply_to_slots(&mut page, &changes)?;
+        // The root page is stored even if it has a single leaf, which has no other place.
+        let (root, mut pages) = (page.hash(), updater.update.pages);
+        pages.push((PagePath::new(), Some((root, Arc::new(page)))));
+        Ok(MapUpdate { root, pages })
     }
 }
 
-/// One change: the hashed key, and the digest of its new value or `None` to remove it.
-type Change = (Digest, Option<Digest>);
+/// Follows a key down to a leaf or to an empty subtree. `step` leads through one page, given the key's nibble there.
+fn descend<M: MerkleMap + ?Sized>(
+    map: &M,
+    key: &Digest,
+    mut step: impl FnMut(&MapPage, usize) -> Node,
+) -> Result<Node, M::Error> {
+    let path: [u8; 64] = std::array::from_fn(|depth| nibble(key, depth));
+    let mut node = match map.root() {
+        Digest::ZERO => Node::Empty,
+        root => Node::Inner(root),
+    };
+    for (depth, nibble) in path.iter().enumerate() {
+        let Node::Inner(hash) = node else { break };
+        node = step(&*map.page(&path[..depth], &hash)?, usize::from(*nibble));
+    }
+    Ok(node)
+}
+
+/// Applies changes that are sorted by key, with one change for each key.
+struct Updater<'a, M: ?Sized> {
+    map: &'a M,
+    /// Of the current subtree.
+    path: PagePath,
+    update: MapUpdate,
+}
+
+impl<M: MerkleMap + ?Sized> Updater<'_, M> {
+    fn apply_to_slots(&mut self, page: &mut MapPage, changes: &[MapChange]) -> Result<(), M::Error> {
+        let depth = self.path.len();
+        for changes in changes.chunk_by(|(one, _), (other, _)| nibble(one, depth) == nibble(other, depth)) {
+            let nibble = nibble(&changes[0].0, depth);
+            let slot = &mut page.slots[usize::from(nibble)];
+            self.path.push(nibble);
+            *slot = self.apply(*slot, changes)?;
+            self.path.pop();
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, node: Node, changes: &[MapChange]) -> Result<Node, M::Error> {
+        let only =
+            |key: &Digest, value: &Option<Digest>| value.map_or(Node::Empty, |value| Node::Leaf(*key, value));
+        let mut page = match (node, changes) {
+            (Node::Empty, [(key, value)]) => return Ok(only(key, value)),
+            (Node::Leaf(held, _), [(key, value)]) if held == *key => return Ok(only(key, value)),
+            (Node::Inner(hash), _) => MapPage::clone(&*self.map.page(&self.path, &hash)?),
+            _ => MapPage::default(),
+        };
+        if let Node::Leaf(key, _) = node {
+            page.slots[usize::from(nibble(&key, self.path.len()))] = node;
+        }
+        self.apply_to_slots(&mut page, changes)?;
+        let (top, pages) = (page.top(), &mut self.update.pages);
+        match (node, top) {
+            (_, Node::Inner(hash)) => pages.push((self.path.clone(), Some((hash, Arc::new(page))))),
+            (Node::Inner(_), _) => pages.push((self.path.clone(), None)),
+            _ => {}
+        }
+        Ok(top)
+    }
+}
+
+/// A map with all its pages in memory.
+#[derive(Debug, Clone, Default)]
+pub struct StateMap {
+    root: Digest,
+    pages: HashMap<PagePath, Arc<MapPage>>,
+}
 
 impl StateMap {
-    /// Commitment to the contents; zero for none.
-    pub fn root(&self) -> Digest {
-        self.hash_of(self.root)
-    }
-
-    /// Number of keys.
-    pub fn len(&self) -> usize {
-        self.leaves
-    }
-
-    /// Whether there is no key.
-    pub fn is_empty(&self) -> bool {
-        self.leaves == 0
-    }
-
-    /// Applies changes and returns the new root. Of several changes to one key the last counts.
-    pub fn update(&mut self, changes: Vec<Change>) -> Digest {
-        self.replace(changes);
-        self.root()
-    }
-
-    /// The same; returns what the changed keys held before, in ascending order of key: applied, it undoes them.
-    pub fn replace(&mut self, mut changes: Vec<Change>) -> Vec<Change> {
-        changes.sort_by_key(|(key, _)| *key);
-        changes.reverse();
-        changes.dedup_by_key(|(key, _)| *key);
-        changes.reverse();
-        let mut replaced = Vec::new();
-        self.root = self.apply(self.root, 0, &changes, &mut replaced);
-        let mut replaced = replaced.into_iter().peekable();
-        let before = changes.into_iter().map(|(key, _)| {
-            let held = replaced.next_if(|(held, _)| *held == key);
-            (key, held.map(|(_, value)| value))
-        });
-        before.collect()
-    }
-
-    /// Digest of the value under a hashed key.
-    pub fn get(&self, key: &Digest) -> Option<Digest> {
-        match self.nodes[self.descend(key, |_| {}) as usize] {
-            Node::Leaf { key: found, value } if found == *key => Some(value),
-            _ => None,
-        }
-    }
-
-    /// Proof of what is, or is not, under a hashed key.
-    pub fn prove(&self, key: &Digest) -> MapProof {
-        let mut siblings = Vec::new();
-        let end = self.descend(key, |sibling| siblings.push(self.hash_of(sibling)));
-        let other = match self.nodes[end as usize] {
-            Node::Leaf { key: found, value } if found != *key => Some((found, value)),
-            _ => None,
-        };
-        MapProof { siblings, other }
-    }
-
-    /// Follows a key down to a leaf or to nothing, past siblings.
-    fn descend(&self, key: &Digest, mut pass: impl FnMut(NodeId)) -> NodeId {
-        let (mut node, mut depth) = (self.root, 0);
-        while let Node::Inner { left, right, .. } = self.nodes[node as usize] {
-            let (next, sibling) = if bit(key, depth) {
-                (right, left)
-            } else {
-                (left, right)
+    /// Applies changes, and returns the new root. Of several changes to one key, the last counts.
+    pub fn update(&mut self, changes: Vec<MapChange>) -> Digest {
+        let Ok(update) = self.updated(changes);
+        for (path, page) in update.pages {
+            match page {
+                Some((_, page)) => self.pages.insert(path, page),
+                None => self.pages.remove(&path),
             };
-            pass(sibling);
-            (node, depth) = (next, depth + 1);
         }
-        node
+        self.root = update.root;
+        self.root
+    }
+}
+
+impl MerkleMap for StateMap {
+    type Error = Infallible;
+
+    fn root(&self) -> Digest {
+        self.root
     }
 
-    /// Notes the leaves that were changed, in ascending order of key.
-    fn apply(
-        &mut self,
-        node: NodeId,
-        depth: usize,
-        changes: &[Change],
-        replaced: &mut Vec<(Digest, Digest)>,
-    ) -> NodeId {
-        if changes.is_empty() {
-            return node;
-        }
-        match self.nodes[node as usize] {
-            Node::Empty => self.build(depth, changes),
-            Node::Leaf { key, value } => {
-                self.release(node);
-                self.leaves -= 1;
-                if changes
-                    .binary_search_by_key(&key, |(changed, _)| *changed)
-                    .is_ok()
-                {
-                    replaced.push((key, value));
-                    return self.build(depth, changes);
-                }
-                self.build_beside(Some((key, value)), depth, changes)
-            }
-            Node::Inner { left, right, .. } => {
-                let (zeros, ones) = split_at_bit(changes, depth);
-                let left = self.apply(left, depth + 1, zeros, replaced);
-                let right = self.apply(right, depth + 1, ones, replaced);
-                self.join(Some(node), left, right)
-            }
-        }
-    }
-
-    /// A subtree with the changes' new values.
-    fn build(&mut self, depth: usize, changes: &[Change]) -> NodeId {
-        self.build_beside(None, depth, changes)
-    }
-
-    /// A subtree with the changes' new values and, beside them, a leaf that was there.
-    fn build_beside(
-        &mut self,
-        present: Option<(Digest, Digest)>,
-        depth: usize,
-        changes: &[Change],
-    ) -> NodeId {
-        let mut additions = changes.iter().filter(|(_, value)| value.is_some());
-        let (first, second) = (additions.next(), additions.next());
-        match (present, first, second) {
-            (None, None, _) => EMPTY,
-            (Some((key, value)), None, _) => self.leaf(key, value),
-            (None, Some((key, Some(value))), None) => self.leaf(*key, *value),
-            _ => {
-                let (zeros, ones) = split_at_bit(changes, depth);
-                let (zero_leaf, one_leaf) = match present {
-                    Some(leaf) if bit(&leaf.0, depth) => (None, Some(leaf)),
-                    other => (other, None),
-                };
-                let left = self.build_beside(zero_leaf, depth + 1, zeros);
-                let right = self.build_beside(one_leaf, depth + 1, ones);
-                self.join(None, left, right)
-            }
-        }
-    }
-
-    /// An inner node over two subtrees, or the subtree itself where it is the only leaf or nothing.
-    fn join(&mut self, reuse: Option<NodeId>, left: NodeId, right: NodeId) -> NodeId {
-        let collapsed = match (&self.nodes[left as usize], &self.nodes[right as usize]) {
-            (Node::Empty, Node::Empty) => Some(EMPTY),
-            (Node::Empty, Node::Leaf { .. }) => Some(right),
-            (Node::Leaf { .. }, Node::Empty) => Some(left),
-            _ => None,
-        };
-        if let Some(node) = collapsed {
-            if let Some(old) = reuse {
-                self.release(old);
-            }
-            return node;
-        }
-        let hash = Domain::MapNode.hash_pair(&self.hash_of(left), &self.hash_of(right));
-        let inner = Node::Inner { left, right, hash };
-        match reuse {
-            Some(id) => {
-                self.nodes[id as usize] = inner;
-                id
-            }
-            None => self.allocate(inner),
-        }
-    }
-
-    fn leaf(&mut self, key: Digest, value: Digest) -> NodeId {
-        self.leaves += 1;
-        self.allocate(Node::Leaf { key, value })
-    }
-
-    fn allocate(&mut self, node: Node) -> NodeId {
-        if let Some(id) = self.free.pop() {
-            self.nodes[id as usize] = node;
-            return id;
-        }
-        self.nodes.push(node);
-        // Four billion nodes are 300 GiB: memory ends before the index does.
-        (self.nodes.len() - 1) as NodeId
-    }
-
-    fn release(&mut self, node: NodeId) {
-        self.nodes[node as usize] = Node::Empty;
-        self.free.push(node);
-    }
-
-    fn hash_of(&self, node: NodeId) -> Digest {
-        match &self.nodes[node as usize] {
-            Node::Empty => Digest::ZERO,
-            // A leaf is hashed only when its sibling changes: cheaper than 32 more bytes in every node.
-            Node::Leaf { key, value } => Domain::MapLeaf.hash_pair(key, value),
-            Node::Inner { hash, .. } => *hash,
-        }
+    fn page(&self, path: &[u8], _hash: &Digest) -> Result<Arc<MapPage>, Infallible> {
+        Ok(self.pages.get(path).cloned().unwrap_or_default())
     }
 }
 
@@ -240,7 +201,6 @@ pub(crate) fn bit(key: &Digest, depth: usize) -> bool {
     key.0[depth / 8] & (0x80 >> (depth % 8)) != 0
 }
 
-/// Sorted changes fall into those with a zero at `depth`, then those with a one.
-fn split_at_bit(changes: &[Change], depth: usize) -> (&[Change], &[Change]) {
-    changes.split_at(changes.partition_point(|(key, _)| !bit(key, depth)))
+fn nibble(key: &Digest, depth: usize) -> u8 {
+    key.0[depth / 2] >> (4 - 4 * (depth % 2)) & 0xf
 }

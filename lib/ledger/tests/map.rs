@@ -1,6 +1,6 @@
 //! The state map's root depends on its contents alone, and on nothing but its contents.
 
-use e2l_ledger::{Digest, Domain, StateMap};
+use e2l_ledger::{Digest, Domain, MapPage, MerkleMap, StateMap};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
@@ -45,24 +45,26 @@ proptest! {
                 };
             }
             let changes: Vec<_> = block.iter().map(|(key, value)| (*key, value.map(Digest))).collect();
-            let (before, mut undone) = (map.clone(), map.clone());
-            let undo = undone.replace(changes.clone());
-            prop_assert_eq!(undone.root(), root(&contents, 0));
-            prop_assert!(undo.is_sorted_by_key(|(key, _)| *key));
-            for (key, held) in &undo {
-                prop_assert_eq!(before.get(key), *held);
+            for (path, page) in map.updated(changes.clone()).unwrap().pages {
+                let Some((hash, page)) = page else { continue };
+                let mut bytes = Vec::new();
+                page.write(&mut bytes);
+                prop_assert_eq!(&MapPage::read(&path, &hash, &bytes).unwrap(), &*page);
+                for index in (0..bytes.len()).step_by(11) {
+                    bytes[index] ^= 1;
+                    prop_assert_eq!(MapPage::read(&path, &hash, &bytes), None, "an altered page");
+                    bytes[index] ^= 1;
+                }
             }
-            prop_assert_eq!(undone.update(undo), before.root(), "what was replaced undoes it");
             prop_assert_eq!(map.update(changes), root(&contents, 0));
-            prop_assert_eq!(map.len(), contents.len());
         }
         for byte in 0..=255 {
             for place in [0, 31] {
                 let mut key = [0; 32];
                 key[place] = byte;
                 let key = Digest(key);
-                let (root, proof, value) = (map.root(), map.prove(&key), contents.get(&key));
-                prop_assert_eq!(map.get(&key), value.copied());
+                let (root, proof, value) = (map.root(), map.prove(&key).unwrap(), contents.get(&key));
+                prop_assert_eq!(map.digest(&key).unwrap(), value.copied());
                 prop_assert!(proof.verify(&root, &key, value), "what is there is proven");
                 let other = Digest([7; 32]);
                 prop_assert!(!proof.verify(&root, &key, Some(&other)), "another value is not");

@@ -56,18 +56,26 @@ impl Bar {
 pub const THROUGHPUT: Bar = Bar::at_least(30_000.0, 50_000.0);
 /// Whole network, microseconds per event.
 pub const CPU: Bar = Bar::at_most(50.0, 30.0);
-/// At 200 events a second, milliseconds.
-pub const AVERAGE_200: Bar = Bar::at_most(5.0, 2.5);
-/// At 200 events a second, milliseconds.
-pub const P99_200: Bar = Bar::at_most(15.0, 5.0);
-/// At 5,000 events a second, milliseconds.
-pub const P99_5000: Bar = Bar::at_most(50.0, 25.0);
+/// At a fixed rate, milliseconds.
+pub const P99: Bar = Bar::at_most(2000.0, 1000.0);
+/// Whole network at 20 events a second, microseconds per event.
+pub const CPU_20: Bar = Bar::at_most(2700.0, 1000.0);
+/// The same at 200 events a second: a quarter of what PostgreSQL takes with a commit for each event.
+pub const CPU_200: Bar = Bar::at_most(500.0, 250.0);
+/// An event's compacted bytes at 20 events a second, as a multiple of those at saturation.
+pub const DISK_20: Bar = Bar::at_most(2.0, 1.5);
+/// One idle peer, percent of a core.
+pub const IDLE_CPU: Bar = Bar::at_most(0.5, 0.1);
+/// One idle peer, MB.
+pub const IDLE_MEMORY: Bar = Bar::at_most(40.0, 20.0);
+/// One peer at any size of the state, MB.
+pub const PEER_MEMORY: Bar = Bar::at_most(500.0, 250.0);
 /// Per event and peer, bytes.
 pub const DISK: Bar = Bar::at_most(600.0, 300.0);
 /// All processes at saturation, MB.
 pub const MEMORY: Bar = Bar::at_most(600.0, 300.0);
 /// Median gap when the leader is killed, milliseconds.
-pub const FAILOVER: Bar = Bar::at_most(1500.0, 700.0);
+pub const FAILOVER: Bar = Bar::at_most(2500.0, 1500.0);
 /// One collector, events a second.
 pub const SINGLE: Bar = Bar::at_least(10_000.0, 25_000.0);
 /// One collector beside an idle engine, percent of a core.

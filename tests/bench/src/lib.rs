@@ -14,6 +14,7 @@ mod disk;
 mod failover;
 mod figures;
 mod histogram;
+mod idle;
 mod markdown;
 mod measure;
 mod month;

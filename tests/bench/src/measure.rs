@@ -12,6 +12,7 @@ use crate::stage::Stage;
 use e2l_cli::demo::{Sight, look};
 use e2l_cli::error::{CliError, CliResult};
 use e2l_cli::say;
+use e2l_store::{LedgerStore, StoreOptions};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -62,10 +63,22 @@ pub async fn measure(stage: &mut Stage, args: &LoadArgs) -> CliResult<Report> {
         peers: peers(stage, &before, &sight, events),
         timeline: sampler.timeline.seconds(start, end),
         proofs: Default::default(),
+        compacted_bytes: 0,
     };
     say!("Reading the ledger back...");
     parts.proofs = proof_cost(stage, events, sight.final_height()).await?;
+    parts.compacted_bytes = compacted_bytes(stage).await?;
     Ok(Report::new(args, &stats, parts))
+}
+
+/// Stops the first peer, compacts its ledger, and returns the size of that.
+async fn compacted_bytes(stage: &mut Stage) -> CliResult<u64> {
+    let peer = stage.peers.remove(0);
+    peer.daemon.stop().await;
+    let compacted = LedgerStore::open(&peer.directory.join("data/ledger"), &StoreOptions::default())
+        .and_then(|store| store.compact().and_then(|()| store.sizes()));
+    let failed = |error| CliError::usage(format!("cannot compact a ledger: {error}"), "run it again");
+    Ok(compacted.map_err(failed)?.files)
 }
 
 /// Starts the peers and waits until they have a leader.

@@ -9,6 +9,8 @@ pub struct ProcSample {
     pub cpu: Duration,
     /// Resident set now, bytes; 0 once it has ended.
     pub rss: u64,
+    /// The part of it that is no file, bytes.
+    pub private: u64,
     /// Largest resident set so far, bytes; 0 once it has ended.
     pub peak_rss: u64,
     /// Bytes that it has made the kernel write to the disk; 0 where the kernel does not tell.
@@ -26,6 +28,7 @@ impl ProcSample {
         let io = file("io").unwrap_or_default();
         Some(Self {
             rss: kilobytes(&status, "VmRSS:").unwrap_or_default(),
+            private: kilobytes(&status, "RssAnon:").unwrap_or_default(),
             peak_rss: kilobytes(&status, "VmHWM:").unwrap_or_default(),
             written: number(&io, "write_bytes:").unwrap_or_default(),
             ..parse_stat(&stat)?

@@ -50,6 +50,8 @@ pub struct Report {
     pub peak_rss_at_once_bytes: u64,
     /// Mean of the peers.
     pub disk_bytes_per_event_and_peer: f64,
+    /// The first peer's ledger after a full compaction, without the Raft log.
+    pub compacted_bytes_per_event: f64,
     /// Mean of the peers: what the kernel wrote for them, compactions and logs included.
     pub written_bytes_per_event_and_peer: f64,
     /// Blocks that became final.
@@ -223,6 +225,8 @@ pub struct Parts {
     pub peers: Vec<PeerReport>,
     /// See [`Report::timeline`].
     pub timeline: Vec<Second>,
+    /// See [`Report::compacted_bytes_per_event`]: all bytes.
+    pub compacted_bytes: u64,
     /// See [`Report::proofs`].
     pub proofs: ProofCost,
 }
@@ -267,6 +271,7 @@ impl Report {
             peak_rss_bytes: parts.processes.iter().map(|process| process.peak_rss_bytes).sum(),
             peak_rss_at_once_bytes: parts.peak_rss_at_once,
             disk_bytes_per_event_and_peer: mean(peers.iter().map(|peer| peer.disk_bytes_per_event).sum()),
+            compacted_bytes_per_event: per_event(parts.compacted_bytes),
             written_bytes_per_event_and_peer: mean(per_event(written)),
             blocks,
             events_per_block: stats.events as f64 / blocks.max(1) as f64,

@@ -2,6 +2,7 @@
 
 use crate::args::LoadArgs;
 use crate::measure::{start, wait_for_leader};
+use crate::proc::ProcSample;
 use crate::sampler::Sampler;
 use crate::stage::Stage;
 use e2l_cli::demo::look;
@@ -27,19 +28,21 @@ pub struct RestartReport {
     pub blocks: u64,
     /// From the start of a peer that has them all until it serves, seconds.
     pub serving_seconds: f64,
+    /// The largest resident set that a peer has had, bytes.
+    pub peak_rss_bytes: u64,
     /// From the start of a peer that has none of them until it has all, seconds.
     pub catch_up_seconds: f64,
     /// The same as a rate.
     pub catch_up_events_per_second: f64,
 }
 
-/// A load of events with one peer away.
-pub fn load(events: u64, containers: u32) -> LoadArgs {
+/// A load of events with one peer away. Each event is of a new container.
+pub fn load(events: u64) -> LoadArgs {
     LoadArgs {
         // The first two actors'.
         collectors: 2,
         events: Some(events),
-        containers,
+        containers: u32::try_from(events).unwrap_or(u32::MAX),
         ..LoadArgs::default()
     }
 }
@@ -73,12 +76,18 @@ pub async fn restart(stage: &mut Stage, args: &LoadArgs) -> CliResult<RestartRep
     stage.restart_peer(AWAY, PATIENCE).await?;
     caught_up(stage, blocks).await?;
     let catch_up_seconds = began.elapsed().as_secs_f64();
+    let samples = stage
+        .peers
+        .iter()
+        .filter_map(|peer| ProcSample::read(peer.daemon.pid()));
+    let peak_rss_bytes = samples.map(|sample| sample.peak_rss).max().unwrap_or(0);
     stop_peer(stage).await?;
     let serving = stage.restart_peer(AWAY, PATIENCE).await?;
     Ok(RestartReport {
         events,
         blocks,
         serving_seconds: serving.as_secs_f64(),
+        peak_rss_bytes,
         catch_up_seconds,
         catch_up_events_per_second: events as f64 / catch_up_seconds,
     })

@@ -17,10 +17,11 @@ use tokio::time::{Instant, sleep};
 const SETTLE: Duration = Duration::from_secs(60);
 /// Longest time for which nothing at all becomes final.
 const STALL: Duration = Duration::from_secs(60);
-/// Between two looks: each costs the peers a request.
+/// Between two looks at the processes.
 const EVERY: Duration = Duration::from_millis(100);
-/// Looks between two that also read what the collectors measure and what each thread used.
-const FULL: u32 = 5;
+/// Every so many looks also ask the peers, and read what the collectors measure and what each thread used. At low rates, more
+/// requests would be a large part of the peers' work.
+const FULL: u32 = 10;
 
 /// What was seen.
 #[derive(Default)]
@@ -63,13 +64,15 @@ impl Sampler {
         }
     }
 
-    /// Looks once; returns how many transactions are final on all peers.
+    /// Looks once. Returns how many transactions are final on all peers, or 0 if they were not asked.
     async fn look(&mut self, stage: &Stage) -> u64 {
         self.processes(stage);
-        if self.looks.is_multiple_of(FULL) {
-            self.measurements(stage);
-        }
+        let is_full = self.looks.is_multiple_of(FULL);
         self.looks = self.looks.wrapping_add(1);
+        if !is_full {
+            return 0;
+        }
+        self.measurements(stage);
         let sight = look(stage.session.client()).await;
         self.note(&sight, stage)
     }

@@ -62,6 +62,8 @@ pub struct SuiteArgs {
 pub enum Part {
     /// Saturation, overload, fixed rates, many containers.
     Loads,
+    /// Peers without any load.
+    Idle,
     /// One collector.
     Single,
     /// Many connected collectors.
@@ -70,7 +72,7 @@ pub enum Part {
     Reads,
     /// What `e2l usage` takes for a month.
     Month,
-    /// Catching up and starting.
+    /// Catching up and starting, with a new container in each event.
     Restart,
     /// Leaders that are killed.
     Failover,
@@ -102,11 +104,7 @@ impl SuiteArgs {
             interval: Duration::from_secs(pick(2, 10)),
             events: self.events.unwrap_or(pick(2000, 1_000_000)),
             reads: pick(20, 500),
-            rates: if self.quick {
-                &[200]
-            } else {
-                &[200, 1000, 5000, 20_000]
-            },
+            rates: if self.quick { &[20, 200] } else { &[20, 200, 5000] },
         }
     }
 }
@@ -158,6 +156,7 @@ impl Suite<'_> {
     async fn part(&mut self, part: Part) -> CliResult<()> {
         match part {
             Part::Loads => self.loads().await,
+            Part::Idle => self.idle().await,
             Part::Single => self.single().await,
             Part::Connected => self.connected().await,
             Part::Reads => self.reads().await,
@@ -259,7 +258,7 @@ impl Suite<'_> {
         let load = load_average().map_or_else(|| "unknown".to_owned(), |load| format!("{load:.2}"));
         let text = format!(
             "# event2ledger {}, measured\n\n{warning}All processes share {} CPUs. {} run(s) of each load, {} s each; 3 \
-             collectors and 1,000 containers where nothing else is said; the table has the median run. Load average at \
+             collectors and up to 1,000 containers where nothing else is said; the table has the median run. Load average at \
              the end {load}; each run's own load before it is in its JSON as `load_before`.\n\n{}",
             env!("CARGO_PKG_VERSION"),
             cpus(),

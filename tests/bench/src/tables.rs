@@ -8,7 +8,7 @@ use e2l_cli::output::{Cell, Column, Format, Listing, Style, Table, Terminal};
 use std::io::Write;
 
 /// Fields of a report, for CSV.
-const COLUMNS: [&str; 27] = [
+const COLUMNS: [&str; 28] = [
     "release",
     "cpus",
     "filesystem",
@@ -27,6 +27,7 @@ const COLUMNS: [&str; 27] = [
     "peak_rss_bytes",
     "peak_rss_at_once_bytes",
     "disk_bytes_per_event_and_peer",
+    "compacted_bytes_per_event",
     "written_bytes_per_event_and_peer",
     "blocks",
     "events_per_block",
@@ -127,6 +128,11 @@ impl Report {
         row(
             "disk",
             bytes(self.disk_bytes_per_event_and_peer),
+            "bytes per event and peer",
+        );
+        row(
+            "disk after compaction",
+            format!("{:.0}", self.compacted_bytes_per_event),
             "bytes per event and peer",
         );
         row(

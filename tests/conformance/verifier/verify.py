@@ -245,8 +245,8 @@ PEER = Struct(("name", STR), ("raft_id", U64), ("address", STR), ("signing_key",
 SUFFRAGE = Enum(NONE, NONE, NONE)  # nonvoter, voter, staging
 ACTOR = Struct(("name", STR), ("authorities", List(BYTES)), ("peer", Opt(PEER)), ("suffrage", SUFFRAGE))
 LIMITS = {  # name: default, from, to
-    "block_max_transactions": (1000, 1, 100000), "block_max_bytes": (2097152, 65536, 3145728),
-    "block_timeout_ms": (0, 0, 60000), "batch_max_transactions": (500, 1, 100000),
+    "block_max_transactions": (4000, 1, 100000), "block_max_bytes": (2097152, 65536, 3145728),
+    "block_timeout_ms": (500, 0, 60000), "batch_max_transactions": (500, 1, 100000),
     "batch_max_bytes": (1048576, 8192, 16777216), "argument_max_bytes": (262144, 4096, 4194304),
     "clock_drift_ms": (5000, 1000, 3600000),
     "collection_window_ms": (60000, 1000, 86400000), "request_lifetime_blocks": (100000, 10000, 10000000),

@@ -122,6 +122,8 @@ impl Network {
             .args(["--collectors", &format!("provider={collectors}")])
             .arg("--chaincode")
             .arg(contract)
+            // Tests wait for their events, so the leader does not gather any.
+            .args(["--limit", "block_timeout_ms=0"])
             .args(arguments)
             .output()
             .expect("e2l runs");

@@ -78,7 +78,7 @@ async fn an_event_outside_the_window_that_the_actors_set_is_late_wherever_it_is_
     }
 }
 
-/// What `block_timeout_ms` becomes: a transaction waits so long for its block to fill. Before, and unless it is set, a block
+/// What `block_timeout_ms` becomes: a transaction waits so long for its block to fill. Before, with 0, a block
 /// is cut as soon as those before it are final.
 const TIMEOUT: Duration = Duration::from_secs(2);
 

@@ -19,8 +19,7 @@ use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 
 const SCRUB: ScrubOptions = ScrubOptions {
-    blocks_per_second: 1000,
-    records_per_second: 1_000_000,
+    cpu_percent: 100.0,
     rest_seconds: 0,
 };
 /// How long tasks may take to end, and databases to close.

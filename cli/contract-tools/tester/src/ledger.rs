@@ -14,7 +14,7 @@ use e2l_ledger::{
     ValidationCode,
 };
 use e2l_runtime::{Failure, Runtime, engine_profile};
-use e2l_store::{BlockWrite, LedgerStore, StoreOptions};
+use e2l_store::{LedgerStore, StoreOptions};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -85,7 +85,7 @@ impl TestLedger {
         let store = LedgerStore::open(&directory.path().join("ledger"), &StoreOptions::default())?;
         store.initialize(&genesis)?;
         let (runtime, signatures) = (Arc::new(Runtime::new()?), Arc::new(SignatureCache::default()));
-        let mut executor = Executor::new(&store, runtime, shelf, signatures.clone())?;
+        let mut executor = Executor::new(runtime, shelf, signatures.clone());
         executor.prepare(&genesis.config, &store.view())?;
         Ok(Self {
             store,
@@ -146,15 +146,10 @@ impl TestLedger {
         check_chain(&proposal, &chain, &self.config)?;
         let inspected = InspectedProposal::of(proposal);
         let view = Arc::new(self.store.view());
-        let done = self
+        let mut done = self
             .executor
             .execute(inspected, &tip.header, &self.config, view)?;
-        self.store.write_block(&BlockWrite {
-            block: &done.block,
-            state: done.writes.state,
-            logs: done.writes.logs,
-            packed: done.packed,
-        })?;
+        self.store.write_block(done.take_write())?;
         if let Some(next) = done.next_config {
             self.config = next;
         }

@@ -22,6 +22,7 @@ pub mod proposal;
 pub mod receipt;
 pub mod shell;
 pub mod statement;
+pub mod storage;
 pub mod tariff;
 pub mod token;
 pub mod usage;

@@ -37,6 +37,7 @@ files! {
     "overview.js": "text/javascript",
     "panel.js": "text/javascript",
     "peers.js": "text/javascript",
+    "storage.js": "text/javascript",
     "period.js": "text/javascript",
     "find.js": "text/javascript",
     "timeline.js": "text/javascript",

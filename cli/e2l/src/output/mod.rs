@@ -17,6 +17,6 @@ pub use said::say_line;
 pub use style::{Style, Terminal};
 pub use table::{Cell, Column, Layout, Table};
 pub use text::{
-    INDENT, display_width, fit, quoted, sanitise, sanitise_json, sanitise_message, shell_quote, short_id,
-    wrapped,
+    INDENT, bytes, display_width, fit, quoted, sanitise, sanitise_json, sanitise_message, shell_quote,
+    short_id, wrapped,
 };

@@ -150,6 +150,19 @@ pub fn short_id(id: &str) -> &str {
     id.char_indices().nth(12).map_or(id, |(end, _)| &id[..end])
 }
 
+/// A size in decimal units, as in `9.0 GB` and `180 MB`.
+pub fn bytes(bytes: u64) -> String {
+    let mut value = bytes as f64;
+    for unit in ["B", "kB", "MB", "GB"] {
+        if value < 999.5 {
+            let decimals = usize::from(unit != "B" && value < 99.95);
+            return format!("{value:.decimals$} {unit}");
+        }
+        value /= 1000.0;
+    }
+    format!("{value:.1} TB")
+}
+
 /// Breaks lines between words so that they fit `width` columns. A continued line begins with `indent`.
 pub fn wrapped(text: &str, width: usize, indent: &str) -> String {
     let (mut wrapped, mut column) = (String::new(), 0);

@@ -34,8 +34,7 @@ impl Overlay {
                 Some(value) => self.call.written.insert(key.clone(), value),
                 None => self.call.written.remove(&key),
             };
-            let exists = self.has(&key);
-            self.caches.keys.update(&key, exists);
+            self.dropped.push(key);
         }
         for append in self.call.appends.drain(savepoint.appends..) {
             self.logs[append.log].pending.pop();

@@ -112,10 +112,9 @@ impl Hosting {
             .into_iter()
             .collect();
         let mut peer = Peer::new(&members);
-        peer.executor = executor(
-            &peer.store,
-            Shelf([(billing, BILLING.to_vec()), (*events, events_code.clone())].into()),
-        );
+        peer.executor = executor(Shelf(
+            [(billing, BILLING.to_vec()), (*events, events_code.clone())].into(),
+        ));
         let mut hosting = Self {
             members,
             peer: Mutex::new(peer),
@@ -310,7 +309,7 @@ impl Source for &Hosting {
             chaincode: chaincode.to_owned(),
             log: log.to_vec(),
             head,
-            head_proof: peer.executor.prove(&key),
+            head_proof: e2l_ledger::MerkleMap::prove(&peer.store.view(), &key.hash()).unwrap(),
             from,
             entries: entries
                 .into_iter()

@@ -11,7 +11,7 @@ use e2l_ledger::{
     SignedBatch, SignedProposal, SignedRequest, Signer, TransactionResult, ValidationCode,
 };
 use e2l_runtime::Runtime;
-use e2l_store::{BlockWrite, LedgerStore, StoreOptions, View};
+use e2l_store::{LedgerStore, StoreOptions, View};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
@@ -179,7 +179,7 @@ impl Peer {
         let store = LedgerStore::open(directory.path(), &StoreOptions::default()).unwrap();
         store.initialize(&members.genesis).unwrap();
         let signatures = Arc::new(SignatureCache::default());
-        let executor = executor(&store, Shelf::full());
+        let executor = executor(Shelf::full());
         Self {
             queries: executor.query_runner(),
             executor,
@@ -207,7 +207,7 @@ impl Peer {
 
     /// Starts the executor anew, from what is on disk.
     pub fn restart(&mut self) {
-        self.executor = executor(&self.store, Shelf::full());
+        self.executor = executor(Shelf::full());
         let view = self.store.view();
         self.executor.prepare(&self.members.config, &view).unwrap();
     }
@@ -243,18 +243,12 @@ impl Peer {
     /// Executes a proposal without a leader's checks, and writes the block.
     pub fn execute(&mut self, inspected: InspectedProposal) -> Block {
         let (tip, view) = (self.store.tip().unwrap(), Arc::new(self.store.view()));
-        let done = self
+        let mut done = self
             .executor
             .execute(inspected, &tip.header, &self.members.config, view)
             .unwrap();
         // Refused unless header, proposal and results describe each other.
-        let write = BlockWrite {
-            block: &done.block,
-            state: done.writes.state,
-            logs: done.writes.logs,
-            packed: done.packed,
-        };
-        self.store.write_block(&write).unwrap();
+        self.store.write_block(done.take_write()).unwrap();
         if let Some(config) = done.next_config {
             self.members.config = config;
         }
@@ -305,16 +299,10 @@ impl Peer {
     }
 }
 
-pub fn executor(store: &LedgerStore, shelf: Shelf) -> Executor {
+pub fn executor(shelf: Shelf) -> Executor {
     let cache = concat!(env!("CARGO_TARGET_TMPDIR"), "/compiled");
     let runtime = Arc::new(Runtime::with_test_cache(cache.as_ref()).unwrap());
-    Executor::new(
-        store,
-        runtime,
-        Arc::new(shelf),
-        Arc::new(SignatureCache::default()),
-    )
-    .unwrap()
+    Executor::new(runtime, Arc::new(shelf), Arc::default())
 }
 
 /// Code and output of every result.

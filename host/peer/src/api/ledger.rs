@@ -11,8 +11,8 @@ use crate::evidence::signed_batch;
 use crate::intake::Intake;
 use crate::integrity::{Damage, Damaged, Integrity};
 use crate::reading::{
-    Reader, checked_head, collector_code, prove_ancestry, prove_log_pages, prove_receipt, prove_sender_head,
-    prove_value,
+    Reader, checked_head, collector_code, newest_value, prove_ancestry, prove_log_pages, prove_receipt,
+    prove_sender_head, prove_value,
 };
 use crate::sync::Peers;
 use crate::watch::{Monitor, status};
@@ -193,10 +193,9 @@ fn no_proof(error: NoProof) -> Status {
             Reason::Unavailable,
             format!("{error}: `e2l peer status --all` shows whom it waits for"),
         )),
-        NoProof::NotEndorsed(_)
-        | NoProof::NotProven { .. }
-        | NoProof::Forgotten(_)
-        | NoProof::IndexUnchecked => refusal_status(&refusal(Reason::Unavailable, error.to_string())),
+        NoProof::NotEndorsed(_) | NoProof::NotProven { .. } | NoProof::IndexUnchecked => {
+            refusal_status(&refusal(Reason::Unavailable, error.to_string()))
+        }
         NoProof::BeyondEnd { .. } => Status::invalid_argument(error.to_string()),
         NoProof::DamagedLog { .. }
         | NoProof::DamagedState(_)
@@ -486,11 +485,7 @@ impl Ledger for LedgerApi {
             if is_own_quota { Action::Ask } else { Action::Read },
         )?;
         if newest {
-            let read = self
-                .reader
-                .executor
-                .ask(move |executor| executor.value(&key))
-                .await;
+            let read = newest_value(&self.reader, key).await;
             let (at, value) = read.map_err(|error| unsound(&self.integrity, error.into()))?;
             return Ok(Response::new(GetStateReply {
                 height: at.header.height,

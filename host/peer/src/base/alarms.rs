@@ -26,13 +26,15 @@ pub enum Kind {
     Clock,
     /// This peer's certificate ends soon.
     Certificate,
+    /// This peer's disk is full soon.
+    Capacity,
     /// Collectors may have stopped recording.
     Collectors,
 }
 
 impl Kind {
     /// Every kind.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Contradiction,
         Self::Storage,
         Self::NotVoting,
@@ -40,6 +42,7 @@ impl Kind {
         Self::Unreachable,
         Self::Clock,
         Self::Certificate,
+        Self::Capacity,
         Self::Collectors,
     ];
 
@@ -53,6 +56,7 @@ impl Kind {
             Self::Unreachable => "unreachable",
             Self::Clock => "clock",
             Self::Certificate => "certificate",
+            Self::Capacity => "capacity",
             Self::Collectors => "collectors",
         }
     }
@@ -109,6 +113,8 @@ pub enum Cause {
     Backdated(String),
     /// This peer's certificate ends soon.
     CertificateExpires,
+    /// The ledger fills this peer's disk within 30 days.
+    DiskFills,
     /// Collectors of the actor send no heartbeats.
     SilentCollectors(String),
     /// The actor has too many collectors to watch.
@@ -125,6 +131,7 @@ impl Cause {
             Self::PeerAway(_) | Self::UnusableAddress | Self::NotReached => Kind::Unreachable,
             Self::ClockDrift | Self::LedgerAhead | Self::Backdated(_) => Kind::Clock,
             Self::CertificateExpires => Kind::Certificate,
+            Self::DiskFills => Kind::Capacity,
             Self::SilentCollectors(_) | Self::UnwatchedCollectors(_) => Kind::Collectors,
         }
     }

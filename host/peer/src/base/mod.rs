@@ -25,7 +25,9 @@ use e2l_client::Thread;
 use e2l_consensus::{Stopped, run_blocking};
 use shutdown::Shutdown;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 
 /// The running peer, as its rooms see it.
 pub struct Process {
@@ -35,6 +37,7 @@ pub struct Process {
     pub shutdown: Shutdown,
     /// Clock, threads and network.
     pub platform: Arc<dyn Platform>,
+    started: Instant,
 }
 
 impl Process {
@@ -44,12 +47,20 @@ impl Process {
             alarms: Alarms::default(),
             shutdown: Shutdown::default(),
             platform,
+            started: Instant::now(),
         })
     }
 
     /// The wall clock, in nanoseconds since the Unix epoch.
     pub fn now_nano(&self) -> i64 {
         self.platform.now_nano()
+    }
+
+    /// Waits for the next whole second since the start. All periodic checks share this tick, because waking an idle process costs more
+    /// than they do.
+    pub async fn tick(&self) {
+        let next = Duration::from_secs(self.started.elapsed().as_secs() + 1);
+        tokio::time::sleep_until(self.started + next).await;
     }
 
     /// Starts a task that the peer cannot be without. If it panics, the peer stops.

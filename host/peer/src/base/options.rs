@@ -116,11 +116,8 @@ impl Default for PoolOptions {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ScrubOptions {
-    /// Blocks, and pieces of logs and of the state, checked a second at most; 0 turns the scrubber off.
-    pub blocks_per_second: u32,
-    /// Transactions and log entries checked a second at most, on average. One costs about as much as it cost to
-    /// execute it, so this bounds what the scrubber takes from a busy peer; at least 1.
-    pub records_per_second: u32,
+    /// Percent of one core that it takes on average, at most 100. 0 turns the scrubber off.
+    pub cpu_percent: f64,
     /// Seconds between the end of one walk over everything and the next, so that a small ledger is not read all the time;
     /// at least 1.
     pub rest_seconds: u32,
@@ -129,8 +126,7 @@ pub struct ScrubOptions {
 impl Default for ScrubOptions {
     fn default() -> Self {
         Self {
-            blocks_per_second: 50,
-            records_per_second: 500,
+            cpu_percent: 0.1,
             rest_seconds: 600,
         }
     }
@@ -222,9 +218,9 @@ pub struct RaftSettings {
 impl Default for RaftSettings {
     fn default() -> Self {
         Self {
-            heartbeat_ms: 150,
-            election_min_ms: 300,
-            election_max_ms: 500,
+            heartbeat_ms: 300,
+            election_min_ms: 400,
+            election_max_ms: 700,
             purge_after: 1000,
             keep: 500,
         }

@@ -79,8 +79,10 @@ impl Trust for Configs {
     }
 }
 
-/// Learns the configurations that a ledger has had. They are read as they are: whether the state is the one that was
-/// executed is checked right after, as a whole.
+/// Learns the configurations that a ledger has had.
+///
+/// # Errors
+/// The store cannot be read. A configuration or a revoked key is altered or missing.
 pub fn know_configs(anchor: &Anchor, view: &View) -> Result<(), StoreError> {
     let revoked = revoked_keys(view)?;
     let mut known = (*anchor.newest()).clone();
@@ -92,12 +94,26 @@ pub fn know_configs(anchor: &Anchor, view: &View) -> Result<(), StoreError> {
             .local()
             .try_into()
             .map_err(|_| corrupt("its key names no height".to_owned()))?;
+        let from = u64::from_be_bytes(from);
+        // A damaged header is repaired later, like any block.
+        if let Ok(Some(header)) = view.header(from.saturating_sub(1))
+            && header.config_root != known.root()
+        {
+            return Err(corrupt("the configuration before it is missing".to_owned()));
+        }
         let config = NetworkConfig::decode(&bytes).map_err(|error| corrupt(error.to_string()))?;
         let place = |count: u64| usize::try_from(count).unwrap_or(usize::MAX);
         let since = place(known.revocations.count)..place(config.revocations.count);
         let followed = known.followed_by(config, revoked.get(since).unwrap_or_default());
         known = followed.ok_or_else(|| corrupt("the revoked keys are not those that it names".to_owned()))?;
-        anchor.know(u64::from_be_bytes(from), known.clone());
+        anchor.know(from, known.clone());
+    }
+    if view
+        .get(&StateKey::config())?
+        .is_some_and(|newest| newest != known.config().encode())
+    {
+        let why = "the record of the height from which it is in force is missing".to_owned();
+        return Err(StoreError::corrupt_state(&StateKey::config(), why));
     }
     Ok(())
 }

@@ -11,9 +11,9 @@ use e2l_execution::{
     ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
 };
 use e2l_ledger::governance::Resume;
-use e2l_ledger::proof::{FinalHeaderProof, MapProof};
-use e2l_ledger::{Block, Digest, Domain, Header, InForce, InspectedProposal, SignedProposal, StateKey};
-use e2l_store::{BlockWrite, StoreError, View};
+use e2l_ledger::proof::FinalHeaderProof;
+use e2l_ledger::{Block, Header, InForce, InspectedProposal, SignedProposal};
+use e2l_store::StoreError;
 use std::sync::Arc;
 
 /// Why the chain cannot go on. All but [`ChainError::Foreign`] stop the peer.
@@ -36,17 +36,6 @@ pub enum ChainError {
     /// The thread is gone.
     #[error("the execution thread has stopped: see the peer's log for the reason")]
     Stopped,
-}
-
-impl ChainError {
-    /// Whether the ledger on disk is proven not to be what was written.
-    pub fn is_damage(&self) -> bool {
-        match self {
-            Self::Execution(error) => error.is_damage(),
-            Self::Store(error) => error.is_damage(),
-            Self::Foreign { .. } | Self::Stopped => false,
-        }
-    }
 }
 
 impl From<HeadError> for ChainError {
@@ -131,6 +120,15 @@ impl BlockExecutor {
         Ok(checked.and_then(|()| check_chain(proposal, &tip, &self.config)))
     }
 
+    /// Demands a restore if the state is damaged. Otherwise the same block would stop the peer at each start.
+    pub(super) fn on_error(&self, error: &ChainError) {
+        if let ChainError::Store(error) | ChainError::Execution(ExecutionError::Store(error)) = error
+            && error.is_state_damage()
+        {
+            self.chain.must_restore(&error.to_string());
+        }
+    }
+
     fn check_can_execute(&self) -> Result<(), ChainError> {
         if self.is_spoiled {
             return Err(ChainError::Stopped);
@@ -152,20 +150,16 @@ impl BlockExecutor {
     }
 
     /// Makes a block durable, and then signs it.
-    fn write(&mut self, execution: Execution) -> Result<(), ChainError> {
+    fn write(&mut self, mut execution: Execution) -> Result<(), ChainError> {
+        sign_receipt(
+            &self.chain.store,
+            self.chain.agreement.key(),
+            &execution.block.header,
+        )?;
+        self.chain.store.write_block(execution.take_write())?;
         let Execution {
-            block,
-            writes,
-            packed,
-            next_config,
+            block, next_config, ..
         } = execution;
-        sign_receipt(&self.chain.store, self.chain.agreement.key(), &block.header)?;
-        self.chain.store.write_block(&BlockWrite {
-            block: &block,
-            state: writes.state,
-            logs: writes.logs,
-            packed,
-        })?;
         self.tip = block.header.clone();
         let executed = Executed {
             header: block.header.clone(),
@@ -257,69 +251,5 @@ impl BlockExecutor {
             return Err(ChainError::Stopped);
         }
         self.write(execution)
-    }
-
-    /// Proof of what the state holds under a key, and the height as of which.
-    ///
-    /// # Errors
-    /// What is on the disk is not what was executed; the store failed.
-    pub fn prove(&self, key: &StateKey) -> Result<(Executed, MapProof), ChainError> {
-        let (at, _) = self.value(key)?;
-        Ok((at, self.executor.prove(key)))
-    }
-
-    /// What the state holds under a key, and the height as of which.
-    ///
-    /// # Errors
-    /// As [`Self::prove`].
-    pub fn value(&self, key: &StateKey) -> Result<(Executed, Option<Vec<u8>>), ChainError> {
-        let at = self.chain.newest();
-        let value = at.view.get(key)?;
-        let seen = value.as_deref().map(|value| Domain::Value.hash(value));
-        self.executor.check_values(at.header.height, [(key, &seen)])?;
-        Ok((at, value))
-    }
-
-    /// Compares what was read as of a height with what was executed: see [`Executor::check_values`].
-    ///
-    /// # Errors
-    /// A value is another one; the height is not remembered.
-    pub fn check_values(&self, height: u64, values: &[(StateKey, Option<Digest>)]) -> Result<(), ChainError> {
-        let values = values.iter().map(|(key, seen)| (key, seen));
-        Ok(self.executor.check_values(height, values)?)
-    }
-
-    /// Checks that keys were there as of a height: see [`Executor::check_keys`].
-    ///
-    /// # Errors
-    /// One was not; the height is not remembered.
-    pub fn check_keys(&self, height: u64, keys: &[StateKey]) -> Result<(), ChainError> {
-        Ok(self.executor.check_keys(height, keys)?)
-    }
-
-    /// How many keys there were as of a height.
-    ///
-    /// # Errors
-    /// The height is not remembered.
-    pub fn keys_at(&self, height: u64) -> Result<usize, ChainError> {
-        Ok(self.executor.keys_at(height)?)
-    }
-
-    /// Compares a part of the state with what was executed: see [`Executor::check_state`].
-    ///
-    /// # Errors
-    /// A value was altered; the store failed.
-    pub fn check_state(
-        &self,
-        after: Option<&StateKey>,
-        limit: usize,
-    ) -> Result<Option<StateKey>, ChainError> {
-        let view = self.chain.newest().view;
-        Ok(self.executor.check_state(&view, after, limit)?)
-    }
-
-    /// The newest state, and the number of keys that it must have.
-    pub fn state(&self) -> (Arc<View>, usize) {
-        (self.chain.newest().view, self.executor.state_keys())
     }
 }

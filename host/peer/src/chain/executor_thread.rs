@@ -2,15 +2,11 @@
 
 use super::executor::{BlockExecutor, ChainError};
 use crate::base::{JobQueue, Platform};
-use e2l_client::Thread;
 use e2l_ledger::Block;
 use e2l_ledger::proof::FinalHeaderProof;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::{Semaphore, oneshot};
-
-/// Questions that wait at once between blocks; more wait elsewhere.
-const QUESTIONS: usize = 4;
 
 /// Sends work to the [`BlockExecutor`].
 #[derive(Clone)]
@@ -18,7 +14,6 @@ pub struct ExecutorThread {
     jobs: Arc<JobQueue>,
     /// Only jobs lock it.
     executor: Arc<Mutex<BlockExecutor>>,
-    questions: Arc<Semaphore>,
     /// The one place for a fetched block.
     import: Arc<Semaphore>,
 }
@@ -32,35 +27,8 @@ impl ExecutorThread {
         Ok(Self {
             jobs: Arc::new(platform.start_executor()?),
             executor: Arc::new(Mutex::new(executor)),
-            questions: Arc::new(Semaphore::new(QUESTIONS)),
             import: Arc::new(Semaphore::new(1)),
         })
-    }
-
-    /// Looks something up between blocks, for somebody who may go before it is his turn. However many ask, the next block waits for a
-    /// few questions at most.
-    ///
-    /// # Errors
-    /// [`ChainError::Stopped`], or what `work` returns.
-    pub async fn ask<T: Send + 'static>(
-        &self,
-        work: impl FnOnce(&BlockExecutor) -> Result<T, ChainError> + Send + 'static,
-    ) -> Result<T, ChainError> {
-        let thread = Thread::for_call().await;
-        let turn = self.questions.clone().acquire_owned().await;
-        let asked = Arc::new(());
-        let wanted = Arc::downgrade(&asked);
-        let answer = self.run(move |executor| {
-            let _until_answered = (thread, turn);
-            if wanted.strong_count() == 0 {
-                // Nobody hears it.
-                return Err(ChainError::Stopped);
-            }
-            work(executor)
-        });
-        let answer = answer.await;
-        drop(asked);
-        answer.map_err(|_| ChainError::Stopped)?
     }
 
     /// Executes a fetched block. Only one is queued at a time, so fetches that are cancelled leave no pile of blocks behind.
@@ -87,8 +55,10 @@ impl ExecutorThread {
         let (sender, receiver) = oneshot::channel();
         let executor = self.executor.clone();
         (self.jobs)(Box::new(move || {
+            let mut executor = executor.lock();
+            let result = work(&mut executor).inspect_err(|error| executor.on_error(error));
             // Whoever asked may have gone; the work is done all the same.
-            let _ = sender.send(work(&mut executor.lock()));
+            let _ = sender.send(result);
         }));
         receiver
     }

@@ -3,7 +3,6 @@
 use super::executor::ChainError;
 use super::{Chain, HeadError};
 use e2l_core::WINDOW;
-use e2l_execution::ExecutionError;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, ProofError};
 use e2l_ledger::{Digest, Header, SignedVote, StateKey};
 use e2l_store::{LedgerStore, StoreError, View};
@@ -13,7 +12,7 @@ use e2l_store::{LedgerStore, StoreError, View};
 pub enum NoProof {
     /// The store.
     #[error(transparent)]
-    Store(#[from] StoreError),
+    Store(StoreError),
     /// The execution thread.
     #[error(transparent)]
     Chain(ChainError),
@@ -58,9 +57,6 @@ pub enum NoProof {
         /// What does not hold.
         why: String,
     },
-    /// The state as of that height cannot be looked at any more.
-    #[error(transparent)]
-    Forgotten(ExecutionError),
     /// Nothing stands there.
     #[error("the list has {length} entries: there is none from {from} on to ask for")]
     BeyondEnd {
@@ -90,10 +86,18 @@ pub enum NoProof {
     },
 }
 
+impl From<StoreError> for NoProof {
+    fn from(error: StoreError) -> Self {
+        match error.is_state_damage() {
+            true => Self::DamagedState(error.to_string()),
+            false => Self::Store(error),
+        }
+    }
+}
+
 impl From<ChainError> for NoProof {
     fn from(error: ChainError) -> Self {
         match error {
-            ChainError::Execution(error @ ExecutionError::StateForgotten { .. }) => Self::Forgotten(error),
             ChainError::Execution(error) if error.is_damage() => Self::DamagedState(error.to_string()),
             error => Self::Chain(error),
         }

@@ -2,11 +2,11 @@
 
 use super::proposals::ordered_at;
 use e2l_consensus::OrderedAt;
+use e2l_ledger::Header;
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Block, Header};
 use e2l_store::{LedgerStore, StoreError, Tip, View};
 use parking_lot::{Mutex, RwLock};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -43,8 +43,6 @@ pub struct Heights {
     finalized: watch::Sender<Option<Finalized>>,
     /// Final heights below the newest, the newest last.
     past: Mutex<VecDeque<Arc<Executed>>>,
-    /// Blocks whose headers could not be read at the start, so that their transactions are not counted yet.
-    uncounted: Mutex<BTreeSet<u64>>,
 }
 
 impl Heights {
@@ -58,11 +56,10 @@ impl Heights {
         view: Arc<View>,
         anchor: &Anchor,
     ) -> Result<Self, StoreError> {
-        let (transactions, uncounted) = count_transactions(&view, tip.height)?;
         let proposal = view.proposal_statement(tip.height)?;
         let newest = Executed {
             header: tip.header,
-            transactions,
+            transactions: tip.totals.transactions,
             view,
             ordered: proposal.map_or_else(OrderedAt::default, |proposal| {
                 ordered_at(anchor, &proposal.header)
@@ -74,7 +71,6 @@ impl Heights {
             newest: RwLock::new(newest),
             finalized: watch::Sender::new(None),
             past: Mutex::default(),
-            uncounted: Mutex::new(uncounted),
         })
     }
 
@@ -149,24 +145,12 @@ impl Heights {
         past.iter().find(|at| at.header.height == height).cloned()
     }
 
-    /// A block was written anew: views that were taken before do not see it. Those of older heights are not
-    /// replaced; they go now, or with the next block.
-    pub fn repaired(&self, block: &Block) {
-        self.renew(Some(block));
-    }
-
-    /// Something that views read was written anew, and no block.
+    /// Something was repaired, which older views do not see. Views of older heights are not replaced: they go now, or with the next
+    /// block.
     pub fn renew_views(&self) {
-        self.renew(None);
-    }
-
-    fn renew(&self, block: Option<&Block>) {
         self.past.lock().clear();
-        let uncounted = block.filter(|block| self.uncounted.lock().remove(&block.header.height));
-        let missed = uncounted.map_or(0, |block| u64::from(block.header.transactions));
         let view = Arc::new(self.store.view());
         let mut newest = self.newest.write();
-        newest.transactions += missed;
         let height = newest.header.height;
         let current = view.height() == height;
         if current {
@@ -174,7 +158,6 @@ impl Heights {
         }
         drop(newest);
         let refresh = |executed: &mut Executed| {
-            executed.transactions += missed;
             if current && executed.header.height == height {
                 executed.view = view.clone();
             }
@@ -188,21 +171,4 @@ impl Heights {
             true
         });
     }
-}
-
-/// Transactions up to a height, and the blocks whose headers cannot be read: they are counted when they are
-/// repaired.
-fn count_transactions(view: &View, tip: u64) -> Result<(u64, BTreeSet<u64>), StoreError> {
-    let (mut count, mut damaged) = (0, BTreeSet::new());
-    for height in 1..=tip {
-        match view.header(height) {
-            Ok(Some(header)) => count += u64::from(header.transactions),
-            Ok(None) => return Err(StoreError::missing_block(height)),
-            Err(error) if error.damaged_height().is_some() => {
-                damaged.insert(height);
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    Ok((count, damaged))
 }

@@ -57,7 +57,7 @@ impl From<StoreError> for Unsound {
                 height,
                 why: format!("{column} record `{record}`: {why}"),
             },
-            _ => Self::Unproven(NoProof::Store(error)),
+            _ => Self::Unproven(error.into()),
         }
     }
 }

@@ -114,7 +114,7 @@ pub async fn forward(intake: Arc<Intake>, peers: Arc<Peers>, mut leadership: wat
         tokio::select! {
             _ = changes.changed() => {}
             _ = leadership.changed() => {}
-            () = tokio::time::sleep(LOOK) => {}
+            () = tokio::time::sleep(LOOK), if intake.has_work() => {}
         }
     }
 }

@@ -13,11 +13,7 @@ use e2l_consensus::Leadership;
 use e2l_ledger::{Certificate, Digest, Envelope, InForce, QuotaUse, StateKey, check_code, over_quota};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::watch;
-
-/// How often the pool is searched.
-const TICK: Duration = Duration::from_secs(1);
 
 /// A leader stops proposing an actor's batches when its quota is exceeded by 1/96, which refills in 15 minutes. Unexecuted blocks are not counted.
 /// Execution allows twice the quota. With only that limit, one collector could lock out its actor's other collectors for a day.
@@ -30,10 +26,10 @@ const OVERDRAFT_DIVISOR: u64 = 96;
 /// with the same numbers, and the leader would pay for their refusal.
 pub async fn drop_expired(intake: Arc<Intake>, leadership: watch::Receiver<Leadership>) {
     loop {
-        tokio::time::sleep(TICK).await;
+        intake.process.tick().await;
         intake.waiters.forget_gone();
 
-        if leadership.borrow().is_leader() {
+        if leadership.borrow().is_leader() || !intake.has_work() {
             continue;
         }
         let (owned, leadership) = (intake.clone(), leadership.clone());

@@ -38,22 +38,19 @@ impl Fault {
     }
 }
 
-/// Checks a block and where its transactions are said to stand; returns how many were checked.
+/// Checks a block and where its transactions are said to stand.
 ///
 /// # Errors
 /// Something does not hold, or cannot be read now.
-pub fn scrub_block(chain: &Chain, height: u64) -> Result<u64, Fault> {
+pub fn scrub_block(chain: &Chain, height: u64) -> Result<(), Fault> {
     match check_block(chain, height) {
-        Ok(Some(block)) => {
-            check_places(chain, &block)?;
-            Ok(u64::from(block.header.transactions))
-        }
-        Ok(None) => Ok(0),
+        Ok(Some(block)) => check_places(chain, &block),
+        Ok(None) => Ok(()),
         Err(Unsound::Damaged { height, why }) => Err(Fault::Damage(Damaged::Block(height), why)),
         Err(Unsound::Unproven(NoProof::Store(error))) => Err(Fault::Unread(error.to_string())),
         Err(Unsound::Unproven(why)) => {
             tracing::debug!(height, %why, "not proven now");
-            Ok(0)
+            Ok(())
         }
     }
 }

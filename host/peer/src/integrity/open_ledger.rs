@@ -1,4 +1,4 @@
-//! Opens a peer's ledger and compares its state with the last header. A damaged one is set aside, whole, and a new
+//! Opens a peer's ledger. A damaged one is set aside, whole, and a new
 //! one is begun, to be restored from the other peers. Any other error ends the start and leaves the files as they are.
 
 use super::restore::reaches_log;
@@ -12,8 +12,8 @@ use e2l_identity::CurrentIdentity;
 use e2l_ledger::{Genesis, SigningKey};
 use e2l_runtime::Runtime;
 use e2l_store::{
-    LedgerStore, RaftLog, SignerStore, StoreError, condemned, is_database, set_aside, wait_until_closed,
-    what_is_aside,
+    LedgerStore, RaftLog, SignerStore, StateCheck, StoreError, condemned, is_database, set_aside,
+    wait_until_closed, what_is_aside,
 };
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,6 +21,10 @@ use std::time::Duration;
 
 /// How long a database may take to close before it is set aside.
 pub const CLOSING: Duration = Duration::from_secs(10);
+
+/// Most steps of the state's check at a start: enough for about 150,000 keys, in half a second. The scrubber checks a larger state.
+/// Damage that is found now is repaired without a second start.
+const STEPS_AT_START: usize = 100;
 
 /// End of the names of ledgers that were set aside.
 const LEDGER_ASIDE: &str = "-ledger";
@@ -43,7 +47,7 @@ pub struct Opening<'a> {
     pub components: Arc<dyn Components>,
 }
 
-/// An open ledger whose state is the endorsed one.
+/// An open ledger whose newest header is the endorsed one.
 pub struct OpenLedger {
     /// Its chain.
     pub chain: Arc<Chain>,
@@ -150,12 +154,17 @@ impl Opening<'_> {
             store,
             self.options.engine.clone(),
         )?;
+        let mut check = StateCheck::new(chain.store.view());
+        for _ in 0..STEPS_AT_START {
+            if check.step()? {
+                break;
+            }
+        }
         let executor = Executor::new(
-            &chain.store,
             self.runtime.clone(),
             self.components.clone(),
             chain.signatures.clone(),
-        )?;
+        );
         Ok(OpenLedger {
             evidence_pool: EvidencePool::load(chain.clone())?,
             chain,
@@ -167,8 +176,7 @@ impl Opening<'_> {
 }
 
 impl OpenLedger {
-    /// With everything ready that the chaincodes in force need. The state is the endorsed one by now: whatever fails here
-    /// is no damage.
+    /// Compiles the chaincodes in force.
     fn prepared(mut self) -> Result<Self> {
         self.restore_if_older()?;
         // Another release is about to take over. This one may be unable to compile the contracts.
@@ -176,7 +184,12 @@ impl OpenLedger {
         if config.engine != *self.chain.engine.profile() {
             return Ok(self);
         }
-        self.executor.prepare(&config, &self.chain.newest().view)?;
+        let prepared = self.executor.prepare(&config, &self.chain.newest().view);
+        prepared.inspect_err(|error| {
+            if error.is_damage() {
+                self.chain.must_restore(&error.to_string());
+            }
+        })?;
         Ok(self)
     }
 

@@ -119,7 +119,7 @@ impl Repairer {
         })?;
         take_certificate(peers, proof)?;
         peers.chain.store.rewrite_block(block)?;
-        peers.chain.heights.repaired(block);
+        peers.chain.heights.renew_views();
         // A file that is damaged may shine through what was written over it.
         match peers.chain.store.view().block(height) {
             Err(error @ StoreError::Read { .. }) => Err(error),

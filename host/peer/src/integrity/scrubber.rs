@@ -1,23 +1,24 @@
-//! Walks the whole ledger in the background, again and again, at a bounded rate: damage is found before anybody
-//! asks for what is damaged.
+//! Checks the whole ledger again and again with a bounded share of a core, so that damage is found before anybody reads it.
 
 use super::Integrity;
 use super::damage::{Damaged, Fault, scrub_block};
 use super::index_check::check_index;
 use crate::base::{Cause, ScrubOptions};
-use crate::chain::ExecutorThread;
+use crate::chain::Chain;
 use e2l_consensus::Stopped;
 use e2l_ledger::{LogHead, StateKey};
-use e2l_store::StoreError;
+use e2l_store::{StateCheck, StoreError};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::time::Interval;
+use tokio::time::Instant;
 
 /// Keys read at a time.
 const KEYS: usize = 256;
-/// Keys counted at a time.
-const KEYS_COUNTED: usize = 4096;
+/// The scrubber may spend its share of this time at once. So it checks a small ledger right after the start.
+const BURST: Duration = Duration::from_secs(1000);
+/// It then waits this much longer than it must, and so wakes less often.
+const SLACK: Duration = Duration::from_secs(5);
 /// Longest rest after a walk that found something, or could not read something.
 const AGAIN: Duration = Duration::from_secs(10);
 
@@ -56,12 +57,12 @@ impl ScrubProgress {
 }
 
 /// Runs until the process ends.
-pub async fn scrub(integrity: Arc<Integrity>, executor: ExecutorThread, options: ScrubOptions) {
-    if options.blocks_per_second == 0 {
+pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
+    if options.cpu_percent == 0.0 {
         return;
     }
     integrity.process.spawn(check_index(integrity.clone()));
-    let mut scrubber = Scrubber::new(integrity, executor, &options);
+    let mut scrubber = Scrubber::new(integrity, &options);
     let rest = Duration::from_secs(u64::from(options.rest_seconds.max(1)));
     loop {
         let Ok(clean) = scrubber.pass().await else {
@@ -75,29 +76,44 @@ pub async fn scrub(integrity: Arc<Integrity>, executor: ExecutorThread, options:
 /// Walks over a ledger.
 struct Scrubber {
     integrity: Arc<Integrity>,
-    executor: ExecutorThread,
-    pace: Interval,
-    per_record: Duration,
+    /// The share of a core that it may take: above 0, at most 1.
+    share: f64,
+    /// Seconds that it may work before it must wait, and when that was computed.
+    credit: (f64, Instant),
 }
 
 impl Scrubber {
-    /// Checks as much a second as `options` allow, and at least one of each.
-    pub fn new(integrity: Arc<Integrity>, executor: ExecutorThread, options: &ScrubOptions) -> Self {
-        let mut pace = tokio::time::interval(Duration::from_secs(1) / options.blocks_per_second.max(1));
-        pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    fn new(integrity: Arc<Integrity>, options: &ScrubOptions) -> Self {
+        let share = options.cpu_percent / 100.0;
         Self {
             integrity,
-            executor,
-            pace,
-            per_record: Duration::from_secs(1) / options.records_per_second.max(1),
+            share,
+            credit: (BURST.as_secs_f64() * share, Instant::now()),
         }
+    }
+
+    /// Does a piece of work on a blocking thread, and pays for its duration from a token bucket.
+    async fn work<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce(&Chain) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let (chain, begun) = (self.integrity.chain.clone(), Instant::now());
+        let done = self.integrity.process.blocking(move || work(&chain)).await;
+        let (credit, since) = self.credit;
+        let earned = credit + since.elapsed().as_secs_f64() * self.share;
+        let credit = earned.min(BURST.as_secs_f64() * self.share) - begun.elapsed().as_secs_f64();
+        self.credit = (credit, Instant::now());
+        if let Ok(debt) = Duration::try_from_secs_f64(-credit / self.share) {
+            tokio::time::sleep(debt.saturating_add(SLACK)).await;
+        }
+        done
     }
 
     /// One walk over everything, which reports what is damaged; says whether all of it holds, and notes when.
     ///
     /// # Errors
     /// The process is about to end.
-    pub async fn pass(&mut self) -> Result<bool, Stopped> {
+    async fn pass(&mut self) -> Result<bool, Stopped> {
         let clean = self.walk().await?;
         if clean {
             self.integrity
@@ -111,20 +127,12 @@ impl Scrubber {
     }
 
     async fn walk(&mut self) -> Result<bool, Stopped> {
-        // A damaged state is served at once by queries, and ends in a restore: it comes first.
-        let mut clean = self.state().await? && self.state_is_complete().await?;
+        // Damage of the state ends in a restore, which repairs all else too.
+        let mut clean = self.state().await?;
         let mut height = 1;
         while height <= self.integrity.chain.agreement.final_height() {
-            self.pace.tick().await;
-            let integrity = self.integrity.clone();
-            match self
-                .integrity
-                .process
-                .blocking(move || scrub_block(&integrity.chain, height))
-                .await?
-            {
-                Ok(transactions) => self.rest(transactions).await,
-                Err(fault) => clean = self.report(fault),
+            if let Err(fault) = self.work(move |chain| scrub_block(chain, height)).await? {
+                clean = self.report(fault);
             }
             self.integrity.progress.height.store(height, Ordering::Relaxed);
             height += 1;
@@ -138,17 +146,11 @@ impl Scrubber {
 
     /// Incidents, evidence, certificates of voters, and what was kept aside.
     async fn records(&mut self) -> Result<bool, Stopped> {
-        let integrity = self.integrity.clone();
-        let damaged = self
-            .integrity
-            .process
-            .blocking(move || integrity.chain.store.damaged_kept())
-            .await?;
+        let damaged = self.work(|chain| chain.store.damaged_kept()).await?;
         let Some(damaged) = self.readable(damaged) else {
             return Ok(false);
         };
         for name in &damaged {
-            self.pace.tick().await;
             let what = Damaged::Record(name.clone());
             self.report(Fault::Damage(what, "its checksum does not hold".to_owned()));
         }
@@ -159,11 +161,9 @@ impl Scrubber {
         let mut clean = true;
         let mut after: Option<StateKey> = None;
         loop {
-            let (integrity, from) = (self.integrity.clone(), after.clone());
+            let from = after.clone();
             let found = self
-                .integrity
-                .process
-                .blocking(move || integrity.chain.store.view().logs_after(from.as_ref(), KEYS))
+                .work(move |chain| chain.store.view().logs_after(from.as_ref(), KEYS))
                 .await?;
             let Some(keys) = self.readable(found) else {
                 return Ok(false);
@@ -181,19 +181,10 @@ impl Scrubber {
     async fn log(&mut self, key: StateKey) -> Result<bool, Stopped> {
         let mut found = LogHead::default();
         loop {
-            self.pace.tick().await;
-            let before = found.length;
-            let (integrity, log, mut so_far) = (self.integrity.clone(), key.clone(), found);
-            let (checked, so_far) = self
-                .integrity
-                .process
-                .blocking(move || {
-                    let checked = integrity.chain.store.view().check_log_further(&log, &mut so_far);
-                    (checked, so_far)
-                })
-                .await?;
+            let log = key.clone();
+            let step = move |chain: &Chain| (chain.store.view().check_log_further(&log, &mut found), found);
+            let (checked, so_far) = self.work(step).await?;
             found = so_far;
-            self.rest(found.length - before).await;
             match checked {
                 Ok(true) => return Ok(true),
                 Ok(false) => {}
@@ -203,66 +194,14 @@ impl Scrubber {
         }
     }
 
-    /// The state, compared with the map that was compared with the last header when the peer was started.
+    /// Compares the state with its Merkle map.
     async fn state(&mut self) -> Result<bool, Stopped> {
-        let mut after: Option<StateKey> = None;
+        let mut check = StateCheck::new(self.integrity.chain.store.view());
         loop {
-            self.pace.tick().await;
-            let from = after.clone();
-            let checked = self
-                .executor
-                .run(move |executor| executor.check_state(from.as_ref(), KEYS))
-                .await;
-            match checked {
-                Ok(Ok(Some(last))) => after = Some(last),
-                Ok(Ok(None)) => return Ok(true),
-                Ok(Err(error)) => {
-                    if error.is_damage() {
-                        self.integrity.chain.must_restore(&error.to_string());
-                    } else {
-                        tracing::warn!(%error, "the state cannot be checked now");
-                    }
-                    return Ok(false);
-                }
-                Err(_) => return Err(Stopped),
-            }
-        }
-    }
-
-    /// Waits as long as so many records may take.
-    async fn rest(&self, records: u64) {
-        let records = u32::try_from(records).unwrap_or(u32::MAX);
-        tokio::time::sleep(self.per_record.saturating_mul(records)).await;
-    }
-
-    /// That no key is missing: each that is there was compared, and a key that is gone compares with nothing.
-    async fn state_is_complete(&mut self) -> Result<bool, Stopped> {
-        let taken = self.executor.run(|executor| Ok(executor.state())).await;
-        let Ok(Ok((view, expected))) = taken else {
-            return Err(Stopped);
-        };
-        let (mut after, mut found) = (None, 0);
-        loop {
-            self.pace.tick().await;
-            let (view, from) = (view.clone(), after.clone());
-            let counted = self
-                .integrity
-                .process
-                .blocking(move || view.count_state(from.as_ref(), KEYS_COUNTED))
-                .await?;
-            let Some((last, count)) = self.readable(counted) else {
-                return Ok(false);
-            };
-            found += count;
-            match last {
-                Some(last) => after = Some(last),
-                None if found == expected => return Ok(true),
-                None => {
-                    self.integrity.chain.must_restore(&format!(
-                        "its state has {found} keys, {expected} were executed: some were removed or added"
-                    ));
-                    return Ok(false);
-                }
+            let (stepped, rest) = self.work(move |_| (check.step(), check)).await?;
+            match self.readable(stepped) {
+                Some(false) => check = rest,
+                end => return Ok(end.is_some()),
             }
         }
     }

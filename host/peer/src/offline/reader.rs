@@ -3,9 +3,9 @@
 use super::read_genesis;
 use crate::chain::{change_of, know_configs, stored_proof};
 use e2l_client::pipe::{Frame, write_frame};
+use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
-use e2l_ledger::{Canonical, Domain, StateMap};
-use e2l_store::{LedgerStore, StoreError, StoreOptions, View, copy_for_reading};
+use e2l_store::{LedgerStore, StateCheck, StoreError, StoreOptions, View, copy_for_reading};
 use std::io;
 use std::io::Write;
 use std::path::Path;
@@ -107,7 +107,7 @@ struct Reader {
 impl Reader {
     fn read(&self, pipe: &mut impl Write) -> Result<(), Stop> {
         let view = self.store.view();
-        self.check_state(&view)?;
+        StateCheck::new(view.clone()).finish()?;
         write_frame(pipe, &Frame::Height(view.height()))?;
         for change in self.changes(&view) {
             write_frame(pipe, &Frame::ConfigChange(change.encode()))?;
@@ -158,19 +158,5 @@ impl Reader {
     /// The proof of a height. The auditor checks its signatures.
     fn proof(&self, view: &View, height: u64) -> Result<Option<FinalHeaderProof>, StoreError> {
         stored_proof(&self.store, view, &self.anchor, height, |_| true)
-    }
-
-    fn check_state(&self, view: &View) -> Result<(), Stop> {
-        let mut leaves = Vec::new();
-        view.for_each_state(|key, value| leaves.push((key.hash(), Some(Domain::Value.hash(value)))))?;
-        let header = self.store.tip()?.header;
-        let found = StateMap::default().update(leaves);
-        if found == header.state_root {
-            return Ok(());
-        }
-        Err(Stop::Finding(format!(
-            "the state hashes to {found}, the header of height {} says {}",
-            header.height, header.state_root
-        )))
     }
 }

@@ -6,7 +6,7 @@ use e2l_client::pipe::{Frame, read_frame, write_frame};
 use e2l_execution::{ExecutionError, Executor, is_preparing};
 use e2l_ledger::{Block, Canonical, Genesis, Header, InForce, InspectedProposal};
 use e2l_runtime::Runtime;
-use e2l_store::{BlockWrite, LedgerStore, StoreOptions};
+use e2l_store::{LedgerStore, StoreOptions};
 use std::io::{Read, Write};
 use std::path::Path;
 use std::sync::Arc;
@@ -54,7 +54,7 @@ impl Replayer {
         store.initialize(&genesis)?;
         let runtime = Arc::new(Runtime::new().map_err(ExecutionError::from)?);
         let components = Arc::new(ComponentDirectory::new(chaincode_dir.to_owned()));
-        let mut executor = Executor::new(&store, runtime, components, Arc::default())?;
+        let mut executor = Executor::new(runtime, components, Arc::default());
         executor.prepare(&genesis.config, &store.view())?;
         Ok(Self {
             tip: genesis.header(),
@@ -74,7 +74,7 @@ impl Replayer {
             )));
         }
         let proposal = InspectedProposal::of(block.proposal);
-        let execution = self.executor.execute(proposal, &self.tip, &self.config, base)?;
+        let mut execution = self.executor.execute(proposal, &self.tip, &self.config, base)?;
         let height = block.header.height;
         // Another engine may give other results, so a difference then proves nothing.
         if execution.block.header != block.header && self.config.engine != *Engine::default().profile() {
@@ -95,12 +95,7 @@ impl Replayer {
         if execution.block.header != block.header {
             return Ok(Some(difference(&execution.block.header, &block.header)));
         }
-        self.store.write_block(&BlockWrite {
-            block: &execution.block,
-            state: execution.writes.state,
-            logs: execution.writes.logs,
-            packed: execution.packed,
-        })?;
+        self.store.write_block(execution.take_write())?;
         self.tip = execution.block.header;
         if let Some(config) = execution.next_config {
             self.config = config;

@@ -27,7 +27,7 @@ const IN_FLIGHT: usize = 3;
 /// How long events may wait for the last block to be final, so that they share the next one: each block costs three
 /// peers some milliseconds, whatever is in it.
 const PACE: Duration = Duration::from_millis(20);
-/// How often a leader that waits for finality, or for a block to fill, looks again.
+/// How often a leader that waits for finality looks again.
 const RECHECK: Duration = Duration::from_millis(5);
 
 /// Proposes whenever this peer leads a group. Runs until that group's Raft node is gone.
@@ -195,6 +195,7 @@ async fn lead(
         let recheck = async {
             match cut {
                 Cut::Soon => tokio::time::sleep(RECHECK).await,
+                Cut::At(due) => tokio::time::sleep_until(due).await,
                 _ => std::future::pending().await,
             }
         };
@@ -252,13 +253,15 @@ fn may_decide(chain: &Chain, inspected: &InspectedProposal) -> bool {
 
 enum Cut {
     Now(Vec<Pooled>),
-    /// There is something, and it must wait for time or finality.
+    /// Events are gathered until then.
+    At(Instant),
+    /// There is something, and it must wait for finality or for the other peers' clocks.
     Soon,
     Wait,
 }
 
-/// Cuts at once when everything before is final; otherwise only full blocks, so that a flood fills them, and what has
-/// waited.
+/// Gathers events for `block_timeout_ms`, or until the block is full. A request, which somebody waits for, is cut as soon as the
+/// blocks before it are final.
 fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut Option<Instant>) -> Cut {
     let chain = &intake.chain;
     let config = chain.config();
@@ -278,10 +281,10 @@ fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut 
     }
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
     let since = *oldest.get_or_insert_with(Instant::now);
-    // Nobody waits for events to change the network, least of all that limit.
     if !full && limits.block_timeout_ms > 0 && !intake.pool.has_requests() {
-        if since.elapsed() < Duration::from_millis(limits.block_timeout_ms) {
-            return Cut::Soon;
+        let due = since + Duration::from_millis(limits.block_timeout_ms);
+        if Instant::now() < due {
+            return Cut::At(due);
         }
     } else if !full && in_flight > 0 {
         return Cut::Wait;

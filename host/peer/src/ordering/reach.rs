@@ -9,8 +9,6 @@ use crate::sync::Peers;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often it is looked who has called.
-const TICK: Duration = Duration::from_millis(500);
 /// Every peer calls every other one several times a second: who has not for so long does not reach this one.
 const SILENCE: Duration = Duration::from_secs(5);
 /// How long that may last before somebody has to look into it.
@@ -24,10 +22,8 @@ fn is_majority(calling: usize, voters: usize) -> bool {
 /// Keeps this peer from leading while too few of the others reach it. Runs until the process ends.
 pub async fn watch_reach(ordering: Arc<Ordering>) {
     let chain = &ordering.chain;
-    let mut ticks = tokio::time::interval(TICK);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
-        ticks.tick().await;
+        ordering.process.tick().await;
         let config = chain.config();
         if !chain.me.votes_under(&config) {
             continue;

@@ -19,13 +19,14 @@ pub use collectors::{
     CollectorState, Heads, MOST_SENDERS, chaincodes, collectors, heads, heartbeat, interval,
 };
 pub use proofs::{
-    checked_head, prove_ancestry, prove_log_pages, prove_receipt, prove_sender_head, prove_value,
+    checked_head, newest_value, prove_ancestry, prove_log_pages, prove_receipt, prove_sender_head,
+    prove_value,
 };
 pub use queries::query_status;
 pub use read_check::{check_reads, damaged_read};
 
 use crate::base::Process;
-use crate::chain::{Chain, ExecutorThread};
+use crate::chain::Chain;
 use crate::integrity::Integrity;
 use e2l_execution::QueryRunner;
 use header_tree::HeaderTree;
@@ -40,8 +41,6 @@ pub struct Reader {
     pub chain: Arc<Chain>,
     /// Knows whether the indexes can be trusted.
     pub integrity: Arc<Integrity>,
-    /// Has the Merkle map of the state.
-    pub executor: ExecutorThread,
     /// Runs contracts.
     pub queries: QueryThreads,
     headers: HeaderTree,
@@ -50,14 +49,13 @@ pub struct Reader {
 
 impl Reader {
     /// Begins with empty caches.
-    pub fn new(integrity: Arc<Integrity>, executor: ExecutorThread, runner: QueryRunner) -> Arc<Self> {
+    pub fn new(integrity: Arc<Integrity>, runner: QueryRunner) -> Arc<Self> {
         let chain = integrity.chain.clone();
         Arc::new(Self {
             process: chain.process.clone(),
             queries: QueryThreads::new(Arc::new(runner), chain.clone()),
             chain,
             integrity,
-            executor,
             headers: HeaderTree::default(),
             log_roots: LogRoots::default(),
         })

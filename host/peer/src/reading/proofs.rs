@@ -8,10 +8,10 @@ use crate::chain::{
 };
 use crate::integrity::Integrity;
 use e2l_ledger::proof::{
-    AncestryProof, FinalHeaderProof, HeaderRange, LogPageProof, MapProof, PageEntry, ProofError, Receipt,
+    AncestryProof, FinalHeaderProof, HeaderRange, LogPageProof, PageEntry, ProofError, Receipt,
     SenderHeadProof, StateValueProof, prove_range_with,
 };
-use e2l_ledger::{Block, Certificate, Digest, Domain, Envelope, Member, SenderHead, StateKey};
+use e2l_ledger::{Block, Certificate, Digest, Domain, Envelope, Member, MerkleMap, SenderHead, StateKey};
 use e2l_store::{StoreError, View};
 use std::ops::Range;
 use std::sync::Arc;
@@ -31,13 +31,13 @@ const MAX_LOGS: usize = 64;
 /// # Errors
 /// See [`NoProof`].
 pub async fn prove_value(reader: &Arc<Reader>, key: StateKey) -> Result<StateValueProof, NoProof> {
-    let (at, value_proof) = final_state(reader, key.clone()).await?;
+    let at = newest_once_final(&reader.chain).await?;
     let owned = reader.clone();
     let made = reader.process.blocking(move || {
         let proof = StateValueProof {
             value: at.view.get(&key)?,
             key: key.as_bytes().to_vec(),
-            value_proof,
+            value_proof: at.view.prove(&key.hash())?,
             finality: final_header(&owned.chain, at.header.height)?,
         };
         match proof.verify(&owned.chain.anchor) {
@@ -130,33 +130,19 @@ pub async fn prove_log_pages(
 ) -> Result<Vec<LogPageProof>, NoProof> {
     let logs: Vec<Vec<u8>> = logs.into_iter().take(MAX_LOGS).collect();
     let limit = limit.clamp(1, PAGE_ENTRIES);
-    let heads = reader.executor.ask(move |executor| {
-        let page = |log: Vec<u8>| {
-            let (key, chaincode) = (StateKey::log(&chaincode, &log), chaincode.clone());
-            let (at, head_proof) = executor.prove(&key)?;
-            Ok((
-                at,
-                Page {
-                    chaincode,
-                    log,
-                    key,
-                    head_proof,
-                    from,
-                    limit,
-                },
-            ))
-        };
-        logs.into_iter().map(page).collect::<Result<Vec<_>, ChainError>>()
-    });
-    let heads = heads.await?;
-    // No block is executed in between, so all heads are of one height.
-    let height = heads.first().map_or(0, |(at, _)| at.header.height);
-    until_final(&reader.chain, height).await?;
+    let at = newest_once_final(&reader.chain).await?;
     let owned = reader.clone();
     let made = reader.process.blocking(move || {
-        let finality = final_header(&owned.chain, height)?;
+        let finality = final_header(&owned.chain, at.header.height)?;
         let (mut proofs, mut entries, mut bytes) = (Vec::new(), 0, 0);
-        for (at, page) in heads {
+        for log in logs {
+            let page = Page {
+                key: StateKey::log(&chaincode, &log),
+                chaincode: chaincode.clone(),
+                log,
+                from,
+                limit,
+            };
             let proof = page.prove(&owned, &at, finality.clone(), PAGE_BYTES - bytes)?;
             entries += proof.entries.len();
             bytes += proof.entries.iter().map(|entry| entry.value.len()).sum::<usize>();
@@ -176,13 +162,13 @@ pub async fn prove_log_pages(
 /// See [`NoProof`].
 pub async fn prove_sender_head(reader: &Arc<Reader>, sender: Member) -> Result<SenderHeadProof, NoProof> {
     let key = StateKey::sender(&sender);
-    let (at, head_proof) = final_state(reader, key.clone()).await?;
+    let at = newest_once_final(&reader.chain).await?;
     let owned = reader.clone();
     let made = reader.process.blocking(move || {
         let proof = SenderHeadProof {
             sender,
             head: decode_head(at.view.get(&key)?).map_err(HeadError::from)?,
-            head_proof,
+            head_proof: at.view.prove(&key.hash())?,
             finality: final_header(&owned.chain, at.header.height)?,
         };
         match proof.verify(&owned.chain.anchor) {
@@ -193,13 +179,24 @@ pub async fn prove_sender_head(reader: &Arc<Reader>, sender: Member) -> Result<S
     made.await.map_err(|_| ChainError::Stopped)?
 }
 
+/// The newest height, final or not, and the value of a key there.
+///
+/// # Errors
+/// See [`NoProof`].
+pub async fn newest_value(reader: &Reader, key: StateKey) -> Result<(Executed, Option<Vec<u8>>), NoProof> {
+    let at = reader.chain.newest();
+    let read = reader
+        .process
+        .blocking(move || at.view.get(&key).map(|value| (at, value)));
+    Ok(read.await.map_err(|_| ChainError::Stopped)??)
+}
+
 /// Where a sender of batches stands at the newest height, final or not, and that height.
 ///
 /// # Errors
 /// See [`NoProof`].
 pub async fn checked_head(reader: &Reader, sender: &Member) -> Result<(u64, SenderHead), NoProof> {
-    let key = StateKey::sender(sender);
-    let (at, value) = reader.executor.ask(move |executor| executor.value(&key)).await?;
+    let (at, value) = newest_value(reader, StateKey::sender(sender)).await?;
     let head = decode_head(value).map_err(HeadError::from)?;
     Ok((at.header.height, head))
 }
@@ -209,7 +206,7 @@ pub async fn checked_head(reader: &Reader, sender: &Member) -> Result<(u64, Send
 /// # Errors
 /// See [`NoProof`].
 pub async fn prove_ancestry(reader: &Arc<Reader>, ranges: Vec<Range<u64>>) -> Result<AncestryProof, NoProof> {
-    let (at, head_proof) = final_state(reader, StateKey::headers()).await?;
+    let at = newest_once_final(&reader.chain).await?;
     let owned = reader.clone();
     let made = reader.process.blocking(move || {
         let head = at.view.log_head(&StateKey::headers())?;
@@ -225,7 +222,7 @@ pub async fn prove_ancestry(reader: &Arc<Reader>, ranges: Vec<Range<u64>>) -> Re
         let ranges = ranges.collect::<Result<_, StoreError>>()?;
         let proof = AncestryProof {
             head,
-            head_proof,
+            head_proof: at.view.prove(&StateKey::headers().hash())?,
             ranges,
             finality: final_header(&owned.chain, at.header.height)?,
         };
@@ -257,23 +254,18 @@ fn broken_header(at: &Executed) -> Result<Option<NoProof>, StoreError> {
     Ok(None)
 }
 
-/// What the state holds under a key at the newest height, with its proof, once that height is final.
-async fn final_state(reader: &Reader, key: StateKey) -> Result<(Executed, MapProof), NoProof> {
-    let (at, proof) = reader.executor.ask(move |executor| executor.prove(&key)).await?;
-    until_final(&reader.chain, at.header.height).await?;
-    Ok((at, proof))
-}
-
-async fn until_final(chain: &Chain, height: u64) -> Result<(), NoProof> {
-    let waited = tokio::time::timeout(FINALITY_WAIT, chain.until_final(height));
-    waited.await.map_err(|_| NoProof::NotFinal(height))
+/// Waits until the height that is the newest now is final.
+async fn newest_once_final(chain: &Chain) -> Result<Executed, NoProof> {
+    let at = chain.newest();
+    let waited = tokio::time::timeout(FINALITY_WAIT, chain.until_final(at.header.height));
+    waited.await.map_err(|_| NoProof::NotFinal(at.header.height))?;
+    Ok(at)
 }
 
 struct Page {
     chaincode: String,
     log: Vec<u8>,
     key: StateKey,
-    head_proof: MapProof,
     from: u64,
     limit: usize,
 }
@@ -312,7 +304,7 @@ impl Page {
             log: self.log,
             beside: beside.map_err(failed)?,
             head,
-            head_proof: self.head_proof,
+            head_proof: at.view.prove(&key.hash())?,
             from: self.from,
             entries,
             finality,

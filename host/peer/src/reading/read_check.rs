@@ -2,35 +2,19 @@
 
 use super::Reader;
 use super::proofs::damaged_log;
-use crate::chain::{Chain, ChainError, Executed, NoProof, Unsound, sound_block};
-use e2l_execution::{ExecutionError, ReadRun, Reads};
+use crate::chain::{Chain, ChainError, Executed, Unsound, sound_block};
+use e2l_execution::{ReadRun, Reads};
 use e2l_ledger::StateKey;
 use e2l_ledger::proof::{prove_range_with, verify_range};
-use e2l_store::{StoreError, View};
+use e2l_store::{StateCheck, StoreError, View};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-
-/// Keys compared at a time: blocks are executed in between.
-const AT_ONCE: usize = 512;
 
 /// Checks all that a query has read as of `at`, a final height.
 ///
 /// # Errors
 /// Something is not what was executed; it cannot be checked now.
 pub async fn check_reads(reader: &Arc<Reader>, at: &Arc<Executed>, reads: Reads) -> Result<(), Unsound> {
-    let height = at.header.height;
-    if let Some(key) = reads.unsteady {
-        let key = String::from_utf8_lossy(key.as_bytes()).into_owned();
-        return Err(ChainError::from(ExecutionError::StateValue { key }).into());
-    }
-    let values: Vec<_> = reads.values.into_iter().collect();
-    for part in values.chunks(AT_ONCE) {
-        let part = part.to_vec();
-        reader
-            .executor
-            .ask(move |executor| executor.check_values(height, &part))
-            .await?;
-    }
     if reads.scanned {
         check_keys(reader, at).await?;
     }
@@ -43,48 +27,23 @@ pub async fn check_reads(reader: &Arc<Reader>, at: &Arc<Executed>, reads: Reads)
 
 /// A damaged record that ended a query, as damage of what it belongs to.
 pub fn damaged_read(error: StoreError, log: Option<StateKey>) -> Unsound {
-    if let StoreError::Corrupt { column: "state", .. } = &error {
-        return NoProof::DamagedState(error.to_string()).into();
-    }
     match (error.damaged_height(), log) {
-        (None, Some(log)) => damaged_log(&log, &error).into(),
+        (None, Some(log)) if !error.is_state_damage() => damaged_log(&log, &error).into(),
         _ => error.into(),
     }
 }
 
-/// No key is missing and none is there too many. The map holds hashes of keys and cannot say which lie in a range, so
-/// all are looked at.
-async fn check_keys(reader: &Reader, at: &Arc<Executed>) -> Result<(), Unsound> {
-    let height = at.header.height;
-    let (mut after, mut found): (Option<StateKey>, _) = (None, 0);
+/// Checks that no key is missing. The map cannot say which keys lie in a range, so this reads the whole state.
+async fn check_keys(reader: &Reader, at: &Executed) -> Result<(), Unsound> {
+    let mut check = StateCheck::new(View::clone(&at.view));
     loop {
-        let view = at.view.clone();
-        let read = reader
-            .process
-            .blocking(move || view.next_state(after.as_ref(), AT_ONCE));
-        let pairs = read.await.map_err(|_| ChainError::Stopped)??;
-        let keys: Vec<StateKey> = pairs.into_iter().map(|(key, _)| key).collect();
-        let Some(last) = keys.last() else { break };
-        after = Some(last.clone());
-        found += keys.len();
-        reader
-            .executor
-            .ask(move |executor| executor.check_keys(height, &keys))
-            .await?;
+        let step = reader.process.blocking(move || (check.step(), check));
+        let (is_complete, rest) = step.await.map_err(|_| ChainError::Stopped)?;
+        if is_complete? {
+            return Ok(());
+        }
+        check = rest;
     }
-    let expected = reader
-        .executor
-        .ask(move |executor| executor.keys_at(height))
-        .await?;
-    if found == expected {
-        return Ok(());
-    }
-    let missing = ExecutionError::StateKeys {
-        height,
-        expected,
-        found,
-    };
-    Err(ChainError::from(missing).into())
 }
 
 /// The heads of these logs are those that the state commits to: so must the entries be.

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 /// How often a peer says that it is there when it has nothing to say.
-const IDLE: Duration = Duration::from_millis(300);
+const IDLE: Duration = Duration::from_secs(1);
 /// How long a peer that does not answer is left alone.
 const RETRY: Duration = Duration::from_millis(150);
 /// Most votes in the first message after a failure, about 3 KB. The number doubles with each answer. A backlog that is too large for

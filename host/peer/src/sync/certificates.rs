@@ -18,8 +18,6 @@ use e2l_store::StoreError;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Pause between two requests for the proof of a conflicting block.
-const FORK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long blocks wait for votes before a peer is asked that says they are final.
 const VOTE_TIMEOUT: Duration = Duration::from_millis(200);
 
@@ -28,9 +26,12 @@ pub async fn follow_finality(peers: Arc<Peers>, link: Arc<Link>) {
     loop {
         let known = peers.chain.agreement.final_height();
         let (_, claimed) = peers.heard.heights(&link.actor);
+        if claimed <= known {
+            peers.process.tick().await;
+            continue;
+        }
         tokio::time::sleep(VOTE_TIMEOUT).await;
-        if claimed > known
-            && peers.chain.agreement.final_height() == known
+        if peers.chain.agreement.final_height() == known
             && let Err(error) = fetch_certificates(&peers, &link).await
         {
             tracing::error!(%error, "a quorum certificate cannot be stored");
@@ -69,7 +70,7 @@ pub async fn watch_for_fork(peers: Arc<Peers>, link: Arc<Link>) {
     let (actor, mut is_proven) = (&link.actor, false);
     let cause = Cause::Conflict(actor.clone());
     loop {
-        tokio::time::sleep(FORK_INTERVAL).await;
+        peers.process.tick().await;
         follow_resume(&peers, &link).await;
         let Some(height) = peers.chain.agreement.conflict(actor) else {
             peers.process.alarms.clear(&cause);

@@ -7,8 +7,8 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long what a peer says of its work and its leader holds. It says it anew several times a second.
-const FRESH: Duration = Duration::from_secs(2);
+/// How long what a peer says of its work and its leader holds. It says it anew every second.
+const FRESH: Duration = Duration::from_secs(3);
 
 /// What is known of another actor's peer.
 #[derive(Debug, Clone, Copy, Default)]

@@ -119,7 +119,7 @@ pub async fn leave_when_removed(peers: Arc<Peers>) {
     let chain = &peers.chain;
     // The others hang up when the removal is final for them, so this peer may never learn that it is.
     while chain.me.raft_id_in(&chain.agreement.executed_config()) == chain.me.raft_id() {
-        tokio::time::sleep(TICK).await;
+        peers.process.tick().await;
     }
     let removal = chain.agreement.executed_config_from() - 1;
     hand_on_removal(&peers, removal).await;
@@ -180,11 +180,11 @@ pub async fn keep_up(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>)
 
 /// Waits until this peer has known no leader for [`LEADERLESS`]. It may have missed a change of the voters.
 async fn until_leaderless(leadership: &watch::Receiver<Leadership>) {
-    let mut heard = Instant::now();
-    while heard.elapsed() < LEADERLESS {
-        tokio::time::sleep(TICK).await;
-        if leadership.borrow().leader.is_some() {
-            heard = Instant::now();
+    let mut leadership = leadership.clone();
+    while leadership.wait_for(|now| now.leader.is_none()).await.is_ok() {
+        let led = leadership.wait_for(|now| now.leader.is_some());
+        if tokio::time::timeout(LEADERLESS, led).await.is_err() {
+            return;
         }
     }
 }

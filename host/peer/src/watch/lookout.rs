@@ -1,4 +1,4 @@
-//! Looks all the time how the network stands, and raises an alarm when somebody is away, clocks differ or the ledger stands still.
+//! Looks every second how the network stands, and raises an alarm when somebody is away, clocks differ or the ledger stands still.
 
 use super::Monitor;
 use super::situation::{ALARM_DELAY, Leaderless, Observation};
@@ -13,9 +13,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Between two looks.
-const LOOK: Duration = Duration::from_millis(500);
-
 /// Runs until the peer stops.
 pub async fn look_out(monitor: Arc<Monitor>) {
     let mut stopping = monitor.process.shutdown.begun();
@@ -26,7 +23,7 @@ pub async fn look_out(monitor: Arc<Monitor>) {
         compare_clocks(&monitor.peers);
         check_ledger_time(&monitor.chain);
         tokio::select! {
-            () = tokio::time::sleep(LOOK) => {}
+            () = monitor.process.tick() => {}
             _ = stopping.wait_for(|stopping| *stopping) => return,
         }
     }

@@ -4,7 +4,7 @@ use super::Monitor;
 use super::status::status;
 use crate::base::{ConnectionOptions, Kind, PoolOptions};
 use crate::integrity::readable_incidents;
-use e2l_client::wire::PeerStatus;
+use e2l_client::wire::{PeerStatus, Storage, StorageShare};
 use e2l_client::{Metrics, Monitored, OpenConnections};
 use std::sync::Arc;
 use tokio::time::Instant;
@@ -71,7 +71,7 @@ fn gather(watched: &Watched) -> Result<String, String> {
         .iter()
         .filter(|incident| incident.repaired_nano.is_none());
     let evidence = store.evidence().map_err(|error| error.to_string())?;
-    let memory = store.memory().map_err(|error| error.to_string())?;
+    let memory = store.sizes().map_err(|error| error.to_string())?;
     let standstill = monitor.situation.lock().waits(Instant::now());
     let unsigned = |seconds: i64| u64::try_from(seconds).unwrap_or(0);
     let mut metrics = Metrics::new("e2l_peer");
@@ -93,7 +93,6 @@ fn gather(watched: &Watched) -> Result<String, String> {
         ("connections_max", "Limit of connections", connections.total as u64),
         ("store_buffer_bytes", "The ledger's write buffers", memory.buffers),
         ("store_cache_bytes", "The ledger's block cache", memory.cache),
-        ("store_file_bytes", "The ledger's table files", memory.files),
         ("scrub_height", "Block that the integrity check has reached", status.scrubbed_height),
         ("scrub_pass_timestamp_seconds", "End of the last full check; 0 for never", unsigned(status.scrub_pass_nano / 1_000_000_000)),
         ("incidents", "Damage found: see e2l incidents", incidents.len() as u64),
@@ -135,5 +134,30 @@ fn gather(watched: &Watched) -> Result<String, String> {
         ["actor"],
         endorsed,
     );
+    if let Some(storage) = &status.storage {
+        add_storage(&mut metrics, storage);
+    }
     metrics.text()
+}
+
+fn add_storage(metrics: &mut Metrics, storage: &Storage) {
+    let labelled = |share: &StorageShare| ([share.name.clone()], share.bytes as f64);
+    let (kinds, actors) = (
+        storage.kinds.iter().map(labelled),
+        storage.actors.iter().map(labelled),
+    );
+    metrics.gauges("storage_bytes", "The data directory, by kind", ["kind"], kinds);
+    metrics.gauges("storage_actor_bytes", "The ledger, by actor", ["actor"], actors);
+    let full_in = storage
+        .days_left
+        .map_or(f64::INFINITY, |days| days as f64 * 86_400.0);
+    #[rustfmt::skip]
+    let gauges = [
+        ("storage_daily_bytes", "The ledger's growth in a day", storage.bytes_per_day as f64),
+        ("storage_free_bytes", "Free space of the disk", storage.free_bytes as f64),
+        ("storage_full_in_seconds", "Time until the disk is full", full_in),
+    ];
+    for (name, help, value) in gauges {
+        metrics.gauge(name, help, value);
+    }
 }

@@ -1,7 +1,8 @@
-//! Owns what the operator is told: whether the ledger moves, who is away, which collectors are silent, and the metrics.
+//! Owns what the operator is told: whether the ledger moves, who is away, which collectors are silent, when the disk is full, and
+//! the metrics.
 //!
 //! ```text
-//!   the other rooms ─► observation, twice a second ─► situation: since when ─► alarms, status, metrics, health
+//!   the other rooms ─► observation, every second ─► situation: since when ─► alarms, status, metrics, health
 //! ```
 //!
 //! It only looks. Nothing that it finds changes what the peer does.
@@ -11,11 +12,13 @@ mod metrics;
 mod silence;
 mod situation;
 mod status;
+mod storage;
 
 pub use lookout::{look_out, tell_expiry};
 pub use metrics::Watched;
 pub use silence::watch_silence;
 pub use status::status;
+pub use storage::watch_storage;
 
 use crate::base::Process;
 use crate::chain::Chain;
@@ -23,6 +26,7 @@ use crate::intake::Intake;
 use crate::integrity::Integrity;
 use crate::ordering::Ordering;
 use crate::sync::Peers;
+use e2l_client::wire::Storage;
 use parking_lot::Mutex;
 use silence::SilentCollectors;
 use situation::Situation;
@@ -38,6 +42,8 @@ pub struct Monitor {
     ordering: Arc<Ordering>,
     integrity: Arc<Integrity>,
     situation: Mutex<Situation>,
+    /// The last measurement of the disk.
+    storage: Mutex<Option<Storage>>,
     /// The collectors whose heartbeats have stopped.
     pub silent: SilentCollectors,
 }
@@ -58,6 +64,7 @@ impl Monitor {
             ordering,
             integrity,
             situation: Mutex::default(),
+            storage: Mutex::default(),
             silent: SilentCollectors::default(),
         })
     }

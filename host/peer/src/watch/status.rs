@@ -65,6 +65,7 @@ pub fn status(monitor: &Monitor) -> StatusReply {
         certificate_expires: expiry.ends,
         certificate_is_due: expiry.is_due(unix_now()),
         transactions: final_transactions(chain),
+        storage: monitor.storage.lock().clone(),
     }
 }
 
@@ -74,7 +75,6 @@ fn final_transactions(chain: &Chain) -> u64 {
         return finalized.at.transactions;
     }
     let (newest, final_height) = (chain.newest(), chain.agreement.final_height());
-    // A header that cannot be read was not counted either.
     let unfinal =
         (final_height + 1..=newest.header.height).filter_map(|height| newest.view.header(height).ok()?);
     let unfinal: u64 = unfinal.map(|header| u64::from(header.transactions)).sum();

@@ -232,7 +232,7 @@ impl Chain {
                 proposal: proposal.header.digest(),
                 transactions_root: transactions_root(&proposal.envelopes, &results),
                 transactions: results.len() as u32,
-                state_root: Digest::ZERO,
+                state_root: tip.header.state_root,
                 config_root: Digest::ZERO,
                 next_config_root: Digest::ZERO,
                 time_nano,
@@ -300,15 +300,23 @@ pub struct Prepared {
 }
 
 impl Prepared {
-    pub fn write(self, store: &LedgerStore) -> Block {
-        store
-            .write_block(&BlockWrite {
-                block: &self.block,
-                state: self.state,
-                logs: self.logs,
-                packed: Vec::new(),
-            })
-            .unwrap();
+    /// Gives the block the state root of its writes, and writes it.
+    pub fn write(mut self, store: &LedgerStore) -> Block {
+        let digest = |value: &Vec<u8>| Domain::Value.hash(value);
+        let changes = self
+            .state
+            .iter()
+            .map(|(key, value)| (key.hash(), value.as_ref().map(digest)));
+        let map = e2l_ledger::MerkleMap::updated(&store.view(), changes.collect()).unwrap();
+        self.block.header.state_root = map.root;
+        let write = BlockWrite {
+            block: &self.block,
+            state: self.state,
+            map,
+            logs: self.logs,
+            packed: Vec::new(),
+        };
+        store.write_block(write).unwrap();
         self.block
     }
 }

@@ -563,6 +563,38 @@ pub struct StatusReply {
     /// This peer's clock, nanoseconds since the Unix epoch.
     #[prost(int64, tag = "26")]
     pub clock_nano: i64,
+    /// As measured within the last ten seconds.
+    #[prost(message, optional, tag = "27")]
+    pub storage: ::core::option::Option<Storage>,
+}
+/// What a peer's data directory takes on its disk.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Storage {
+    /// "transactions", "blocks", "indexes" and "state" are the ledger. "other" is the rest, such as the Raft log.
+    #[prost(message, repeated, tag = "1")]
+    pub kinds: ::prost::alloc::vec::Vec<StorageShare>,
+    /// The ledger's bytes, divided in proportion to what each actor has submitted.
+    #[prost(message, repeated, tag = "2")]
+    pub actors: ::prost::alloc::vec::Vec<StorageShare>,
+    /// The ledger's mean growth over `observed_seconds`, which count as at least a day.
+    #[prost(uint64, tag = "3")]
+    pub bytes_per_day: u64,
+    /// About a week, or the ledger's age.
+    #[prost(uint64, tag = "4")]
+    pub observed_seconds: u64,
+    /// Free space of the file system.
+    #[prost(uint64, tag = "5")]
+    pub free_bytes: u64,
+    /// Days until too little of it is left for a compaction. Absent if the ledger does not grow.
+    #[prost(uint64, optional, tag = "6")]
+    pub days_left: ::core::option::Option<u64>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StorageShare {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub bytes: u64,
 }
 /// A condition that needs an operator.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -2,7 +2,7 @@ use crate::hash::{Digest, Domain};
 use crate::map::bit;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Proof of what a [`StateMap`](crate::StateMap) holds under a key: a value, or nothing.
+/// Proof of what a [`MerkleMap`](crate::MerkleMap) holds under a key: a value, or nothing.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct MapProof {
     /// Hashes beside the way from the root down to where the key is or would be.

@@ -412,7 +412,7 @@ impl Ledger {
         StateValueProof {
             key: key.as_bytes().to_vec(),
             value: self.values.get(key).cloned(),
-            value_proof: self.map.prove(&key.hash()),
+            value_proof: self.map.prove(&key.hash()).unwrap(),
             finality: self.finality(self.blocks.len() as u64, endorsers),
         }
     }
@@ -420,7 +420,7 @@ impl Ledger {
     /// Proof that a log of any chaincode's name is empty.
     pub fn nothing_in(&self, chaincode: &str, log: Vec<u8>, endorsers: &[&Identity]) -> LogPageProof {
         LogPageProof {
-            head_proof: self.map.prove(&StateKey::log(chaincode, &log).hash()),
+            head_proof: self.map.prove(&StateKey::log(chaincode, &log).hash()).unwrap(),
             chaincode: chaincode.to_owned(),
             log,
             ..self.page("absent", 0, 0, endorsers)
@@ -438,7 +438,7 @@ impl Ledger {
             chaincode: "eventdb".to_owned(),
             log,
             head,
-            head_proof: self.map.prove(&key),
+            head_proof: self.map.prove(&key).unwrap(),
             from,
             entries: entries[from as usize..end as usize].to_vec(),
             beside: prove_range(&digests, from..end),
@@ -456,7 +456,7 @@ impl Ledger {
         });
         AncestryProof {
             head: self.headers.clone(),
-            head_proof: self.map.prove(&StateKey::headers().hash()),
+            head_proof: self.map.prove(&StateKey::headers().hash()).unwrap(),
             ranges: ranges.collect(),
             finality: self.finality(self.blocks.len() as u64, endorsers),
         }
@@ -472,7 +472,7 @@ impl Ledger {
             } else {
                 SenderHead::default()
             },
-            head_proof: self.map.prove(&StateKey::sender(sender).hash()),
+            head_proof: self.map.prove(&StateKey::sender(sender).hash()).unwrap(),
             finality: self.finality(self.blocks.len() as u64, endorsers),
         }
     }

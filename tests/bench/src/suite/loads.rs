@@ -22,11 +22,13 @@ impl Suite<'_> {
         for rate in self.sizes.rates {
             let args = LoadArgs {
                 rate: Some(f64::from(*rate)),
+                // A container's first event also files it. That must not be most of a short run.
+                containers: (u64::from(*rate) * self.sizes.seconds / 100).clamp(1, 1000) as u32,
                 ..self.load()
             };
             let name = format!("rate-{rate}");
             if let Some(report) = self.median(&name, &args, |report| report.latency_ms.p99).await? {
-                self.rate_rows(*rate, &report);
+                self.rate_rows(*rate, &report, saturated.as_ref());
             }
         }
         let many = LoadArgs {
@@ -86,8 +88,8 @@ impl Suite<'_> {
                 ),
             ),
             Row::judged(
-                "disk per event and peer, all included",
-                report.disk_bytes_per_event_and_peer,
+                "compacted disk per event",
+                report.compacted_bytes_per_event,
                 " B",
                 bars::DISK,
             ),
@@ -115,50 +117,27 @@ impl Suite<'_> {
         self.rows.extend(rows);
     }
 
-    fn rate_rows(&mut self, rate: u32, report: &Report) {
-        let latency = report.latency_ms;
-        let what = |what: &str| format!("latency at {}/s, {what}", grouped(u64::from(rate)));
-        match rate {
-            200 => {
-                self.rows.push(Row::judged(
-                    what("average"),
-                    latency.average,
-                    " ms",
-                    bars::AVERAGE_200,
-                ));
-                self.rows
-                    .push(Row::judged(what("p99"), latency.p99, " ms", bars::P99_200));
-            }
-            5000 => self
-                .rows
-                .push(Row::judged(what("p99"), latency.p99, " ms", bars::P99_5000)),
-            _ => {}
+    fn rate_rows(&mut self, rate: u32, report: &Report, saturated: Option<&Report>) {
+        let what = |what: &str| format!("{what} at {}/s", grouped(u64::from(rate)));
+        let (cpu, disk) = (report.cpu_us_per_event.network, report.compacted_bytes_per_event);
+        self.rows.extend([
+            Row::judged(what("p99 of latency"), report.latency_ms.p99, " ms", bars::P99),
+            match rate {
+                20 => Row::judged(what("CPU per event"), cpu, " µs", bars::CPU_20),
+                200 => Row::judged(what("CPU per event"), cpu, " µs", bars::CPU_200),
+                _ => Row::shown(what("CPU per event"), format!("{} µs", figure(cpu))),
+            },
+            Row::shown(what("compacted disk per event"), format!("{} B", figure(disk))),
+        ]);
+        if let (20, Some(saturated)) = (rate, saturated) {
+            let ratio = disk / saturated.compacted_bytes_per_event;
+            self.rows.push(Row::judged(
+                "the same, against saturation",
+                ratio,
+                " times",
+                bars::DISK_20,
+            ));
         }
-        let each = [
-            latency.average,
-            latency.p50,
-            latency.p95,
-            latency.p99,
-            latency.p999,
-            latency.max,
-        ]
-        .map(figure);
-        self.show(
-            what("average, p50, p95, p99, p99.9, max"),
-            format!("{} ms", each.join(", ")),
-        );
-        self.show(
-            format!(
-                "at {}/s: CPU per event, disk per event and peer, memory",
-                grouped(u64::from(rate))
-            ),
-            format!(
-                "{} µs, {} B, {} MB",
-                figure(report.cpu_us_per_event.network),
-                figure(report.disk_bytes_per_event_and_peer),
-                megabytes(report.peak_rss_bytes)
-            ),
-        );
     }
 
     /// Three times what the network takes.

@@ -5,6 +5,7 @@ use crate::args::LoadArgs;
 use crate::bars;
 use crate::failover::{FailoverReport, failover};
 use crate::figures::{figure, grouped, megabytes};
+use crate::idle::{IdleReport, idle};
 use crate::markdown::Row;
 use crate::month::{self, MonthReport, Reading, month};
 use crate::reads::{ReadsReport, reads};
@@ -15,6 +16,33 @@ use e2l_cli::error::CliResult;
 use std::time::Duration;
 
 impl Suite<'_> {
+    pub(super) async fn idle(&mut self) -> CliResult<()> {
+        let (stage, time) = (
+            Stage::with_collectors(1, None),
+            Duration::from_secs(self.sizes.seconds),
+        );
+        let measured = self
+            .scenario("idle", stage, async |stage| idle(stage, time).await)
+            .await?;
+        let Some(report): Option<IdleReport> = measured else {
+            return Ok(());
+        };
+        self.rows.extend([
+            Row::judged("idle peer: CPU", report.cpu_percent, " %", bars::IDLE_CPU),
+            Row::judged(
+                "idle peer: memory of its own",
+                report.private_bytes as f64 / 1e6,
+                " MB",
+                bars::IDLE_MEMORY,
+            ),
+            Row::shown(
+                "idle peer: memory with the shared executable",
+                format!("{} MB", megabytes(report.rss_bytes)),
+            ),
+        ]);
+        Ok(())
+    }
+
     pub(super) async fn connected(&mut self) -> CliResult<()> {
         let (count, interval) = (self.sizes.connected, self.sizes.interval);
         let time = Duration::from_secs(self.sizes.seconds);
@@ -146,7 +174,7 @@ impl Suite<'_> {
     }
 
     pub(super) async fn restart(&mut self) -> CliResult<()> {
-        let args = restart::load(self.sizes.events, LoadArgs::default().containers);
+        let args = restart::load(self.sizes.events);
         let measured = self
             .scenario("restart", Stage::build(&args), async |stage| {
                 restart(stage, &args).await
@@ -155,9 +183,21 @@ impl Suite<'_> {
         let Some(report): Option<RestartReport> = measured else {
             return Ok(());
         };
-        let what = format!("peer with {} events: start to serving", grouped(report.events));
-        self.rows
-            .push(Row::judged(what, report.serving_seconds, " s", bars::RESTART));
+        let what = |what: &str| format!("peer with {} containers: {what}", grouped(report.events));
+        self.rows.extend([
+            Row::judged(
+                what("start to serving"),
+                report.serving_seconds,
+                " s",
+                bars::RESTART,
+            ),
+            Row::judged(
+                what("most memory"),
+                report.peak_rss_bytes as f64 / 1e6,
+                " MB",
+                bars::PEER_MEMORY,
+            ),
+        ]);
         self.show(
             format!(
                 "peer that missed {} events: until it has them",

@@ -1,5 +1,6 @@
 //! What a peer says of itself, as it is printed.
 
+use crate::commands::storage::StorageView;
 use e2l_client::wire;
 use serde::Serialize;
 use std::fmt;
@@ -38,6 +39,7 @@ pub(super) struct StatusView {
     pub(super) certificate_expires: i64,
     /// Whether that should be replaced now.
     pub(super) certificate_is_due: bool,
+    storage: Option<StorageView>,
     pub(super) peers: Vec<OtherView>,
 }
 
@@ -108,13 +110,14 @@ impl StatusView {
             trouble: Some(status.trouble).filter(|trouble| !trouble.is_empty()),
             certificate_expires: status.certificate_expires,
             certificate_is_due: status.certificate_is_due,
+            storage: status.storage.as_ref().map(StorageView::from),
             peers: peers.collect(),
         }
     }
 }
 
 /// Names of the fields, as a table's columns.
-pub(super) const FIELDS: [&str; 26] = [
+pub(super) const FIELDS: [&str; 27] = [
     "network",
     "network_hash",
     "actor",
@@ -140,5 +143,6 @@ pub(super) const FIELDS: [&str; 26] = [
     "trouble",
     "certificate_expires",
     "certificate_is_due",
+    "storage",
     "peers",
 ];

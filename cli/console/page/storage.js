@@ -1,0 +1,40 @@
+// What the ledger takes on the peers' disks, as `e2l storage` shows it. The page cannot verify that.
+import { count, h, name, note, share, table } from "./draw.js";
+
+const HORIZON_DAYS = 3650;
+const WARNING_DAYS = 30;
+
+function bytes(value) {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(value, 1)) / 3));
+  const scaled = value / 1000 ** power;
+  return `${scaled.toFixed(power && scaled < 100 ? 1 : 0)} ${["B", "kB", "MB", "GB", "TB"][power]}`;
+}
+
+const total = (shares) => Object.values(shares).reduce((sum, one) => sum + one, 0);
+
+const lasts = (days) =>
+  (days == null || days >= HORIZON_DAYS ? "over ten years" : h("span", { class: days < WARNING_DAYS && "warn" }, count(days, "day")));
+
+const shares = (title, all) => table([
+  [title, ([key]) => name(key)],
+  ["", ([, size]) => share(size, total(all)), "minor"],
+  ["Size", ([, size]) => bytes(size), "right"],
+], Object.entries(all).sort(([, one], [, other]) => other - one), "Nothing was submitted yet.");
+
+// All peers have the same ledger, so one of them shows how it is divided.
+export function storage(all, actor) {
+  const measured = all.filter((peer) => peer.storage);
+  const shown = measured.find((peer) => peer.actor === actor) ?? measured[0];
+  if (!shown) return note("No peer has reported its disk.");
+  return [
+    table([
+      ["Peer", (peer) => name(peer.actor)],
+      ["Used", (peer) => bytes(total(peer.storage.kinds)), "right"],
+      ["Growth a day", (peer) => bytes(peer.storage.bytes_per_day), "right minor"],
+      ["Free", (peer) => bytes(peer.storage.free_bytes), "right minor"],
+      ["Full in", (peer) => lasts(peer.storage.days_left), "right"],
+    ], measured),
+    h("h3", {}, "On the disk of ", name(shown.actor)),
+    h("div", { class: "grid" }, shares("Kind", shown.storage.kinds), shares("Submitted by", shown.storage.actors)),
+  ];
+}

@@ -1,0 +1,63 @@
+//! What the ledger's database takes, as it says itself.
+
+use crate::columns::{BATCHES, BLOCKS, HEADERS, LOGS, MAP, META, STATE, TRANSACTIONS, TX_INDEX, VOTES};
+use crate::database::Database;
+use crate::error::StoreError;
+use rocksdb::properties::{BLOCK_CACHE_USAGE, CUR_SIZE_ALL_MEM_TABLES, LIVE_SST_FILES_SIZE};
+
+/// The kinds of records that an operator is shown, and their columns.
+const KINDS: [(&str, &[&str]); 4] = [
+    ("transactions", &[TRANSACTIONS]),
+    ("blocks", &[HEADERS, BLOCKS, VOTES, META]),
+    ("indexes", &[LOGS, TX_INDEX, BATCHES]),
+    ("state", &[STATE, MAP]),
+];
+
+/// Bytes in memory and on disk.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct StoreSizes {
+    /// New records in memory. The write-ahead log has them too.
+    pub buffers: u64,
+    /// Blocks, indexes and filters kept for reading.
+    pub cache: u64,
+    /// Table files and blob files.
+    pub files: u64,
+    /// Files and new records, by kind: `transactions`, `blocks`, `indexes` and `state`.
+    pub kinds: Vec<(&'static str, u64)>,
+    /// The free space that a compaction needs: it may copy all files of a column before it deletes one.
+    pub compaction: u64,
+}
+
+impl StoreSizes {
+    pub(crate) fn of(database: &Database) -> Result<Self, StoreError> {
+        let property = |name: &'static str, property: &str| {
+            let value = database
+                .db()
+                .property_int_value_cf(database.column(name)?, property);
+            value
+                .map(Option::unwrap_or_default)
+                .map_err(|error| database.read_error(name, error))
+        };
+        let mut sizes = Self {
+            // All columns share one cache.
+            cache: property(META, BLOCK_CACHE_USAGE.as_str())?,
+            ..Self::default()
+        };
+        for (kind, columns) in KINDS {
+            let mut bytes = 0;
+            for name in columns {
+                let buffers = property(name, CUR_SIZE_ALL_MEM_TABLES.as_str())?;
+                let files = property(name, LIVE_SST_FILES_SIZE.as_str())?
+                    + property(name, "rocksdb.live-blob-file-size")?;
+                sizes.buffers += buffers;
+                sizes.files += files;
+                bytes += buffers + files;
+                if [LOGS, TX_INDEX, STATE, MAP].contains(name) {
+                    sizes.compaction = sizes.compaction.max(files);
+                }
+            }
+            sizes.kinds.push((kind, bytes));
+        }
+        Ok(sizes)
+    }
+}

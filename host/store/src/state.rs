@@ -1,0 +1,178 @@
+//! Reads the state. Each value is compared with the Merkle map, and each page of the map with the page above it, up to the state root
+//! in the view's header. So nothing that a read returns can have been altered on disk.
+//!
+//! The map holds hashes of keys, and cannot say which keys lie in a range. Only a [`StateCheck`](crate::StateCheck) finds a key that
+//! a scan lacks.
+
+use crate::columns::{MAP, STATE};
+use crate::database::Database;
+use crate::error::StoreError;
+use crate::view::View;
+use e2l_ledger::{Canonical, Digest, Domain, LogHead, MapPage, MapUpdate, MerkleMap, PagePath, StateKey};
+use lru::LruCache;
+use parking_lot::Mutex;
+use rocksdb::WriteBatch;
+use std::num::NonZeroUsize;
+use std::sync::Arc;
+
+/// Most pages in memory: about 10 MB. The upper four levels of a map have 4,369 pages.
+const CACHED_PAGES: NonZeroUsize = NonZeroUsize::MIN.saturating_add(8191);
+
+/// Checked pages with their hashes. All views share them: a page serves each view that expects its hash.
+pub(crate) struct PageCache(Mutex<LruCache<PagePath, (Digest, Arc<MapPage>)>>);
+
+impl Default for PageCache {
+    fn default() -> Self {
+        // This allocates on demand, unlike `LruCache::new`.
+        let mut pages = LruCache::unbounded();
+        pages.resize(CACHED_PAGES);
+        Self(Mutex::new(pages))
+    }
+}
+
+impl PageCache {
+    /// Keeps the pages that a block has written.
+    pub(crate) fn keep(&self, update: MapUpdate) {
+        let mut pages = self.0.lock();
+        for (path, page) in update.pages {
+            match page {
+                Some(page) => pages.put(path, page),
+                None => pages.pop(&path),
+            };
+        }
+    }
+}
+
+/// Adds the pages of an update to a batch.
+pub(crate) fn put_pages(
+    database: &Database,
+    batch: &mut WriteBatch,
+    update: &MapUpdate,
+) -> Result<(), StoreError> {
+    let (column, mut bytes) = (database.column(MAP)?, Vec::new());
+    for (path, page) in &update.pages {
+        let Some((_, page)) = page else {
+            batch.delete_cf(column, path);
+            continue;
+        };
+        bytes.clear();
+        page.write(&mut bytes);
+        batch.put_cf(column, path, &bytes);
+    }
+    Ok(())
+}
+
+impl MerkleMap for View {
+    type Error = StoreError;
+
+    fn root(&self) -> Digest {
+        self.tip().map_or(Digest::ZERO, |tip| tip.header.state_root)
+    }
+
+    fn page(&self, path: &[u8], hash: &Digest) -> Result<Arc<MapPage>, StoreError> {
+        let cache = &self.pages().0;
+        if let Some((_, page)) = cache.lock().get(path).filter(|(cached, _)| cached == hash) {
+            return Ok(Arc::clone(page));
+        }
+        let page = Arc::new(self.read_page(path, hash)?);
+        // A cached page with another hash is usually the newer one.
+        cache
+            .lock()
+            .get_or_insert(path.to_vec(), || (*hash, Arc::clone(&page)));
+        Ok(page)
+    }
+}
+
+impl View {
+    /// Reads a page from disk, and checks its hash.
+    pub(crate) fn read_page(&self, path: &[u8], hash: &Digest) -> Result<MapPage, StoreError> {
+        let stored = self.read(MAP, path)?;
+        stored
+            .and_then(|bytes| MapPage::read(path, hash, &bytes))
+            .ok_or_else(|| {
+                let nibbles: String = path.iter().map(|nibble| format!("{nibble:x}")).collect();
+                let why = "it is not the page that the state root commits to";
+                self.database().corrupt(MAP, format!("page /{nibbles}"), why)
+            })
+    }
+
+    /// The value of a state key.
+    ///
+    /// # Errors
+    /// The database cannot be read. The value is not the one that the state root commits to.
+    pub fn get(&self, key: &StateKey) -> Result<Option<Vec<u8>>, StoreError> {
+        let Some(committed) = self.digest(&key.hash())? else {
+            return Ok(None);
+        };
+        match self.read(STATE, key.as_bytes())? {
+            Some(value) if Domain::Value.hash(&value) == committed => Ok(Some(value.to_vec())),
+            _ => Err(self.altered(key)),
+        }
+    }
+
+    /// At most `limit` pairs with `start <= key < end`, in ascending order of key.
+    ///
+    /// # Errors
+    /// The database cannot be read. A value is not the one that the state root commits to.
+    pub fn scan(
+        &self,
+        start: &StateKey,
+        end: &StateKey,
+        limit: usize,
+    ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
+        self.walk(start, end, limit, |key, value| (key, value.to_vec()))
+    }
+
+    /// All state keys with `start <= key < end`, in ascending order.
+    ///
+    /// # Errors
+    /// As [`Self::scan`].
+    pub fn keys(&self, start: &StateKey, end: &StateKey) -> Result<Vec<StateKey>, StoreError> {
+        self.walk(start, end, usize::MAX, |key, _| key)
+    }
+
+    fn walk<T>(
+        &self,
+        start: &StateKey,
+        end: &StateKey,
+        limit: usize,
+        keep: impl Fn(StateKey, &[u8]) -> T,
+    ) -> Result<Vec<T>, StoreError> {
+        let mut found = Vec::new();
+        if start >= end || limit == 0 {
+            return Ok(found);
+        }
+        let mut iterator = self.iterate(STATE, start.as_bytes(), end.as_bytes())?;
+        while let Some((key, value)) = iterator.item() {
+            let key = StateKey::from_bytes(key.to_vec());
+            if self.digest(&key.hash())? != Some(Domain::Value.hash(value)) {
+                return Err(self.altered(&key));
+            }
+            found.push(keep(key, value));
+            // The next step would already read the next value.
+            if found.len() == limit {
+                break;
+            }
+            iterator.next();
+        }
+        self.finish(STATE, &iterator)?;
+        Ok(found)
+    }
+
+    /// The head of a log. A log without entries has the default head.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub fn log_head(&self, log: &StateKey) -> Result<LogHead, StoreError> {
+        let head = self.get(log)?.map(|value| LogHead::decode(&value)).transpose();
+        head.map(Option::unwrap_or_default).map_err(|error| {
+            let name = format!("log {}", String::from_utf8_lossy(log.local()));
+            self.database().corrupt(STATE, name, error)
+        })
+    }
+
+    fn altered(&self, key: &StateKey) -> StoreError {
+        let why = "its value is not the one that the state root commits to";
+        self.database().corrupt(STATE, key.as_bytes().escape_ascii(), why)
+    }
+}

@@ -1,0 +1,129 @@
+//! No read returns a state that was altered on disk, and a check of the whole state finds each edit.
+
+use crate::common::{Chain, Prepared, genesis};
+use e2l_ledger::{Digest, Domain, MerkleMap, StateKey};
+use e2l_store::{Intruder, LedgerStore, RawRecord, StateCheck, StoreError, StoreOptions};
+use std::path::Path;
+
+/// More than one step of a check reads.
+const KEYS: u32 = 3000;
+
+fn key(number: u32) -> StateKey {
+    StateKey::value("events", &number.to_be_bytes())
+}
+
+fn open(dir: &Path) -> LedgerStore {
+    let store = LedgerStore::open(dir, &StoreOptions::default()).unwrap();
+    store.initialize(&genesis("test")).unwrap();
+    store
+}
+
+/// Writes a block that gives all keys a value, or removes them.
+fn write(store: &LedgerStore, value: Option<&[u8]>) {
+    let (chain, tip) = (Chain::new(&genesis("test")), store.tip().unwrap());
+    let prepared = Prepared {
+        block: chain.block(&tip, vec![chain.request(tip.height as u8, b"x")], &[]),
+        state: (0..KEYS)
+            .map(|number| (key(number), value.map(Vec::from)))
+            .collect(),
+        logs: Vec::new(),
+    };
+    prepared.write(store);
+}
+
+fn record(number: u32, value: &[u8]) -> RawRecord {
+    RawRecord {
+        column: "state".to_owned(),
+        key: key(number).as_bytes().to_vec(),
+        value: value.to_vec(),
+    }
+}
+
+/// A ledger whose keys were "old" and are "new", after an edit. The edit is given the pages of the older map.
+fn edited(edit: impl FnOnce(&Intruder, Vec<RawRecord>)) -> (LedgerStore, tempfile::TempDir) {
+    let dir = tempfile::tempdir().unwrap();
+    write(&open(dir.path()), Some(b"old"));
+    let old_pages = Intruder::open(dir.path()).unwrap().records("map").unwrap();
+    write(&open(dir.path()), Some(b"new"));
+    edit(&Intruder::open(dir.path()).unwrap(), old_pages);
+    (open(dir.path()), dir)
+}
+
+fn is_damage<T>(read: Result<T, StoreError>) -> bool {
+    read.is_err_and(|error| error.is_state_damage())
+}
+
+fn check(store: &LedgerStore) -> Result<(), StoreError> {
+    StateCheck::new(store.view()).finish()
+}
+
+#[test]
+fn each_view_proves_its_own_height() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = open(dir.path());
+    let views = [Some(&b"old"[..]), Some(b"new"), None].map(|value| {
+        write(&store, value);
+        (store.view(), store.tip().unwrap().header.state_root, value)
+    });
+    for (view, root, value) in views {
+        assert_eq!(view.get(&key(7)).unwrap().as_deref(), value);
+        let (hash, digest) = (key(7).hash(), value.map(|value| Domain::Value.hash(value)));
+        assert!(view.prove(&hash).unwrap().verify(&root, &hash, digest.as_ref()));
+        StateCheck::new(view).finish().unwrap();
+    }
+    drop(store);
+    let pages = Intruder::open(dir.path()).unwrap().records("map").unwrap();
+    assert_eq!(pages.len(), 1, "removed keys leave no pages");
+}
+
+#[test]
+fn an_altered_value_is_not_returned() {
+    let (store, _dir) = edited(|intruder, _| intruder.put(&record(7, b"old")).unwrap());
+    assert!(is_damage(store.view().get(&key(7))));
+    assert!(is_damage(store.view().scan(&key(0), &key(9), 9)));
+    assert_eq!(store.view().get(&key(8)).unwrap().unwrap(), b"new");
+    assert!(is_damage(check(&store)));
+}
+
+#[test]
+fn a_removed_value_is_not_absent() {
+    let (store, _dir) = edited(|intruder, _| intruder.delete(&record(7, b"")).unwrap());
+    assert!(is_damage(store.view().get(&key(7))));
+    assert!(is_damage(check(&store)));
+}
+
+#[test]
+fn an_added_key_is_not_returned_and_does_not_make_up_for_a_removed_one() {
+    let (store, _dir) = edited(|intruder, _| {
+        intruder.delete(&record(7, b"")).unwrap();
+        intruder.put(&record(KEYS, b"new")).unwrap();
+    });
+    assert_eq!(store.view().get(&key(KEYS)).unwrap(), None);
+    assert!(is_damage(store.view().keys(&key(KEYS), &key(KEYS + 1))));
+    assert!(is_damage(check(&store)));
+}
+
+#[test]
+fn a_value_that_is_rolled_back_with_its_pages_is_not_returned() {
+    for least_depth in 0..3 {
+        let (store, _dir) = edited(|intruder, old_pages| {
+            (0..KEYS).for_each(|number| intruder.put(&record(number, b"old")).unwrap());
+            let pages = old_pages.iter().filter(|page| page.key.len() >= least_depth);
+            pages.for_each(|page| intruder.put(page).unwrap());
+        });
+        assert!((0..KEYS).all(|number| is_damage(store.view().get(&key(number)))));
+        assert!(is_damage(check(&store)));
+    }
+}
+
+#[test]
+fn a_removed_page_is_no_empty_subtree() {
+    let Digest([first, ..]) = key(7).hash();
+    let (store, _dir) = edited(|intruder, pages| {
+        let page = pages.iter().find(|page| page.key == [first >> 4]).unwrap();
+        intruder.delete(page).unwrap();
+    });
+    assert!(is_damage(store.view().get(&key(7))));
+    assert!(is_damage(store.view().updated(vec![(key(7).hash(), None)])));
+    assert!(is_damage(check(&store)));
+}

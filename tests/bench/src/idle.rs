@@ -1,0 +1,54 @@
+//! What a peer costs while nothing is submitted.
+
+use crate::measure::start;
+use crate::proc::ProcSample;
+use crate::stage::Stage;
+use crate::threads::Threads;
+use e2l_cli::error::CliResult;
+use serde::Serialize;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// The peers finish their start within this time.
+const WARM_UP: Duration = Duration::from_secs(3);
+
+/// The costliest of three idle peers.
+#[derive(Debug, Clone, Copy, Serialize)]
+pub struct IdleReport {
+    /// Percent of one core.
+    pub cpu_percent: f64,
+    /// Resident memory without the executable, which all peers of a machine share.
+    pub private_bytes: u64,
+    /// All resident memory.
+    pub rss_bytes: u64,
+}
+
+/// Starts the peers, and watches them for some time.
+///
+/// # Errors
+/// One does not start.
+pub async fn idle(stage: &mut Stage, time: Duration) -> CliResult<IdleReport> {
+    start(stage).await?;
+    sleep(WARM_UP).await;
+    let pids = Vec::from_iter(stage.peers.iter().map(|peer| peer.daemon.pid()));
+    let mut threads = vec![Threads::default(); pids.len()];
+    let mut cpu = || {
+        let each = pids.iter().zip(&mut threads);
+        Vec::from_iter(each.map(|(pid, threads)| {
+            threads.look(*pid);
+            threads.total()
+        }))
+    };
+    let before = cpu();
+    sleep(time).await;
+    let used = cpu()
+        .into_iter()
+        .zip(before)
+        .map(|(after, before)| after.saturating_sub(before));
+    let memory = Vec::from_iter(pids.iter().filter_map(|pid| ProcSample::read(*pid)));
+    Ok(IdleReport {
+        cpu_percent: 100.0 * used.max().unwrap_or_default().div_duration_f64(time),
+        private_bytes: memory.iter().map(|sample| sample.private).max().unwrap_or(0),
+        rss_bytes: memory.iter().map(|sample| sample.rss).max().unwrap_or(0),
+    })
+}
