@@ -62,7 +62,7 @@ fn the_disks_use_is_shown_and_a_small_disk_raises_an_alarm() {
     assert!(has_capacity_alarm(&network, "user") && !has_capacity_alarm(&network, "provider"));
 
     let text = network.run("user", &["storage"]);
-    assert!(text.contains("At that rate the disk is full in"), "{text}");
+    assert!(text.contains("the disk is full within 30 days"), "{text}");
     assert!(text.lines().all(|line| line.len() <= 80), "{text}");
     let (_, metrics) = http_get(&address, "/metrics");
     assert!(metric(&metrics, "e2l_peer_storage_bytes") > 100_000.0);

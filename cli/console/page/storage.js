@@ -12,8 +12,13 @@ function bytes(value) {
 
 const total = (shares) => Object.values(shares).reduce((sum, one) => sum + one, 0);
 
-const lasts = (days) =>
-  (days == null || days >= HORIZON_DAYS ? "over ten years" : h("span", { class: days < WARNING_DAYS && "warn" }, count(days, "day")));
+const isYoung = ({ observed_seconds }) => observed_seconds < 86400;
+
+function lasts(disk) {
+  const days = disk.days_left;
+  if (days == null || days >= HORIZON_DAYS) return isYoung(disk) ? "too early to tell" : "over ten years";
+  return h("span", { class: days < WARNING_DAYS && "warn" }, isYoung(disk) && "at most ", count(days, "day"));
+}
 
 const shares = (title, all) => table([
   [title, ([key]) => name(key)],
@@ -30,9 +35,9 @@ export function storage(all, actor) {
     table([
       ["Peer", (peer) => name(peer.actor)],
       ["Used", (peer) => bytes(total(peer.storage.kinds)), "right"],
-      ["Growth a day", (peer) => bytes(peer.storage.bytes_per_day), "right minor"],
+      ["Growth a day", (peer) => (isYoung(peer.storage) ? "" : bytes(peer.storage.bytes_per_day)), "right minor"],
       ["Free", (peer) => bytes(peer.storage.free_bytes), "right minor"],
-      ["Full in", (peer) => lasts(peer.storage.days_left), "right"],
+      ["Full in", (peer) => lasts(peer.storage), "right"],
     ], measured),
     h("h3", {}, "On the disk of ", name(shown.actor)),
     h("div", { class: "grid" }, shares("Kind", shown.storage.kinds), shares("Submitted by", shown.storage.actors)),

@@ -30,7 +30,7 @@ pub struct RaftOptions {
 }
 
 impl RaftOptions {
-    /// The defaults.
+    /// Short times, for a local network. A peer sets its own.
     pub fn new(node_id: u64, voters: BTreeSet<u64>) -> Self {
         Self {
             node_id,

@@ -17,6 +17,7 @@ use e2l_ledger::{
     refused_envelope,
 };
 use e2l_runtime::{CallContext, Failure, Outcome, RejectionKind, Session};
+use e2l_store::{HEADER_RUN_LEVEL, LogNode};
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -98,7 +99,11 @@ impl<'a> BlockRun<'a> {
             Some(bytes) => LogHead::decode(&bytes)?,
             None => LogHead::default(),
         };
-        head.append(previous.digest());
+        let (position, mut nodes) = (head.length, Vec::new());
+        head.append_with(previous.digest(), |level, root| {
+            nodes.extend(LogNode::kept(level, position, root).filter(|_| level == HEADER_RUN_LEVEL));
+        });
+        self.overlay().header_nodes = nodes;
         self.overlay().put_system(key, head.encode());
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! What stops a peer from executing. None of these is a transaction's outcome: the block is not executed.
 
 use e2l_ledger::{DecodeError, Digest};
-use e2l_runtime::{AdmissionError, RuntimeError};
+use e2l_runtime::{AdmissionError, HostError, RuntimeError};
 use e2l_store::StoreError;
 
 /// Why a block could not be executed.
@@ -15,7 +15,7 @@ pub enum ExecutionError {
     Store(#[from] StoreError),
     /// The engine itself failed.
     #[error("the WebAssembly engine failed: {0}")]
-    Runtime(#[from] RuntimeError),
+    Runtime(#[source] RuntimeError),
     /// A record of the ledger's own state cannot be read.
     #[error("a system record of the state is corrupt: {0}; restore this peer from the others' blocks")]
     SystemRecord(#[from] DecodeError),
@@ -61,6 +61,19 @@ pub enum ExecutionError {
         /// This peer's.
         found: String,
     },
+}
+
+/// Gives the store's own error, where that is why the engine stopped.
+impl From<RuntimeError> for ExecutionError {
+    fn from(error: RuntimeError) -> Self {
+        match error {
+            RuntimeError::Host(HostError(source)) => match source.downcast::<StoreError>() {
+                Ok(store) => Self::Store(*store),
+                Err(source) => Self::Runtime(RuntimeError::Host(HostError(source))),
+            },
+            error => Self::Runtime(error),
+        }
+    }
 }
 
 impl ExecutionError {

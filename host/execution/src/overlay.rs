@@ -78,6 +78,8 @@ pub struct Overlay {
     caches: Caches,
     /// What the actors have agreed on for the block: keys of the labels by which containers are to be found.
     pub label_keys: Arc<[String]>,
+    /// Roots over the earlier headers that the store is to keep.
+    pub header_nodes: Vec<LogNode>,
     written: BTreeMap<StateKey, Option<Vec<u8>>>,
     /// Keys are long, and looked for at each append: the standard library's hasher would take a hundredth of an event's time.
     places: HashMap<StateKey, usize, lru::DefaultHasher>,
@@ -121,6 +123,7 @@ impl Overlay {
             base,
             caches,
             label_keys,
+            header_nodes: Vec::new(),
             written: BTreeMap::new(),
             places: HashMap::default(),
             logs: Vec::new(),
@@ -466,6 +469,14 @@ impl Overlay {
                 items: items.collect(),
                 nodes: log.nodes,
                 log: log.hash,
+            });
+        }
+        if !self.header_nodes.is_empty() {
+            logs.push(LogRun {
+                log: StateKey::headers().hash(),
+                first: 0,
+                items: Vec::new(),
+                nodes: self.header_nodes,
             });
         }
         for (key, _) in &state {

@@ -6,8 +6,8 @@ use crate::executor::label_keys;
 use crate::host::query_limits;
 use crate::query_host::{QueryHost, Reads};
 use e2l_ledger::{ChaincodeDefinition, Digest, Header, Member, NetworkConfig, StateKey};
-use e2l_runtime::{Admitted, CallContext, HostError, Outcome, Runtime, RuntimeError};
-use e2l_store::{StoreError, View};
+use e2l_runtime::{Admitted, CallContext, Outcome, Runtime};
+use e2l_store::View;
 use parking_lot::Mutex;
 use std::sync::{Arc, Weak};
 
@@ -145,22 +145,11 @@ impl QueryRunner {
         };
         let (outcome, _) = session
             .query(host, &context, &call.function, &call.argument)
-            .map_err(of_host)?;
+            .map_err(ExecutionError::from)?;
         match outcome {
             Outcome::Accepted { output, .. } => Ok(output),
             Outcome::Rejected { message, .. } => Err(QueryError::Rejected(message)),
             Outcome::Failed { kind, detail, .. } => Err(QueryError::Failed(format!("{kind:?}: {detail}"))),
         }
-    }
-}
-
-/// The store's own error, where that is why the engine stopped.
-fn of_host(error: RuntimeError) -> ExecutionError {
-    match error {
-        RuntimeError::Host(HostError(source)) => match source.downcast::<StoreError>() {
-            Ok(store) => ExecutionError::Store(*store),
-            Err(source) => RuntimeError::Host(HostError(source)).into(),
-        },
-        error => error.into(),
     }
 }

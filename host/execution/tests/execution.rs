@@ -389,3 +389,22 @@ fn a_block_is_not_executed_on_an_altered_value() {
         );
     });
 }
+
+#[test]
+fn the_root_over_a_run_of_headers_is_stored() {
+    deep(|| {
+        let members = Members::new(Limits::default());
+        let (mut peer, mut orderer) = (Peer::new(&members), Orderer::new(&members));
+        let mut headers = Vec::new();
+        for _ in 0..1 << e2l_store::HEADER_RUN_LEVEL {
+            headers.push(peer.store.tip().unwrap().header_digest);
+            let batch = orderer.batch(vec![count()]);
+            peer.execute(InspectedProposal::of(orderer.propose(&peer, vec![batch])));
+        }
+        let stored = peer
+            .store
+            .view()
+            .log_node(&StateKey::headers(), e2l_store::HEADER_RUN_LEVEL, 0);
+        assert_eq!(stored.unwrap(), Some(e2l_ledger::proof::perfect_root(&headers)));
+    });
+}

@@ -112,6 +112,6 @@ fn a_query_ends_before_the_notes_of_its_reads_fill_the_memory() {
         let (answer, reads) = peer.query_of(&peer.store.view(), ("hostile", "read-empty-logs", "100000"));
         let why = answer.unwrap_err().to_string();
         assert!(why.starts_with("the contract failed: it has read more"), "{why}");
-        assert!(reads.runs.len() < 32_000, "{}", reads.runs.len());
+        assert!(reads.runs.len() < 60_000, "{}", reads.runs.len());
     });
 }

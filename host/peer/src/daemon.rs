@@ -7,7 +7,7 @@ use crate::base::{PeerOptions, read_genesis};
 use crate::peer::Peer;
 use crate::releases::until_change_is_handed_on;
 use crate::sync::rotate;
-use crate::watch::Watched;
+use crate::watch::{Watched, watch_storage};
 use anyhow::{Context, Result};
 use e2l_client::{
     TlsIncoming, asked_to_stop, check_writable, raise_open_file_limit, say_ready, serve_metrics,
@@ -112,6 +112,9 @@ async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
     peer.connect().await?;
     peer.start().await?;
     peer.start_scrubber(options.scrub.clone());
+    peer.chain
+        .process
+        .spawn(watch_storage(peer.monitor.clone(), options.data_dir.clone()));
 
     let listener = TcpListener::bind(&options.listen).await.with_context(|| {
         format!(

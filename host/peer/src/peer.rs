@@ -13,7 +13,7 @@ use crate::sync::{
     Links, Peers, check_own_files, get_introduced, join, keep_up, learn_from, leave_when_removed,
     maintain_links, observe_without_vote,
 };
-use crate::watch::{Monitor, look_out, tell_expiry, watch_silence, watch_storage};
+use crate::watch::{Monitor, look_out, tell_expiry, watch_silence};
 use anyhow::{Result, bail};
 use e2l_client::wire::administration_server::AdministrationServer;
 use e2l_client::{ledger_server, peering_server};
@@ -202,7 +202,6 @@ impl Peer {
         process.spawn(tell_engines(intake.clone(), options.releases.clone()));
         process.spawn(look_out(monitor.clone()));
         process.spawn(watch_silence(monitor.clone()));
-        process.spawn(watch_storage(monitor.clone(), self.options.data_dir.clone()));
         process.spawn(tell_expiry(self.chain.clone()));
         process.spawn(watch_reach(ordering.clone()));
         let groups = Groups {

@@ -14,6 +14,7 @@ use rocksdb::{
     Options, WriteBatch, WriteOptions,
 };
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 const REMEDY: &str = "a damaged ledger is set aside and restored from the other peers when the peer starts; a \
                       peer with a damaged Raft log must be replaced with `e2l peer replace` (docs/how-to/recovery.md)";
@@ -24,6 +25,8 @@ pub(crate) struct Database {
     watermark: Watermark,
     /// The first failed write or sync.
     poison: RwLock<Option<Reason>>,
+    /// The first damage that a read has found in the state.
+    state_damage: OnceLock<String>,
     /// Dropped after the database: fields are dropped in order.
     _open: OpenDatabase,
 }
@@ -101,6 +104,7 @@ impl Database {
             db,
             dir: dir.to_owned(),
             poison: RwLock::new(None),
+            state_damage: OnceLock::new(),
             _open: OpenDatabase::new(),
         };
         format::check(&database)?;
@@ -145,6 +149,26 @@ impl Database {
     ) -> Result<(), StoreError> {
         let ended = iterator.status().map(Some);
         or_lost(ended.map_err(|error| self.read_error(column, error))).map(|_| ())
+    }
+
+    /// As [`Self::corrupt`], for the state or its map. Only a restore repairs those, so the ledger is condemned, whoever was reading.
+    pub(crate) fn corrupt_state(
+        &self,
+        column: &'static str,
+        record: impl ToString,
+        why: impl ToString,
+    ) -> StoreError {
+        let error = self.corrupt(column, record, why);
+        if self.state_damage.set(error.to_string()).is_ok()
+            && let Err(error) = condemn(&self.dir, &error.to_string())
+        {
+            tracing::error!(%error, "that the ledger must be restored cannot be noted");
+        }
+        error
+    }
+
+    pub(crate) fn state_damage(&self) -> Option<&str> {
+        self.state_damage.get().map(String::as_str)
     }
 
     pub(crate) fn corrupt(

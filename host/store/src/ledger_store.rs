@@ -324,6 +324,11 @@ impl LedgerStore {
         crate::condemned::condemn(self.0.database.dir(), why)
     }
 
+    /// The first damage that any read has found in the state. The ledger is [condemned](Self::condemn) then.
+    pub fn state_damage(&self) -> Option<&str> {
+        self.0.database.state_damage()
+    }
+
     /// The final height as last saved; a crash may lose the newest ones. 0 at first.
     pub fn final_height(&self) -> u64 {
         *self.0.final_height.read()

@@ -51,7 +51,7 @@ pub use error::StoreError;
 pub use intruder::{Intruder, RawRecord};
 pub use kept::Kept;
 pub use ledger_store::{LedgerStore, Tip};
-pub use log_node::LogNode;
+pub use log_node::{HEADER_RUN_LEVEL, LogNode};
 pub use log_run::{LogItem, LogRun, LogValue};
 pub use offline::{copy_for_reading, is_in_use};
 pub use open_databases::wait_until_closed;

@@ -10,6 +10,9 @@ use std::ops::Range;
 /// Every so many levels a root is kept: a byte per entry, and at most 2^5 reads for a root in between.
 const STEP: u32 = 5;
 
+/// Of the log of headers, only the roots of this level are kept: one for 1,024 blocks.
+pub const HEADER_RUN_LEVEL: u32 = 10;
+
 /// Root over a perfect subtree of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogNode {
@@ -57,13 +60,11 @@ impl View {
         Ok(perfect_root(&roots))
     }
 
-    /// The root that is kept; `None` if there is none.
-    pub(crate) fn log_node(
-        &self,
-        log: &StateKey,
-        level: u32,
-        index: u64,
-    ) -> Result<Option<Digest>, StoreError> {
+    /// The root that is kept, unchecked. `None` if there is none.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub fn log_node(&self, log: &StateKey, level: u32, index: u64) -> Result<Option<Digest>, StoreError> {
         let record = self.read(LOGS, &log_node_key(&log_prefix(log), level, index))?;
         Ok(record.and_then(|record| record.as_ref().try_into().ok().map(Digest)))
     }

@@ -92,7 +92,8 @@ impl View {
             .ok_or_else(|| {
                 let nibbles: String = path.iter().map(|nibble| format!("{nibble:x}")).collect();
                 let why = "it is not the page that the state root commits to";
-                self.database().corrupt(MAP, format!("page /{nibbles}"), why)
+                self.database()
+                    .corrupt_state(MAP, format!("page /{nibbles}"), why)
             })
     }
 
@@ -120,24 +121,6 @@ impl View {
         end: &StateKey,
         limit: usize,
     ) -> Result<Vec<(StateKey, Vec<u8>)>, StoreError> {
-        self.walk(start, end, limit, |key, value| (key, value.to_vec()))
-    }
-
-    /// All state keys with `start <= key < end`, in ascending order.
-    ///
-    /// # Errors
-    /// As [`Self::scan`].
-    pub fn keys(&self, start: &StateKey, end: &StateKey) -> Result<Vec<StateKey>, StoreError> {
-        self.walk(start, end, usize::MAX, |key, _| key)
-    }
-
-    fn walk<T>(
-        &self,
-        start: &StateKey,
-        end: &StateKey,
-        limit: usize,
-        keep: impl Fn(StateKey, &[u8]) -> T,
-    ) -> Result<Vec<T>, StoreError> {
         let mut found = Vec::new();
         if start >= end || limit == 0 {
             return Ok(found);
@@ -148,7 +131,7 @@ impl View {
             if self.digest(&key.hash())? != Some(Domain::Value.hash(value)) {
                 return Err(self.altered(&key));
             }
-            found.push(keep(key, value));
+            found.push((key, value.to_vec()));
             // The next step would already read the next value.
             if found.len() == limit {
                 break;
@@ -157,6 +140,20 @@ impl View {
         }
         self.finish(STATE, &iterator)?;
         Ok(found)
+    }
+
+    /// All state keys with `start <= key < end`, in ascending order. They are not checked until their values are read.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub fn keys(&self, start: &StateKey, end: &StateKey) -> Result<Vec<StateKey>, StoreError> {
+        let mut keys = Vec::new();
+        let mut iterator = self.iterate(STATE, start.as_bytes(), end.as_bytes())?;
+        while let Some(key) = iterator.key() {
+            keys.push(StateKey::from_bytes(key.to_vec()));
+            iterator.next();
+        }
+        self.finish(STATE, &iterator).map(|()| keys)
     }
 
     /// The head of a log. A log without entries has the default head.
@@ -173,6 +170,7 @@ impl View {
 
     fn altered(&self, key: &StateKey) -> StoreError {
         let why = "its value is not the one that the state root commits to";
-        self.database().corrupt(STATE, key.as_bytes().escape_ascii(), why)
+        self.database()
+            .corrupt_state(STATE, key.as_bytes().escape_ascii(), why)
     }
 }

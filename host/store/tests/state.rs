@@ -87,8 +87,14 @@ fn an_altered_value_is_not_returned() {
 
 #[test]
 fn a_removed_value_is_not_absent() {
-    let (store, _dir) = edited(|intruder, _| intruder.delete(&record(7, b"")).unwrap());
+    let (store, dir) = edited(|intruder, _| intruder.delete(&record(7, b"")).unwrap());
+    assert_eq!(store.state_damage(), None);
     assert!(is_damage(store.view().get(&key(7))));
+    assert!(store.state_damage().is_some());
+    assert!(
+        e2l_store::condemned(dir.path()).unwrap().is_some(),
+        "the next start restores it"
+    );
     assert!(is_damage(check(&store)));
 }
 
@@ -99,7 +105,7 @@ fn an_added_key_is_not_returned_and_does_not_make_up_for_a_removed_one() {
         intruder.put(&record(KEYS, b"new")).unwrap();
     });
     assert_eq!(store.view().get(&key(KEYS)).unwrap(), None);
-    assert!(is_damage(store.view().keys(&key(KEYS), &key(KEYS + 1))));
+    assert!(is_damage(store.view().scan(&key(KEYS), &key(KEYS + 1), 1)));
     assert!(is_damage(check(&store)));
 }
 

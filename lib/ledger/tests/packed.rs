@@ -327,7 +327,7 @@ fn what_would_be_a_burden_is_refused_before_it_is_unpacked_though_it_is_known() 
         together("bytes", limits.block_max_bytes)
     );
     assert_eq!(
-        refused(vec![zeros(400, 1); 3]),
+        refused(vec![zeros(400, 1); 11]),
         together("calls", limits.block_max_transactions)
     );
 }

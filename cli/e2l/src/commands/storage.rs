@@ -126,17 +126,20 @@ fn shares(title: &'static str, shares: &[StorageShare]) -> Table {
 /// Three sentences, each on its own line: the size, the growth, and when the disk is full.
 fn outlook(peer: &str, storage: &Storage, now_nano: i64) -> String {
     let (used, free) = (bytes(total(&storage.kinds)), bytes(storage.free_bytes));
-    let growth = match (
+    let (observed_days, daily) = (
         storage.observed_seconds / DAY_SECONDS,
         bytes(storage.bytes_per_day),
-    ) {
-        (0, first) => format!("The ledger is less than a day old, so it grows by at least {first} a day."),
-        (1, daily) => format!("The ledger grows by {daily} a day."),
-        (days, daily) => format!("The ledger grows by {daily} a day, on average over {days} days."),
+    );
+    let growth = match observed_days {
+        0 => "The ledger is less than a day old: it is too early to tell how fast it grows.".to_owned(),
+        1 => format!("The ledger grows by {daily} a day."),
+        days => format!("The ledger grows by {daily} a day, on average over {days} days."),
     };
-    let full = match storage.days_left {
-        Some(0) => "At that rate the disk is full within a day.".to_owned(),
-        Some(days @ ..HORIZON_DAYS) => {
+    let full = match (observed_days, storage.days_left) {
+        (0, None) => "`e2l storage plan` estimates it.".to_owned(),
+        (0, Some(_)) => format!("Even at {daily} a day, the disk is full within 30 days."),
+        (_, Some(0)) => "At that rate the disk is full within a day.".to_owned(),
+        (_, Some(days @ ..HORIZON_DAYS)) => {
             let date = stamp(now_nano + (days * DAY_SECONDS) as i64 * 1_000_000_000);
             let plural = if days == 1 { "" } else { "s" };
             format!("At that rate the disk is full in {days} day{plural}, on {date:.10}.")

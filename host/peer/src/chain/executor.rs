@@ -120,15 +120,6 @@ impl BlockExecutor {
         Ok(checked.and_then(|()| check_chain(proposal, &tip, &self.config)))
     }
 
-    /// Demands a restore if the state is damaged. Otherwise the same block would stop the peer at each start.
-    pub(super) fn on_error(&self, error: &ChainError) {
-        if let ChainError::Store(error) | ChainError::Execution(ExecutionError::Store(error)) = error
-            && error.is_state_damage()
-        {
-            self.chain.must_restore(&error.to_string());
-        }
-    }
-
     fn check_can_execute(&self) -> Result<(), ChainError> {
         if self.is_spoiled {
             return Err(ChainError::Stopped);

@@ -55,10 +55,8 @@ impl ExecutorThread {
         let (sender, receiver) = oneshot::channel();
         let executor = self.executor.clone();
         (self.jobs)(Box::new(move || {
-            let mut executor = executor.lock();
-            let result = work(&mut executor).inspect_err(|error| executor.on_error(error));
             // Whoever asked may have gone; the work is done all the same.
-            let _ = sender.send(result);
+            let _ = sender.send(work(&mut executor.lock()));
         }));
         receiver
     }

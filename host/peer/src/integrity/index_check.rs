@@ -1,6 +1,6 @@
 //! "There is no such transaction" is said only when this peer has seen, since its start, that its index lacks none: an index
 //! from which an entry was removed says the same as that of a ledger without the transaction. So right after the start the
-//! transactions of all blocks are looked up. The background check does the same and more, at a pace that takes hours.
+//! transactions of all blocks are looked up. The background check does the same and more, but far more slowly.
 
 use super::Integrity;
 use super::damage::{Damaged, Fault, check_places};

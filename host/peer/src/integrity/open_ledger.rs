@@ -184,12 +184,7 @@ impl OpenLedger {
         if config.engine != *self.chain.engine.profile() {
             return Ok(self);
         }
-        let prepared = self.executor.prepare(&config, &self.chain.newest().view);
-        prepared.inspect_err(|error| {
-            if error.is_damage() {
-                self.chain.must_restore(&error.to_string());
-            }
-        })?;
+        self.executor.prepare(&config, &self.chain.newest().view)?;
         Ok(self)
     }
 

@@ -15,8 +15,10 @@ use tokio::time::Instant;
 
 /// Keys read at a time.
 const KEYS: usize = 256;
-/// The scrubber may spend its share of this time at once. So it checks a small ledger right after the start.
-const BURST: Duration = Duration::from_secs(1000);
+/// Percent of a core for the check of the state after a start.
+const PERCENT_AT_START: f64 = 25.0;
+/// Seconds that the scrubber may work without a pause. So it checks a small ledger right after the start.
+const BURST_SECONDS: f64 = 1.0;
 /// It then waits this much longer than it must, and so wakes less often.
 const SLACK: Duration = Duration::from_secs(5);
 /// Longest rest after a walk that found something, or could not read something.
@@ -58,11 +60,22 @@ impl ScrubProgress {
 
 /// Runs until the process ends.
 pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
+    integrity
+        .process
+        .spawn(stop_at_state_damage(integrity.chain.clone()));
     if options.cpu_percent == 0.0 {
         return;
     }
     integrity.process.spawn(check_index(integrity.clone()));
-    let mut scrubber = Scrubber::new(integrity, &options);
+    // The files may have been edited while the peer was stopped, and no read finds a removed key.
+    if Scrubber::new(integrity.clone(), PERCENT_AT_START)
+        .state()
+        .await
+        .is_err()
+    {
+        return;
+    }
+    let mut scrubber = Scrubber::new(integrity, options.cpu_percent);
     let rest = Duration::from_secs(u64::from(options.rest_seconds.max(1)));
     loop {
         let Ok(clean) = scrubber.pass().await else {
@@ -70,6 +83,16 @@ pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
         };
         // What is damaged is looked at again when it is repaired.
         tokio::time::sleep(if clean { rest } else { rest.min(AGAIN) }).await;
+    }
+}
+
+/// Stops the peer when any read has found the state damaged. Runs until then.
+async fn stop_at_state_damage(chain: Arc<Chain>) {
+    loop {
+        if let Some(why) = chain.store.state_damage() {
+            return chain.must_restore(why);
+        }
+        chain.process.tick().await;
     }
 }
 
@@ -83,12 +106,12 @@ struct Scrubber {
 }
 
 impl Scrubber {
-    fn new(integrity: Arc<Integrity>, options: &ScrubOptions) -> Self {
-        let share = options.cpu_percent / 100.0;
+    fn new(integrity: Arc<Integrity>, cpu_percent: f64) -> Self {
+        let share = cpu_percent / 100.0;
         Self {
             integrity,
             share,
-            credit: (BURST.as_secs_f64() * share, Instant::now()),
+            credit: (BURST_SECONDS, Instant::now()),
         }
     }
 
@@ -101,7 +124,8 @@ impl Scrubber {
         let done = self.integrity.process.blocking(move || work(&chain)).await;
         let (credit, since) = self.credit;
         let earned = credit + since.elapsed().as_secs_f64() * self.share;
-        let credit = earned.min(BURST.as_secs_f64() * self.share) - begun.elapsed().as_secs_f64();
+        // A stalled disk or a frozen process must not put the scrubber to sleep for days.
+        let credit = (earned.min(BURST_SECONDS) - begun.elapsed().as_secs_f64()).max(-BURST_SECONDS);
         self.credit = (credit, Instant::now());
         if let Ok(debt) = Duration::try_from_secs_f64(-credit / self.share) {
             tokio::time::sleep(debt.saturating_add(SLACK)).await;
@@ -129,16 +153,16 @@ impl Scrubber {
     async fn walk(&mut self) -> Result<bool, Stopped> {
         // Damage of the state ends in a restore, which repairs all else too.
         let mut clean = self.state().await?;
-        let mut height = 1;
-        while height <= self.integrity.chain.agreement.final_height() {
+        // Later blocks belong to the next pass. They may come faster than they are checked.
+        let last = self.integrity.chain.agreement.final_height();
+        for height in 1..=last {
             if let Err(fault) = self.work(move |chain| scrub_block(chain, height)).await? {
                 clean = self.report(fault);
             }
             self.integrity.progress.height.store(height, Ordering::Relaxed);
-            height += 1;
         }
         // Nothing is final yet, and there is nothing to say about it.
-        clean &= height > 1;
+        clean &= last > 0;
         clean &= self.logs().await?;
         clean &= self.records().await?;
         Ok(clean)

@@ -260,8 +260,8 @@ enum Cut {
     Wait,
 }
 
-/// Gathers events for `block_timeout_ms`, or until the block is full. A request, which somebody waits for, is cut as soon as the
-/// blocks before it are final.
+/// Gathers events for `block_timeout_ms`, or until the block is full. While somebody waits for a request or an upgrade, a block
+/// is cut as soon as those before it are final.
 fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut Option<Instant>) -> Cut {
     let chain = &intake.chain;
     let config = chain.config();
@@ -281,7 +281,9 @@ fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut 
     }
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
     let since = *oldest.get_or_insert_with(Instant::now);
-    if !full && limits.block_timeout_ms > 0 && !intake.pool.has_requests() {
+    // A preparation takes one step in each block.
+    let is_awaited = intake.pool.has_requests() || is_preparing(&chain.newest().view).unwrap_or(false);
+    if !full && limits.block_timeout_ms > 0 && !is_awaited {
         let due = since + Duration::from_millis(limits.block_timeout_ms);
         if Instant::now() < due {
             return Cut::At(due);

@@ -9,7 +9,7 @@ use crate::sync::Peers;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Every peer calls every other one several times a second: who has not for so long does not reach this one.
+/// Every peer calls every other one every second: who has not for so long does not reach this one.
 const SILENCE: Duration = Duration::from_secs(5);
 /// How long that may last before somebody has to look into it.
 const ALARM_DELAY: Duration = Duration::from_secs(10);

@@ -1,18 +1,21 @@
 //! Roots over runs of header digests, for proofs of ancestry: without them each proof would read every header.
 
-use e2l_ledger::Digest;
 use e2l_ledger::proof::perfect_root;
-use e2l_store::{StoreError, View};
+use e2l_ledger::{Digest, StateKey};
+use e2l_store::{HEADER_RUN_LEVEL, StoreError, View};
 use parking_lot::Mutex;
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Headers under one kept root: 32 bytes of memory for so many blocks.
-const RUN: u64 = 1024;
+const RUN: u64 = 1 << HEADER_RUN_LEVEL;
 
 /// Roots of complete runs from genesis on. Headers below a final height never change.
 #[derive(Debug, Default)]
 pub struct HeaderTree {
     runs: Mutex<Vec<Digest>>,
+    /// Whether a proof has failed. The stored roots may be damaged then, and are computed from the headers instead.
+    has_failed: AtomicBool,
 }
 
 impl HeaderTree {
@@ -27,9 +30,14 @@ impl HeaderTree {
         let (first, end) = (heights.start / RUN, heights.end / RUN);
         let mut runs = self.runs.lock();
         while (runs.len() as u64) < end {
-            let start = runs.len() as u64 * RUN;
-            let root = perfect_root(&digests(view, start..start + RUN)?);
-            runs.push(root);
+            let index = runs.len() as u64;
+            let stored = view.log_node(&StateKey::headers(), HEADER_RUN_LEVEL, index)?;
+            runs.push(
+                match stored.filter(|_| !self.has_failed.load(Ordering::Relaxed)) {
+                    Some(root) => root,
+                    None => perfect_root(&digests(view, index * RUN..(index + 1) * RUN)?),
+                },
+            );
         }
         // Below the number of runs, which are in memory.
         Ok(perfect_root(&runs[first as usize..end as usize]))
@@ -37,6 +45,7 @@ impl HeaderTree {
 
     /// Forgets what was read: the headers were not what they are now.
     pub fn forget(&self) {
+        self.has_failed.store(true, Ordering::Relaxed);
         self.runs.lock().clear();
     }
 }

@@ -144,7 +144,7 @@ pub async fn watch_silence(monitor: Arc<Monitor>) {
                 update_alarms(&monitor.chain, &silent);
                 *monitor.silent.0.lock() = silent;
             }
-            // Damage is the scrubber's to find and to report.
+            // The `integrity` room reports damage.
             Err(error) => tracing::debug!(%error, "it cannot be told which collectors are silent"),
         }
     }

@@ -4,6 +4,7 @@ use super::Monitor;
 use crate::base::Cause;
 use e2l_client::wire::{Storage, StorageShare};
 use e2l_store::{StoreSizes, Totals};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -11,6 +12,8 @@ use std::sync::Arc;
 const INTERVAL_SECONDS: u32 = 10;
 /// The alarm comes so many days before the disk is full.
 const WARNING_DAYS: u64 = 30;
+const WARNING: &str =
+    "the ledger fills this peer's disk within 30 days: see `e2l storage`, and enlarge the disk";
 const DAY_SECONDS: u64 = 86_400;
 
 /// Runs until the process ends.
@@ -19,8 +22,8 @@ pub async fn watch_storage(monitor: Arc<Monitor>, data_dir: PathBuf) {
         let (owned, data_dir) = (monitor.clone(), data_dir.clone());
         match monitor.process.blocking(move || measure(&owned, &data_dir)).await {
             Ok(Ok(storage)) => {
-                match storage.days_left.filter(|days| *days <= WARNING_DAYS) {
-                    Some(days) => monitor.process.alarms.raise(Cause::DiskFills, warning(days)),
+                match storage.days_left.filter(|days| *days < WARNING_DAYS) {
+                    Some(_) => monitor.process.alarms.raise(Cause::DiskFills, WARNING.to_owned()),
                     None => monitor.process.alarms.clear(&Cause::DiskFills),
                 }
                 *monitor.storage.lock() = Some(storage);
@@ -32,16 +35,6 @@ pub async fn watch_storage(monitor: Arc<Monitor>, data_dir: PathBuf) {
             monitor.process.tick().await;
         }
     }
-}
-
-fn warning(days: u64) -> String {
-    let when = match days {
-        0 => "within a day".to_owned(),
-        days => format!("within {} days", days + 1),
-    };
-    format!(
-        "at the ledger's rate of growth, this peer's disk is full {when}: see `e2l storage`, and enlarge the disk"
-    )
 }
 
 fn measure(monitor: &Monitor, data_dir: &Path) -> anyhow::Result<Storage> {
@@ -57,12 +50,12 @@ fn measure(monitor: &Monitor, data_dir: &Path) -> anyhow::Result<Storage> {
     Ok(forecast(&store.sizes()?, &totals, (recent, seconds), disk))
 }
 
-/// Bytes of all files below a directory. A file that a compaction removes meanwhile counts as none.
+/// Bytes that the files below a directory occupy. A file that a compaction removes meanwhile counts as none.
 fn bytes_below(directory: &Path) -> u64 {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let bytes = entries.map(|entry| match entry.metadata() {
         Ok(found) if found.is_dir() => bytes_below(&entry.path()),
-        found => found.map_or(0, |file| file.len()),
+        found => found.map_or(0, |file| file.blocks() * 512),
     });
     bytes.sum()
 }
@@ -86,6 +79,11 @@ fn forecast(sizes: &StoreSizes, totals: &Totals, (recent, seconds): (u64, u64), 
     let bytes_per_day = scaled(on_disk(recent), DAY_SECONDS, seconds.max(DAY_SECONDS));
     // What a compaction needs grows with the ledger.
     let needed_per_day = bytes_per_day + scaled(bytes_per_day, sizes.compaction, ledger);
+    // On the first day this is only an upper bound, which matters if it is near.
+    let days_left = disk
+        .free
+        .saturating_sub(sizes.compaction)
+        .checked_div(needed_per_day);
     Storage {
         kinds: sizes
             .kinds
@@ -101,10 +99,7 @@ fn forecast(sizes: &StoreSizes, totals: &Totals, (recent, seconds): (u64, u64), 
         bytes_per_day,
         observed_seconds: seconds,
         free_bytes: disk.free,
-        days_left: disk
-            .free
-            .saturating_sub(sizes.compaction)
-            .checked_div(needed_per_day),
+        days_left: days_left.filter(|days| seconds >= DAY_SECONDS || *days < WARNING_DAYS),
     }
 }
 
@@ -149,7 +144,12 @@ mod tests {
 
     #[test]
     fn a_first_minute_is_not_extrapolated() {
-        assert_eq!(after(4000, 60).bytes_per_day, 1000);
+        assert_eq!(
+            after(4000, 60).days_left,
+            Some(0),
+            "the disk is too small in any case"
+        );
+        assert_eq!((after(80, 60).bytes_per_day, after(80, 60).days_left), (20, None));
     }
 
     #[test]

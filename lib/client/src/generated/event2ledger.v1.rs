@@ -585,7 +585,8 @@ pub struct Storage {
     /// Free space of the file system.
     #[prost(uint64, tag = "5")]
     pub free_bytes: u64,
-    /// Days until too little of it is left for a compaction. Absent if the ledger does not grow.
+    /// Days until too little of it is left for a compaction. Absent if the ledger does not grow, or if its first day
+    /// allows no forecast.
     #[prost(uint64, optional, tag = "6")]
     pub days_left: ::core::option::Option<u64>,
 }

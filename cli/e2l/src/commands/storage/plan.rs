@@ -3,9 +3,9 @@
 //! Its constants are fitted to `e2l bench`, whose events have the labels of a Swarm task.
 
 use crate::error::{CliError, CliResult};
-use crate::output::{Column, Format, Listing, Table, bytes};
-use crate::say;
+use crate::output::{Column, Format, Listing, Table, bytes, wrapped};
 use serde::Serialize;
+use std::io::Write;
 
 const DAY_SECONDS: f64 = 86_400.0;
 /// The events of a run: create, start, kill, die, stop and destroy.
@@ -112,7 +112,11 @@ pub fn run(args: &PlanArgs, format: Format) -> CliResult<()> {
         Column::new("SIZE").right(),
         Column::new("FOR"),
     ]);
-    let ledger = format!("a ledger of {}, and room to compact it", bytes(plan.ledger_bytes));
+    let ledger = format!(
+        "a ledger of {} after {} years",
+        bytes(plan.ledger_bytes),
+        args.years
+    );
     let outage = format!("{OUTAGE_DAYS} days without a peer");
     for (what, size, purpose) in [
         ("disk of each peer", plan.peer_disk_bytes, ledger.as_str()),
@@ -130,7 +134,15 @@ pub fn run(args: &PlanArgs, format: Format) -> CliResult<()> {
     ] {
         table.push(vec![what.into(), bytes(size).into(), purpose.into()]);
     }
-    let (events, daily) = (plan.events_per_day, bytes(plan.ledger_bytes_per_day));
+    let notes = format!(
+        "Set `spool_max_bytes = {}` for each collector. The disk has room for compactions, but not for a backup, or for a \
+         damaged ledger beside its restored copy.\n\
+         This assumes evenly loaded hosts, {EVENTS_PER_RUN} events for each run, and {REPORTS_PER_DAY} heartbeats and inventories a \
+         day from each host. That makes {} events and {} a day.",
+        plan.collector_spool_bytes,
+        plan.events_per_day,
+        bytes(plan.ledger_bytes_per_day)
+    );
     Listing {
         columns: &FIELDS,
         items: &[plan],
@@ -138,7 +150,7 @@ pub fn run(args: &PlanArgs, format: Format) -> CliResult<()> {
     }
     .print_one(format)?;
     if format == Format::Table {
-        say!("\nThis assumes {EVENTS_PER_RUN} events for each run: {events} events and {daily} a day.");
+        write!(std::io::stdout(), "\n{}\n", wrapped(&notes, 80, ""))?;
     }
     Ok(())
 }
