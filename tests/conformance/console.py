@@ -267,6 +267,8 @@ def use(page, socket, image):
     page.tour("phone-", VIEWS | {"hostile": f"/container/{hostile}"})
     for name, path in {"search": "/find?q=strange", "services": "/services?last=30d", "usage": "/usage?last=30d&by=image"}.items():
         page.go(path)
+        if name == "search":
+            page.until("the container is found", lambda: page.find("td a"))[0].click()
         page.says("<img src")
         page.check(f"phone-hostile-image-{name}")
     page.browser.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})

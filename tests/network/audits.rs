@@ -70,9 +70,11 @@ fn files_and_peers_are_audited_and_executed_again() {
                 .delete(middle(&intruder.records("transactions").unwrap(), 7))
                 .unwrap();
         }),
-        ("the state", "the state hashes to", |intruder| {
-            flip(intruder, "state")
-        }),
+        (
+            "the state",
+            "its values are not those that the state root commits to",
+            |intruder| flip(intruder, "state"),
+        ),
         ("the index", "index of block", |intruder| {
             flip(intruder, "tx_index")
         }),
@@ -528,7 +530,7 @@ fn the_second_implementation_closes_a_revived_proposal_too() {
     let limit = |setting| ["proposal", "create", "limits", setting];
     let stale = network.run("user", &limit("block_max_transactions=600"));
     network.decide(&limit("block_max_transactions=700"));
-    network.decide(&limit("block_max_transactions=1000"));
+    network.decide(&limit("block_max_transactions=4000"));
     let refused = e2l_tests::said(&network.e2l("provider", &["proposal", "reject", &stale]));
     assert!(refused.contains("PROPOSAL_CLOSED"), "{refused}");
     network.wait_for_agreement(network.view("provider").unwrap().transactions);

@@ -245,6 +245,7 @@ fn it_is_said_soon_that_a_transaction_is_not_there_and_never_of_one_that_is() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let batches = runtime.block_on(fill(&members));
     network.stop_peer("user");
+    // The scrubber takes hours for one pass.
     network.configure_peer("user", |settings| {
         format!("{settings}\n[scrub]\ncpu_percent = 0.000001\n")
     });

@@ -17,8 +17,6 @@ use tokio::time::Instant;
 const KEYS: usize = 256;
 /// Percent of a core for the check of the state after a start.
 const PERCENT_AT_START: f64 = 25.0;
-/// Seconds that the scrubber may work without a pause. So it checks a small ledger right after the start.
-const BURST_SECONDS: f64 = 1.0;
 /// It then waits this much longer than it must, and so wakes less often.
 const SLACK: Duration = Duration::from_secs(5);
 /// Longest rest after a walk that found something, or could not read something.
@@ -101,6 +99,8 @@ struct Scrubber {
     integrity: Arc<Integrity>,
     /// The share of a core that it may take: above 0, at most 1.
     share: f64,
+    /// Most seconds that it works without a pause: one at the default share. So it checks a small ledger right after the start.
+    burst: f64,
     /// Seconds that it may work before it must wait, and when that was computed.
     credit: (f64, Instant),
 }
@@ -108,10 +108,12 @@ struct Scrubber {
 impl Scrubber {
     fn new(integrity: Arc<Integrity>, cpu_percent: f64) -> Self {
         let share = cpu_percent / 100.0;
+        let burst = (share * 1000.0).min(1.0);
         Self {
             integrity,
             share,
-            credit: (BURST_SECONDS, Instant::now()),
+            burst,
+            credit: (burst, Instant::now()),
         }
     }
 
@@ -125,7 +127,7 @@ impl Scrubber {
         let (credit, since) = self.credit;
         let earned = credit + since.elapsed().as_secs_f64() * self.share;
         // A stalled disk or a frozen process must not put the scrubber to sleep for days.
-        let credit = (earned.min(BURST_SECONDS) - begun.elapsed().as_secs_f64()).max(-BURST_SECONDS);
+        let credit = (earned.min(self.burst) - begun.elapsed().as_secs_f64()).max(-self.burst);
         self.credit = (credit, Instant::now());
         if let Ok(debt) = Duration::try_from_secs_f64(-credit / self.share) {
             tokio::time::sleep(debt.saturating_add(SLACK)).await;
@@ -163,7 +165,8 @@ impl Scrubber {
         }
         // Nothing is final yet, and there is nothing to say about it.
         clean &= last > 0;
-        clean &= self.logs().await?;
+        // Logs read their values from blocks, so a damaged block would be taken for a damaged log too.
+        clean = clean && self.logs().await?;
         clean &= self.records().await?;
         Ok(clean)
     }

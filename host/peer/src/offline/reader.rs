@@ -86,6 +86,13 @@ enum Stop {
 
 impl From<StoreError> for Stop {
     fn from(error: StoreError) -> Self {
+        // The remedy and the directory are those of a running peer, not of this copy.
+        if let StoreError::Corrupt {
+            column, record, why, ..
+        } = &error
+        {
+            return Self::Finding(format!("{column} record `{record}` is corrupt: {why}"));
+        }
         if error.is_damage() || matches!(error, StoreError::OtherGenesis { .. }) {
             return Self::Finding(error.to_string());
         }
