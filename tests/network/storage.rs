@@ -75,7 +75,7 @@ fn an_altered_value_of_a_large_state_is_not_served() {
     const CONTAINERS: u64 = 50_000;
     let mut network = Network::start_with(1, "[scrub]\ncpu_percent = 0");
     record_containers(&network, CONTAINERS);
-    let container = network.json("user", &["events", "--limit", "1"])[0]["id"]
+    let container = network.json("user", &["events", "--limit", "1"])[0]["actor_id"]
         .as_str()
         .unwrap()
         .to_owned();
@@ -94,15 +94,8 @@ fn an_altered_value_of_a_large_state_is_not_served() {
         "the start has read the whole state"
     );
 
-    // Another peer answers.
-    assert_eq!(
-        network
-            .json("user", &["history", &container])
-            .as_array()
-            .unwrap()
-            .len(),
-        1
-    );
+    let refused = e2l_tests::said(&network.e2l("user", &["history", &container]));
+    assert!(refused.contains("this peer's database is damaged"), "{refused}");
     wait_until("the peer stops", PATIENCE, || {
         (!network.is_running("user")).then_some(())
     });

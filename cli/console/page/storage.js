@@ -22,8 +22,8 @@ function lasts(disk) {
 
 const shares = (title, all) => table([
   [title, ([key]) => name(key)],
-  ["", ([, size]) => share(size, total(all)), "minor"],
   ["Size", ([, size]) => bytes(size), "right"],
+  ["Share", ([, size]) => share(size, total(all)), "wide"],
 ], Object.entries(all).sort(([, one], [, other]) => other - one), "Nothing was submitted yet.");
 
 // All peers have the same ledger, so one of them shows how it is divided.

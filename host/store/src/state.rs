@@ -8,7 +8,9 @@ use crate::columns::{MAP, STATE};
 use crate::database::Database;
 use crate::error::StoreError;
 use crate::view::View;
-use e2l_ledger::{Canonical, Digest, Domain, LogHead, MapPage, MapUpdate, MerkleMap, PagePath, StateKey};
+use e2l_ledger::{
+    Canonical, Digest, Domain, HashedPage, LogHead, MapPage, MapUpdate, MerkleMap, PagePath, StateKey,
+};
 use lru::LruCache;
 use parking_lot::Mutex;
 use rocksdb::WriteBatch;
@@ -19,7 +21,7 @@ use std::sync::Arc;
 const CACHED_PAGES: NonZeroUsize = NonZeroUsize::MIN.saturating_add(8191);
 
 /// Checked pages with their hashes. All views share them: a page serves each view that expects its hash.
-pub(crate) struct PageCache(Mutex<LruCache<PagePath, (Digest, Arc<MapPage>)>>);
+pub(crate) struct PageCache(Mutex<LruCache<PagePath, HashedPage>>);
 
 impl Default for PageCache {
     fn default() -> Self {

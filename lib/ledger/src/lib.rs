@@ -58,7 +58,7 @@ pub use in_force::{InForce, Revocations};
 pub use inspection::{InspectedProposal, Inspection};
 pub use keys::{KeyPrefix, StateKey};
 pub use log::{LogEntry, LogHead, Provenance};
-pub use map::{MapChange, MapPage, MapUpdate, MerkleMap, PagePath, StateMap};
+pub use map::{HashedPage, MapChange, MapPage, MapUpdate, MerkleMap, PagePath, StateMap};
 pub use member::{InvalidName, Member, Role, validate_name};
 pub use merkle::{InclusionProof, merkle_root};
 pub use packed::{

@@ -29,13 +29,16 @@ pub type MapChange = (Digest, Option<Digest>);
 /// The first nibbles of the keys in a page, one in each byte. It is empty for the root page, and has at most 63.
 pub type PagePath = Vec<u8>;
 
+/// A page with its hash.
+pub type HashedPage = (Digest, Arc<MapPage>);
+
 /// What changes make of a map.
 #[derive(Debug, Clone, Default)]
 pub struct MapUpdate {
     /// The new root.
     pub root: Digest,
-    /// The pages to write, each with its hash. `None` removes a page.
-    pub pages: Vec<(PagePath, Option<(Digest, Arc<MapPage>)>)>,
+    /// The pages to write. `None` removes a page.
+    pub pages: Vec<(PagePath, Option<HashedPage>)>,
 }
 
 /// A map whose pages are stored somewhere. All provided methods fail only if [`page`](Self::page) does.
