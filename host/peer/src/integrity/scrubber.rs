@@ -17,7 +17,7 @@ use tokio::time::Instant;
 const KEYS: usize = 256;
 /// Percent of a core for the check of the state after a start.
 const PERCENT_AT_START: f64 = 25.0;
-/// It then waits this much longer than it must, and so wakes less often.
+/// A scrubber without credit waits this much longer than it must, and so wakes less often.
 const SLACK: Duration = Duration::from_secs(5);
 /// Longest rest after a walk that found something, or could not read something.
 const AGAIN: Duration = Duration::from_secs(10);
