@@ -210,7 +210,7 @@ impl Pipeline {
         }
     }
 
-    /// Whether a source that can wait must do so now.
+    /// Whether backpressure applies: the source can wait, and the backlog or the spool is full.
     fn holds_source_back(&self) -> bool {
         self.options.waits && (self.backlog_is_full() || self.is_over_bound())
     }

@@ -28,7 +28,7 @@ pub struct Execution {
 }
 
 impl Execution {
-    /// What the store must write. It leaves the block and the next configuration here.
+    /// Moves the writes into a [`BlockWrite`], which borrows the block. A second call returns empty writes.
     pub fn take_write(&mut self) -> BlockWrite<'_> {
         let Writes { state, map, logs } = std::mem::take(&mut self.writes);
         BlockWrite {

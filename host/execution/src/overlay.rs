@@ -110,7 +110,7 @@ struct PendingAppend {
 pub struct Writes {
     /// New values of state keys, log heads among them; `None` removes.
     pub state: Vec<(StateKey, Option<Vec<u8>>)>,
-    /// What that makes of the state's Merkle map.
+    /// The new root and the changed pages of the state's Merkle map.
     pub map: MapUpdate,
     /// What was appended to each log.
     pub logs: Vec<LogRun>,
@@ -449,6 +449,9 @@ impl Overlay {
     pub fn finish(mut self) -> Result<(Writes, Caches), StoreError> {
         self.index_dropped()?;
         let mut state: Vec<_> = self.written.into_iter().collect();
+        for (key, _) in &state {
+            self.caches.values.get_mut().pop(key);
+        }
         let value = |value: &Vec<u8>| Domain::Value.hash(value);
         let changes = state.iter();
         let mut changes: Vec<MapChange> = changes
@@ -478,9 +481,6 @@ impl Overlay {
                 items: Vec::new(),
                 nodes: self.header_nodes,
             });
-        }
-        for (key, _) in &state {
-            self.caches.values.get_mut().pop(key);
         }
         let map = self.base.updated(changes)?;
         Ok((Writes { state, map, logs }, self.caches))

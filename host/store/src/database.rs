@@ -152,7 +152,7 @@ impl Database {
     }
 
     /// As [`Self::corrupt`], for the state or its map. Only a restore repairs those, so the ledger is condemned, whoever was reading.
-    pub(crate) fn corrupt_state(
+    pub(crate) fn condemn_state(
         &self,
         column: &'static str,
         record: impl ToString,

@@ -95,7 +95,7 @@ impl View {
                 let nibbles: String = path.iter().map(|nibble| format!("{nibble:x}")).collect();
                 let why = "it is not the page that the state root commits to";
                 self.database()
-                    .corrupt_state(MAP, format!("page /{nibbles}"), why)
+                    .condemn_state(MAP, format!("page /{nibbles}"), why)
             })
     }
 
@@ -173,6 +173,6 @@ impl View {
     fn altered(&self, key: &StateKey) -> StoreError {
         let why = "its value is not the one that the state root commits to";
         self.database()
-            .corrupt_state(STATE, key.as_bytes().escape_ascii(), why)
+            .condemn_state(STATE, key.as_bytes().escape_ascii(), why)
     }
 }

@@ -58,7 +58,7 @@ impl StateCheck {
             _ => return Ok(true),
         };
         let name = format!("as of height {}", self.view.height());
-        Err(self.view.database().corrupt_state(STATE, name, why))
+        Err(self.view.database().condemn_state(STATE, name, why))
     }
 
     /// Takes all remaining steps.

@@ -28,7 +28,7 @@ pub struct BlockWrite<'a> {
     pub block: &'a Block,
     /// New values of state keys, log heads among them; `None` removes. Of several for a key the last counts.
     pub state: Vec<(StateKey, Option<Vec<u8>>)>,
-    /// What that makes of the state's Merkle map.
+    /// The new root and the changed pages of the state's Merkle map.
     pub map: MapUpdate,
     /// New entries of logs.
     pub logs: Vec<LogRun>,

@@ -15,7 +15,7 @@ const DAY_SECONDS: u64 = 86_400;
 /// A later day is not shown as a date.
 const HORIZON_DAYS: u64 = 3650;
 
-/// What to show.
+/// Arguments of `e2l storage`.
 #[derive(Debug, Clone, clap::Args)]
 #[command(disable_help_subcommand = true)]
 pub struct StorageArgs {
@@ -24,7 +24,7 @@ pub struct StorageArgs {
     pub command: Option<StorageCommand>,
 }
 
-/// What needs no network.
+/// Subcommands of `e2l storage`. They need no network.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum StorageCommand {
     /// Estimate the disk, memory and spool to provide, before anything is installed

@@ -176,7 +176,7 @@ impl Opening<'_> {
 }
 
 impl OpenLedger {
-    /// Compiles the chaincodes in force.
+    /// Demands a restore if the ledger is an older copy, and compiles the chaincodes in force.
     fn prepared(mut self) -> Result<Self> {
         self.restore_if_older()?;
         // Another release is about to take over. This one may be unable to compile the contracts.

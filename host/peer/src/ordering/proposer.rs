@@ -282,8 +282,8 @@ fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut 
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
     let since = *oldest.get_or_insert_with(Instant::now);
     // A preparation takes one step in each block.
-    let is_awaited = intake.pool.has_requests() || is_preparing(&chain.newest().view).unwrap_or(false);
-    if !full && limits.block_timeout_ms > 0 && !is_awaited {
+    let is_awaited = || intake.pool.has_requests() || is_preparing(&chain.newest().view).unwrap_or(false);
+    if !full && limits.block_timeout_ms > 0 && !is_awaited() {
         let due = since + Duration::from_millis(limits.block_timeout_ms);
         if Instant::now() < due {
             return Cut::At(due);

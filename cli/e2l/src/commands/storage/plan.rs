@@ -49,7 +49,7 @@ pub struct PlanArgs {
     years: f64,
 }
 
-/// What to provide. Sizes are in bytes, for each peer or collector.
+/// The estimated disk, memory and spool. Sizes are in bytes, for each peer or collector.
 #[derive(Debug, Serialize)]
 struct Plan {
     events_per_day: u64,
