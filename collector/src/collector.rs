@@ -16,7 +16,7 @@ use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name
 use crate::renewal::{Reason, Renewal};
 use crate::saved_changes::SavedChanges;
 use crate::source::{
-    Alive, ContainerdSource, DockerSource, EngineOptions, Given, ReplaySource, Resume, SampleSource, Source,
+    Alive, ContainerdSource, DockerSource, EngineOptions, Given, KubernetesSource, ReplaySource, Resume, SampleSource, Source,
     SourceError, SourceSpec, SyntheticSource,
 };
 use crate::spool::{BatchLimits, Directory, Opening, Owner, Spool, Verdict};
@@ -540,6 +540,10 @@ pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Bo
         SourceSpec::Containerd(socket) => {
             let (socket, selection) = (socket.as_deref(), options.containerd.clone());
             Box::new(ContainerdSource::new(socket, selection, engine, stats.clone()))
+        }
+        SourceSpec::Kubernetes(socket) => {
+            let (socket, namespaces) = (socket.as_deref(), options.containers.namespaces());
+            Box::new(KubernetesSource::new(socket, namespaces, engine, stats.clone()))
         }
         SourceSpec::Replay(path) => Box::new(ReplaySource::new(path, options.replay_pace)),
         SourceSpec::Sample(first_day) => Box::new(SampleSource::new(*first_day)),

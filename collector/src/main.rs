@@ -24,8 +24,8 @@ struct Arguments {
     /// Settings; the variables E2L_COLLECTOR_* override them [default: collector.toml, if there is one]
     #[arg(long, global = true, value_name = "FILE", env = "E2L_COLLECTOR_CONFIG")]
     config: Option<PathBuf>,
-    /// Where events come from: docker, podman or containerd, each also with :PATH of a socket, replay:FILE or synthetic
-    /// [default: as configured].
+    /// Where events come from: docker, podman, containerd or kubernetes, each also with :PATH of a socket, replay:FILE or
+    /// synthetic [default: as configured].
     #[arg(long, value_name = "SOURCE")]
     source: Option<SourceSpec>,
     /// How fast a recording is replayed [default: as configured].
@@ -76,7 +76,7 @@ fn run(arguments: Arguments) -> Result<()> {
         become_user(user, &options.source)?;
     }
     let _log = start_log(&options.log)?;
-    if is_root() {
+    if is_root() && options.user.is_none() {
         tracing::warn!(
             "this collector runs as root and needs none of root's powers: name a `user` in its configuration"
         );

@@ -44,7 +44,7 @@ pub struct CollectorOptions {
     /// Seconds between two looks at a Swarm's tasks, where the engine manages one: new ones are put on the ledger, so that what
     /// labels claim can be compared; 0: none.
     pub tasks_every_s: u64,
-    /// Where events come from: `docker`, `podman` or `containerd`, each also with `:PATH` of a socket, `replay:FILE` or
+    /// Where events come from: `docker`, `podman`, `containerd` or `kubernetes`, each also with `:PATH` of a socket, `replay:FILE` or
     /// `synthetic`.
     pub source: SourceSpec,
     /// The containers that are recorded, such as `project=shop`; all if it is empty.

@@ -87,7 +87,8 @@ fn socket_group(source: &SourceSpec) -> Option<Gid> {
         SourceSpec::Docker => Path::new(DOCKER),
         SourceSpec::Socket(socket)
         | SourceSpec::Podman(Some(socket))
-        | SourceSpec::Containerd(Some(socket)) => socket,
+        | SourceSpec::Containerd(Some(socket))
+        | SourceSpec::Kubernetes(Some(socket)) => socket,
         _ => return None,
     };
     Some(Gid::from_raw(std::fs::metadata(socket).ok()?.gid()))

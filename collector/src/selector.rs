@@ -3,6 +3,7 @@
 use crate::labels::Labels;
 use e2l_reader::{Filter, Key};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::fmt;
 
 /// Most bytes of a selector's text. Each heartbeat repeats it.
@@ -33,9 +34,24 @@ impl Selector {
         })
     }
 
+    /// The Kubernetes namespaces that have all selected containers. It is empty if they can be in any.
+    pub fn namespaces(&self) -> BTreeSet<String> {
+        let each = self.0.iter().map(|filter| project_of(filter).map(str::to_owned));
+        each.collect::<Option<_>>().unwrap_or_default()
+    }
+
     /// What the collector states on the ledger; `None` if it records all containers.
     pub fn statement(&self) -> Option<String> {
         self.is_limited().then(|| self.to_string())
+    }
+}
+
+/// The one project or namespace in which a filter selects.
+fn project_of(filter: &Filter) -> Option<&str> {
+    match filter.key {
+        Key::Project | Key::Namespace => Some(&filter.value),
+        Key::Service | Key::Workload => Some(filter.value.split_once('/')?.0),
+        _ => None,
     }
 }
 
@@ -53,9 +69,9 @@ impl TryFrom<Vec<String>> for Selector {
         let filter = |text: &String| {
             let filter = Filter::parse(text).ok();
             filter
-                .filter(|filter| matches!(filter.key, Key::Project | Key::Label(_)) || filter.key == Key::Service && filter.value.contains('/'))
+                .filter(|filter| project_of(filter).is_some() || matches!(filter.key, Key::Label(_)))
                 .ok_or_else(|| {
-                    format!("`{text}` is not a selector: write project=NAME, service=PROJECT/NAME or label:KEY=VALUE")
+                    format!("`{text}` is not a selector: write project=NAME, service=PROJECT/NAME, namespace=NAME, workload=NAMESPACE/NAME or label:KEY=VALUE")
                 })
         };
         let selector = Self(texts.iter().map(filter).collect::<Result<_, _>>()?);
@@ -85,6 +101,9 @@ mod tests {
         let selects = |key: &str, value: &str| selector.selects(&[(key.to_owned(), value.to_owned())].into());
         assert!(selects("com.docker.compose.project", "shop") && selects("customer", "acme"));
         assert!(!selects("com.docker.compose.project", "shop2") && !selects("name", "shop"));
+        assert!(selector.namespaces().is_empty(), "a label can be in any");
+        let selector = Selector::try_from(vec!["namespace=a".to_owned(), "workload=b/web".to_owned()]).unwrap();
+        assert_eq!(Vec::from_iter(selector.namespaces()), ["a", "b"]);
         for text in ["container=web", "service=db"] {
             assert!(
                 Selector::try_from(vec![text.to_owned()])

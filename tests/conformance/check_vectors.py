@@ -312,7 +312,8 @@ class Reader:
     def resources(self):
         number = lambda: self.option(self.i64)
         return dict(nano_cpus=number(), cpu_quota=number(), cpu_period=number(), cpu_shares=number(),
-                    cpuset_cpus=self.option(self.text), memory=number(), memory_reservation=number())
+                    cpuset_cpus=self.option(self.text), memory=number(), memory_reservation=number(),
+                    requested_nano_cpus=number(), requested_memory=number())
 
     def event(self):
         return dict(kind=self.u8(), action=self.text(), actor_id=self.text(), attributes=self.map(self.text),

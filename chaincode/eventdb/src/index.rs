@@ -112,6 +112,7 @@ fn belongs_to<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
     let other_name = placement.swarm_service.filter(|name| Some(*name) != placement.service);
     let fixed = [
         attribute(NAME).map(Index::Name),
+        placement.pod.map(Index::Name),
         attribute(IMAGE).map(Index::Image),
         placement.service.map(Index::Service),
         other_name.map(Index::Service),

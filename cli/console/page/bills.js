@@ -24,7 +24,7 @@ const prices = (terms, isAgreed) => [
   h("h3", {}, `Prices, version ${terms.version}, ${isAgreed ? "agreed" : "not agreed yet"}`),
   table([
     ["Line", (line) => [name(line.name), line.of && [" for ", name(line.of)]]],
-    ["Price", (line) => [`${line.price} ${terms.currency} per ${line.per}`, line.free && `, ${line.free} free a month`,
+    ["Price", (line) => [`${line.price} ${terms.currency} per ${line.basis ? "requested " : ""}${line.per}`, line.free && `, ${line.free} free a month`,
       line.tiers?.map((tier) => `, ${tier.price} above ${tier.above}`), line.paused !== "1" && `; paused time counts × ${line.paused}`,
       line.minimum_seconds > 0 && `; a run counts at least ${line.minimum_seconds} s`], "wraps"],
   ], terms.lines),

@@ -1,6 +1,6 @@
 // The life of one container, service or collector, with its events.
 import { ofContainer } from "./cost.js";
-import { blockLink, command, count, facts, folded, h, heading, name, note, quote, shortId, table, transactionLink } from "./draw.js";
+import { blockLink, command, count, facts, folded, h, heading, link, name, note, quote, shortId, table, transactionLink } from "./draw.js";
 import { panel } from "./panel.js";
 import { ask } from "./reader.js";
 import { DAY, MINUTE, SECOND, span, stamp, zone } from "./time.js";
@@ -19,6 +19,8 @@ export function action(event) {
 const remarks = (event) => quote([
   exitCode(event) != null && `exit code ${exitCode(event)}`,
   event.facts?.oom_killed && "out of memory",
+  event.action === "start" && event.attributes["event2ledger.restart_count"] > 0 && `restart ${event.attributes["event2ledger.restart_count"]}`,
+  event.attributes["event2ledger.missing"] && `without ${event.attributes["event2ledger.missing"]}`,
   event.observed === "inferred" && "inferred",
   event.late && "recorded late",
   event.swarm && `Swarm task ${event.swarm}`,
@@ -64,6 +66,19 @@ function life(containers, events) {
   ];
 }
 
+// Where a Kubernetes container belongs, each with a link to its timeline.
+function placement(attributes) {
+  const [namespace, pod] = ["namespace", "name"].map((key) => attributes[`io.kubernetes.pod.${key}`]);
+  if (!pod) return [];
+  const [kind, workload] = attributes["event2ledger.workload"]?.split("/") ?? [];
+  const to = (of, text) => link(`/services?${new URLSearchParams({ of })}`, name(text));
+  return [
+    ["Namespace", to(`namespace=${namespace}`, namespace)],
+    ["Workload", workload && to(`workload=${namespace}/${workload}`, `${kind} ${workload}`)],
+    ["Pod", to(`pod=${namespace}/${pod}`, pod)],
+  ];
+}
+
 function report({ id, recordings, more, containers }, title) {
   // The first recording describes it: any other actor's collector may say what it likes about the same id.
   const events = recordings[0]?.events ?? [];
@@ -71,7 +86,7 @@ function report({ id, recordings, more, containers }, title) {
   const { name: called, image, ...labels } = events.findLast((event) => event.attributes.name)?.attributes ?? {};
   title.replaceChildren(name(called || shortId(id)));
   return [
-    facts([["Id", h("code", {}, id)], ["Image", image && name(image)]]),
+    facts([["Id", h("code", {}, id)], ["Image", image && name(image)], ...placement(labels)]),
     Object.keys(labels).length > 0 && folded("Labels and attributes", () => table([
       ["Key", ([key]) => name(key)],
       ["Value", ([, value]) => quote(value), "wraps"],

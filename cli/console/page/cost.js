@@ -68,7 +68,7 @@ export function ofContainer(id, signal) {
     parties(of, viewer),
     numbers([
       [money(total, of), `so far${beforeTax(of)}${has_tiers ? ", without free units and tiers" : ""}`],
-      limits.length > 0 && [limits.at(-1)[1].replace("none", "the whole host"), "the limits that it pays for"],
+      limits.length > 0 && [limits.at(-1)[1].replace("none", "the whole host"), "its limits"],
     ].filter(Boolean)),
     limits.length > 1 && facts(limits.slice(-10).map(([since, words]) => [`From ${stamp(since)} ${zone()}`, words])),
     table([

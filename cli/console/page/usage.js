@@ -7,6 +7,10 @@ import { ask } from "./reader.js";
 import { DAY, dayOf, span, stamp, zone } from "./time.js";
 
 const KEYS = ["service", "project", "image", "host", "container"];
+const KUBERNETES_KEYS = ["workload", "namespace", "pod", "image", "node", "container"];
+const ALL_KEYS = [...new Set([...KEYS, ...KUBERNETES_KEYS])];
+// On Kubernetes these have the same values under another name.
+const IN_KUBERNETES = { service: "workload", project: "namespace", host: "node" };
 const MOST_BARS = 100;
 const GIB_HOUR = 3600 * 2 ** 30;
 
@@ -54,33 +58,44 @@ function report(answer, bounds, by) {
     table([
       [by[0].toUpperCase() + by.slice(1), (line) => groupLink(by, line)],
       ["Run time", (line) => time(line), "right"],
-      ["Paused", (line) => duration(line.paused_seconds), "right"],
+      !answer.is_kubernetes && ["Paused", (line) => duration(line.paused_seconds), "right"],
       ["CPU hours", (line) => hours(line, "cpu_seconds"), "right"],
       ["GiB hours", (line) => hours(line, "memory_byte_seconds", GIB_HOUR), "right"],
+      answer.has_kubernetes && ["Requested CPU h", (line) => hours(line, "requested_cpu_seconds"), "right"],
+      answer.has_kubernetes && ["Requested GiB h", (line) => hours(line, "requested_memory_byte_seconds", GIB_HOUR), "right"],
       ["Starts", (line) => line.starts, "right"],
+      answer.has_kubernetes && ["Restarts", (line) => line.restarts, "right"],
       ["Failed", (line) => h("span", { class: failures(line) > 0 && "bad" }, failures(line)), "right"],
       ["Recorded by", (line) => Object.keys(line.recorded_by).join(", ")],
       ["Share", (line) => share(line.run_seconds_most, total.run_seconds_most), "wide"],
-    ], lines),
+    ].filter(Boolean), lines),
     groups > lines.length && note(`These are the largest ${lines.length} of ${groups}. \`e2l usage\` lists all.`),
     reasons.length > 0 && note(quote(`Some numbers are ranges, because ${reasons.join(", and ")}.`)),
     gapsNote(answer),
-    note("CPU and memory are a container's limits, or its whole host if it has none."),
+    note("CPU hours and GiB hours count a container's limits, or its whole host if it has none."),
   ];
 }
 
 export function render({ query, go, signal }) {
   const period = periodOf(query, "7d");
   const [bounds, of] = [boundsOf(period), query.get("of")];
-  const by = [query.get("by"), of?.split("=")[0], "service"].find((key) => KEYS.includes(key));
-  const keys = KEYS.map((key) => h("a", { href: addressWith({ by: key }), "aria-current": key === by && "true" }, key));
+  const by = [query.get("by"), of?.split("=")[0], "service"].find((key) => ALL_KEYS.includes(key));
+  const links = (keys, current) => keys.map((key) => h("a", { href: addressWith({ by: key }), "aria-current": key === current && "true" }, key));
+  const nav = h("nav", { "aria-label": "Group by" }, links(KEYS.includes(by) ? KEYS : KUBERNETES_KEYS, by));
+  const title = h("span", {}, `By day and ${by}`);
+  const draw = (answer) => {
+    const shown = (answer.is_kubernetes && IN_KUBERNETES[by]) || by;
+    if (answer.has_kubernetes) nav.replaceChildren(...links(answer.is_kubernetes ? KUBERNETES_KEYS : ALL_KEYS, shown));
+    title.textContent = `By day and ${shown}`;
+    return report(answer, bounds, shown);
+  };
   return [
-    heading("Usage", h("nav", { "aria-label": "Group by" }, keys), periodPicker(period, go)),
+    heading("Usage", nav, periodPicker(period, go)),
     filterNote(of, "/services", "Its timeline"),
-    panel(`By day and ${by}`, {
+    panel(title, {
       signal,
       load: (options) => ask({ ask: "usage", since: period.since, until: period.until, by, of, bounds }, options),
-      draw: (answer) => report(answer, bounds, by),
+      draw,
     }),
   ];
 }

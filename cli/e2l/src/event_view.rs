@@ -2,8 +2,8 @@
 
 use crate::output::{Cell, Column, Style, Table, Terminal, clock, short_id, short_stamp, span, stamp};
 use e2l_ledger::ValidationCode;
-use e2l_ledger::attributes::{OOM, PROBES, THROTTLED};
-use e2l_reader::EventRecord;
+use e2l_ledger::attributes::{MISSING, RESTART_COUNT, OOM, PROBES, THROTTLED};
+use e2l_reader::{EventRecord, Host, Share};
 use std::time::Duration;
 
 /// What is shown of a container whose facts say so, in the place of [`OOM`].
@@ -227,6 +227,16 @@ fn particulars(event: &EventRecord) -> Vec<String> {
         attribute(OOM)
     } {
         parts.push(killed.to_owned());
+    }
+    if let Some(count) = attribute(RESTART_COUNT).filter(|count| event.action == "start" && *count != "0") {
+        parts.push(format!("restart {count}"));
+    }
+    if let Some(missing) = attribute(MISSING) {
+        parts.push(format!("without {missing}"));
+    }
+    let resources = event.facts.as_ref().and_then(|facts| facts.resources.as_ref());
+    if resources.is_some() && event.action == "update" {
+        parts.push(format!("limits {}", Share::of(resources, &Host::default())));
     }
     if let Some(signal) = attribute("signal") {
         parts.push(format!("signal {signal}"));

@@ -2,7 +2,7 @@
 
 use super::known::{Container, LOGGED_WITHIN, Moment, RUN};
 use super::{Context, Inspected, Phase, RunMark};
-use super::{processes, wording};
+use super::{attempts, processes, wording};
 use crate::gap;
 use e2l_ledger::event::{Event, Facts};
 
@@ -10,12 +10,16 @@ use e2l_ledger::event::{Event, Facts};
 const FOUND_DEAD: i64 = 255;
 /// The reason of a gap in which a container may have had further runs.
 pub(super) const RUNS_NOT_READ: &str = "runs between were not read";
+/// The reason of a gap in which a run has ended.
+pub(super) const END_NOT_READ: &str = "the end of a run was not read";
 
 /// What is to be recorded so that the record says what inspection says. `entry` is `None` for a container of which
 /// nothing was recorded.
 pub fn missed(entry: Option<&Container>, seen: &Inspected, context: &Context) -> Vec<Event> {
-    if let RunMark::Process(run) = &seen.mark {
-        return processes::missed(entry, seen, run.as_deref(), context);
+    match &seen.mark {
+        RunMark::Process(run) => return processes::missed(entry, seen, run.as_deref(), context),
+        RunMark::Attempts(runs) => return attempts::missed(entry, seen, runs, context),
+        RunMark::Start => {}
     }
     let mut missed = Missed {
         seen,
@@ -42,7 +46,7 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
         return Vec::new();
     }
     let (reason, since) = match (entry.phase.is_alive(), entry.started) {
-        (true, Some(moment)) => (Some("the end of a run was not read"), moment.nano),
+        (true, Some(moment)) => (Some(END_NOT_READ), moment.nano),
         (_, Some(_)) => (
             Some(RUNS_NOT_READ),
             entry.finished.map_or(entry.last_nano, |moment| moment.nano),
@@ -138,7 +142,7 @@ impl Missed<'_> {
                 };
                 self.put("die", finished, facts);
             }
-            (true, _, _) => self.gap("the end of a run was not read", since, started),
+            (true, _, _) => self.gap(END_NOT_READ, since, started),
             // One that has ended again may have been started any number of times.
             (false, true, Some(_)) | (false, false, _) => {
                 // Its last event may already belong to the new run.
@@ -194,7 +198,7 @@ impl Missed<'_> {
             ),
             None => (self.now_nano, self.image_only()),
         };
-        self.gap("the end of a run was not read", alive_nano.min(found), found);
+        self.gap(END_NOT_READ, alive_nano.min(found), found);
         self.put("die", found, facts);
     }
 

@@ -32,6 +32,34 @@ pub enum RunMark {
     /// By its process, as long as that, or its exit code, is there; `None`: there is none, and whether there was one is not
     /// told. When it was started is not told either.
     Process(Option<String>),
+    /// By Kubernetes's restart count. These are the runs that are still known, ascending.
+    Attempts(Vec<Attempt>),
+}
+
+/// One run of a Kubernetes container. Times are nanoseconds since the Unix epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+pub struct Attempt {
+    /// How often the container was restarted before it.
+    pub restart_count: u32,
+    /// When its process started.
+    pub started_nano: i64,
+    /// How it ended; `None` while it runs.
+    pub exit: Option<Exit>,
+    /// Whether the times are containerd's. Otherwise each is the end of the second that the API server names.
+    pub is_exact: bool,
+}
+
+/// The end of an [`Attempt`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
+pub struct Exit {
+    /// When its process ended. Without a `code`, when it was found dead, as after a reboot.
+    pub finished_nano: i64,
+    /// Its exit code.
+    pub code: Option<i64>,
+    /// Whether it was killed for lack of memory.
+    pub oom_killed: bool,
 }
 
 /// What inspection says of a container. Times are the engine's, nanoseconds since the Unix epoch.

@@ -3,7 +3,7 @@
 use super::{Inventory, Phase};
 use crate::gap;
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::attributes::LABELS_FROM;
+use e2l_ledger::attributes::{LABELS_FROM, MISSING, RESTART_COUNT};
 use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
@@ -59,7 +59,7 @@ pub struct Container {
     pub started: Option<Moment>,
     /// When it died last.
     pub finished: Option<Moment>,
-    /// The engine's name of its last run, where it has one.
+    /// The engine's name of its last run, where it has one: a process id, or Kubernetes's restart count.
     pub run: Option<String>,
     /// Engine's time of its last event, nanoseconds since the Unix epoch.
     pub last_nano: i64,
@@ -67,6 +67,8 @@ pub struct Container {
     pub inferred: bool,
     /// By which list of labels it was last described: see [`LABELS_FROM`].
     pub labels_from: u64,
+    /// Whether it was described without its Kubernetes pod: see [`MISSING`].
+    pub lacks_pod: bool,
     /// When the collector last received or inferred an event that describes it, nanoseconds since the Unix epoch.
     pub described_nano: i64,
     /// Engine's time of its last comparison in this run of the collector; 0 for none.
@@ -381,6 +383,7 @@ impl Known {
             RELABEL_ACTION => {
                 if let Some(container) = self.containers.get_mut(id) {
                     container.labels_from = labels_from(event);
+                    container.lacks_pod = false;
                     container.described_nano = event.received_nano;
                 }
                 return;
@@ -400,6 +403,7 @@ impl Known {
         }
         self.make_room();
         let mut container = Container::new(inferred && event.action == "create", labels_from(event));
+        container.lacks_pod = event.attributes.contains_key(MISSING);
         container.described_nano = event.received_nano;
         container.note(event, inferred);
         self.containers.insert(id.clone(), container);
@@ -503,6 +507,7 @@ impl Container {
     fn new(inferred: bool, labels_from: u64) -> Self {
         Self {
             labels_from,
+            lacks_pod: false,
             described_nano: 0,
             phase: Phase::Created,
             started: None,
@@ -527,7 +532,7 @@ impl Container {
             "start" => {
                 self.phase = Phase::Runs;
                 self.started = Some(moment(facts.started_nano));
-                self.run = event.attributes.get(RUN).cloned();
+                self.run = event.attributes.get(RUN).or(event.attributes.get(RESTART_COUNT)).cloned();
             }
             // The end of a run, told after another has begun, is not that one's.
             "die"

@@ -5,6 +5,7 @@
 //! from them. [`plan`] compares it with an [`Inventory`] that was asked for while the stream was read, and says what is
 //! to be recorded besides. What it says, once recorded, makes the next comparison say nothing.
 
+mod attempts;
 mod containers;
 mod hidden_runs;
 mod inventory;
@@ -15,11 +16,11 @@ mod services;
 mod watched;
 mod wording;
 
-pub use inventory::{Inspected, InspectedService, Inventory, Phase, RunMark};
+pub use inventory::{Attempt, Exit, Inspected, InspectedService, Inventory, Phase, RunMark};
 pub use known::{Container, Known, Limits};
 pub use watched::narrow_gap;
 
-use e2l_ledger::attributes::IMAGE_LABELS;
+use e2l_ledger::attributes::{IMAGE_LABELS, MISSING};
 use e2l_ledger::event::labels::{RELABEL_ACTION, RELABEL_EVERY};
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use known::is_of_containerd;
@@ -60,12 +61,15 @@ pub struct Plan {
     pub again: Vec<String>,
 }
 
-/// Whether a container's labels are recorded again: by a new list of labels, or because it has run for a week.
+/// Whether a container's labels are recorded again: by a new list of labels, because its pod is known now, or because it has run for a week.
 fn is_relabel_due(seen: &Inspected, entry: &Container, context: &Context) -> bool {
+    if seen.labels.contains_key(MISSING) {
+        return false;
+    }
     // Readers take no labels that may be the image's, so a new list waits until that can be read.
     let has_new_list = entry.labels_from != context.labels_from && !seen.labels.contains_key(IMAGE_LABELS);
     let is_old = context.now_nano.abs_diff(entry.described_nano) >= RELABEL_EVERY.unsigned_abs();
-    has_new_list || is_old && seen.phase.is_alive() && entry.phase.is_alive()
+    has_new_list || entry.lacks_pod || is_old && seen.phase.is_alive() && entry.phase.is_alive()
 }
 
 /// Compares.

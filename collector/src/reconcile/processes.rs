@@ -3,6 +3,7 @@
 //! The end of a run is told with its moment as long as the engine keeps it. When a run began, and what became of one whose
 //! process is gone, is not: then the time is that of finding out, and a gap says between which moments it was.
 
+use super::containers::END_NOT_READ;
 use super::known::{Container, RUN};
 use super::{Context, Inspected, Phase};
 use super::{containers, wording};
@@ -77,7 +78,7 @@ impl Missed<'_> {
     /// It has no process. If it had one, that has ended, and nothing tells when.
     fn without_process(&mut self, entry: &Container) {
         if entry.phase.is_alive() {
-            self.gap("the end of a run was not read", entry.last_nano);
+            self.gap(END_NOT_READ, entry.last_nano);
             self.put("die", self.now_nano, Facts::default());
         }
     }
@@ -103,7 +104,7 @@ impl Missed<'_> {
             return;
         }
         let reason = match entry.phase.is_alive() {
-            true => "the end of a run was not read",
+            true => END_NOT_READ,
             false => "when it was started was not read",
         };
         self.gap(reason, entry.last_nano);

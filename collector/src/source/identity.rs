@@ -7,7 +7,7 @@ use e2l_ledger::event::report::EngineReport;
 /// What an engine says it is. That is its own word.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EngineIdentity {
-    /// `Docker Engine`, `Podman Engine` or `containerd`.
+    /// See [`EngineReport::name`].
     pub name: &'static str,
     /// Its version.
     pub version: String,

@@ -8,6 +8,7 @@ mod identity;
 mod image_labels;
 mod intake;
 mod invention;
+mod kubernetes;
 mod left_out;
 mod replay;
 mod sample;
@@ -19,6 +20,7 @@ pub use containerd::{ContainerdOptions, ContainerdSource};
 pub use docker::{DockerSource, EngineOptions, TaskOptions};
 pub use engine_event::{EngineEvent, LineError, Said};
 pub use identity::EngineIdentity;
+pub use kubernetes::KubernetesSource;
 pub use left_out::LeftOut;
 pub use replay::{ReplayPace, ReplaySource};
 pub use sample::SampleSource;
@@ -159,7 +161,7 @@ impl Alive {
 pub enum SourceError {
     /// The engine's address makes no sense.
     #[error(
-        "cannot use the container engine at `{address}`: {why}; name a socket with --source docker:PATH, podman:PATH or containerd:PATH"
+        "cannot use the container engine at `{address}`: {why}; name a socket with --source docker:PATH, podman:PATH, containerd:PATH or kubernetes:PATH"
     )]
     Engine {
         /// What was given.
@@ -178,6 +180,9 @@ pub enum SourceError {
         /// The I/O error.
         source: std::io::Error,
     },
+    /// The source `kubernetes` cannot read its node. The text says why, and what to do.
+    #[error("cannot watch this Kubernetes node: {0}")]
+    Kubernetes(String),
     /// A recording cannot be read.
     #[error("cannot read the recording {path}: {source}")]
     Read {
@@ -242,10 +247,6 @@ fn remedy(error: &std::io::Error) -> &'static str {
 /// 8. *It waits out trouble.* An engine that is away, restarted or slow is no error: it connects again, with growing pauses,
 ///    and says through [`crate::SharedStats`] that events are not read. [`SourceError`] is for what waiting cannot mend.
 /// 9. *It ends when nobody listens*, and with it all its tasks; dropping its future ends them too.
-///
-/// A watch on a Kubernetes API server fits: the list's `resourceVersion` from which the watch goes on is the proof of 6, "too
-/// old" its gap; the list is the state of 5; each container of a Pod is a container with its own id, whose runs
-/// [`crate::reconcile::RunMark::Start`] tells apart.
 ///
 /// Recordings and inventions have no engine: 3 and 9 hold for them, they give no state, and they wait for the ledger.
 pub trait Source: Send + Sync {

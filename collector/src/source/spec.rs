@@ -19,6 +19,8 @@ pub enum SourceSpec {
     Podman(Option<PathBuf>),
     /// containerd at a socket, else the one that `CONTAINERD_ADDRESS` names, else the machine's.
     Containerd(Option<PathBuf>),
+    /// This Kubernetes node: its API server, and its containerd as for `Containerd`.
+    Kubernetes(Option<PathBuf>),
     /// A recording.
     Replay(PathBuf),
     /// Invented events.
@@ -30,7 +32,7 @@ pub enum SourceSpec {
 /// The text names no source.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{0}` is no source: write docker, podman or containerd, each also with :PATH of a socket, replay:FILE or synthetic"
+    "`{0}` is no source: write docker, podman, containerd or kubernetes, each also with :PATH of a socket, replay:FILE or synthetic"
 )]
 pub struct SourceSpecError(String);
 
@@ -41,6 +43,7 @@ impl SourceSpec {
             Self::Socket(path) => Self::Socket(base.join(path)),
             Self::Podman(path) => Self::Podman(path.map(|path| base.join(path))),
             Self::Containerd(path) => Self::Containerd(path.map(|path| base.join(path))),
+            Self::Kubernetes(path) => Self::Kubernetes(path.map(|path| base.join(path))),
             Self::Replay(path) => Self::Replay(base.join(path)),
             other => other,
         }
@@ -55,10 +58,12 @@ impl FromStr for SourceSpec {
             None if text == "docker" => Ok(Self::Docker),
             None if text == "podman" => Ok(Self::Podman(None)),
             None if text == "containerd" => Ok(Self::Containerd(None)),
+            None if text == "kubernetes" => Ok(Self::Kubernetes(None)),
             None if text == "synthetic" => Ok(Self::Synthetic),
             Some(("docker", path)) if !path.is_empty() => Ok(Self::Socket(path.into())),
             Some(("podman", path)) if !path.is_empty() => Ok(Self::Podman(Some(path.into()))),
             Some(("containerd", path)) if !path.is_empty() => Ok(Self::Containerd(Some(path.into()))),
+            Some(("kubernetes", path)) if !path.is_empty() => Ok(Self::Kubernetes(Some(path.into()))),
             Some(("replay", path)) if !path.is_empty() => Ok(Self::Replay(path.into())),
             Some(("sample", day)) if let Some(day) = Day::parse(day) => Ok(Self::Sample(day)),
             _ => Err(SourceSpecError(text.to_owned())),
@@ -89,6 +94,8 @@ impl fmt::Display for SourceSpec {
             Self::Podman(Some(path)) => write!(f, "podman:{}", path.display()),
             Self::Containerd(None) => f.write_str("containerd"),
             Self::Containerd(Some(path)) => write!(f, "containerd:{}", path.display()),
+            Self::Kubernetes(None) => f.write_str("kubernetes"),
+            Self::Kubernetes(Some(path)) => write!(f, "kubernetes:{}", path.display()),
             Self::Replay(path) => write!(f, "replay:{}", path.display()),
             Self::Synthetic => f.write_str("synthetic"),
             Self::Sample(day) => write!(f, "sample:{day}"),
@@ -109,6 +116,8 @@ mod tests {
             "podman:/run/b.sock",
             "containerd",
             "containerd:/run/c.sock",
+            "kubernetes",
+            "kubernetes:/run/c.sock",
             "replay:a.jsonl",
             "synthetic",
             "sample:2026-12-01",

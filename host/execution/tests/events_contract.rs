@@ -120,7 +120,7 @@ fn an_event_comes_back_as_it_was_with_its_provenance() {
                 "image_digest": "sha256:00", "started_nano": 5, "finished_nano": 6, "exit_code": 137,
                 "oom_killed": true, "resources": {
                     "nano_cpus": null, "cpu_quota": null, "cpu_period": null, "cpu_shares": null, "cpuset_cpus": null,
-                    "memory": 1024, "memory_reservation": null
+                    "memory": 1024, "memory_reservation": null, "requested_nano_cpus": null, "requested_memory": null
                 }
             },
             "sender": "collector-1", "actor": "provider", "role": "collector",

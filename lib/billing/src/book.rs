@@ -257,6 +257,7 @@ mod tests {
             end: End::Unknown,
             is_exact: false,
             pauses: Vec::new(),
+            restarts: 0,
         };
         let event = |time_nano| EventRef {
             action: "pause".to_owned(),

@@ -3,7 +3,7 @@
 use crate::money::{Exact, exact, number, shortened, whole};
 use crate::statement::{Line, Statement};
 use crate::terms::unit_name;
-use billing_terms::Unit;
+use billing_terms::{Basis, Unit};
 use serde_json::{Map, Value, json};
 
 /// Decimals of a quantity. What is listed is this quantity times the price; `x_Amount` is what the statement says.
@@ -231,7 +231,8 @@ fn second(moment: &str) -> String {
 
 /// FOCUS has the plural, each word with a capital letter.
 fn unit(unit: Unit) -> String {
-    let words = unit_name(unit).split('-').map(|word| {
+    let name = unit_name(unit, Basis::Limits);
+    let words = name.split('-').map(|word| {
         let (first, rest) = word.split_at(1);
         first.to_uppercase() + rest
     });

@@ -56,25 +56,10 @@ impl RunPart {
         }
     }
 
-    /// Its limits for people, one text for each: `0.5 CPU, 256 MiB`.
+    /// Its limits and requests for people, one text for each: `0.5 CPU, 256 MiB`.
     pub fn limits_in_words(&self) -> impl Iterator<Item = (i64, String)> {
-        let number = |amount: u64, unit: u64| crate::shortened(&exact(&(whole(amount) / whole(unit))), 3);
-        self.limits.iter().map(move |(since, share)| {
-            let Some(share) = share else {
-                return (*since, "not known".to_owned());
-            };
-            let cpus = (!share.all_cpus).then(|| format!("{} CPU", number(share.nano_cpus, 1_000_000_000)));
-            let memory = (!share.all_memory).then(|| format!("{} MiB", number(share.memory, 1 << 20)));
-            let words = Vec::from_iter(cpus.into_iter().chain(memory)).join(", ");
-            (
-                *since,
-                if words.is_empty() {
-                    "none".to_owned()
-                } else {
-                    words
-                },
-            )
-        })
+        let words = |share: Option<Share>| share.map_or_else(|| "not known".to_owned(), |share| share.to_string());
+        self.limits.iter().map(move |(since, share)| (*since, words(*share)))
     }
 }
 
@@ -330,6 +315,7 @@ fn line(number: u32, scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Sum 
         since: rfc3339(scope.time.from),
         until: rfc3339(scope.time.to),
         per: rate.per,
+        basis: rate.basis,
         quantity: exact(&quantities.iter().sum()),
         price: rate.price.clone(),
         tiers: tiers.collect(),

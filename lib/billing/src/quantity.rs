@@ -1,7 +1,7 @@
 //! How much of something a container has used, run by run.
 
 use crate::money::{Exact, whole};
-use billing_terms::Unit;
+use billing_terms::{Basis, Unit};
 use e2l_reader::{End, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
 use std::ops::AddAssign;
 
@@ -15,6 +15,8 @@ const HOUR: u64 = 3600;
 pub struct Measure {
     /// The unit.
     pub unit: Unit,
+    /// Whether the unit counts limits or requests.
+    pub basis: Basis,
     /// What paused time counts.
     pub paused: Exact,
     /// A shorter run counts as long as this, nanoseconds.
@@ -149,11 +151,15 @@ impl Measure {
         matches!(self.unit, Unit::Start | Unit::Container)
     }
 
-    /// The limit that it counts, if it counts one: billionths of a CPU, or bytes. `Some(0)` is no limit.
+    /// The limit or request that it counts, if it counts one: billionths of a CPU, or bytes. `Some(0)` is none.
     pub fn limit(&self, share: &Share) -> Option<u64> {
+        let (cpus, memory) = match self.basis {
+            Basis::Limits => (share.nano_cpus, share.memory),
+            Basis::Requests => (share.requested_nano_cpus, share.requested_memory),
+        };
         match self.unit {
-            Unit::CpuSecond | Unit::CpuHour => Some(share.nano_cpus),
-            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => Some(share.memory),
+            Unit::CpuSecond | Unit::CpuHour => Some(cpus),
+            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => Some(memory),
             Unit::Second | Unit::Hour | Unit::Start | Unit::Container | Unit::Month => None,
         }
     }
@@ -191,10 +197,14 @@ impl Measure {
     }
 
     fn amount(&self, used: &Used) -> Range {
+        let (cpu, memory) = match self.basis {
+            Basis::Limits => (used.cpu, used.memory),
+            Basis::Requests => (used.requested_cpu, used.requested_memory),
+        };
         match self.unit {
             Unit::Second | Unit::Hour => used.run,
-            Unit::CpuSecond | Unit::CpuHour => used.cpu,
-            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => used.memory,
+            Unit::CpuSecond | Unit::CpuHour => cpu,
+            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => memory,
             Unit::Start | Unit::Container | Unit::Month => Range::default(),
         }
     }
@@ -252,6 +262,7 @@ mod tests {
             end: End::Unknown,
             is_exact: false,
             pauses: Vec::new(),
+            restarts: 0,
         };
         let doubt = |time| Unknown {
             time,
@@ -265,6 +276,7 @@ mod tests {
         };
         let measure = Measure {
             unit: Unit::Second,
+            basis: Basis::Limits,
             paused: whole(0),
             minimum: 2 * MANY,
         };

@@ -1,6 +1,6 @@
 //! A statement, as it is written.
 
-use billing_terms::{Exclusion, Extra, Invoice, Issued, Unit};
+use billing_terms::{Basis, Exclusion, Extra, Invoice, Issued, Unit};
 use e2l_ledger::{Digest, Domain};
 use e2l_reader::{DAY, Interval, nano_of};
 use serde::{Deserialize, Serialize};
@@ -101,6 +101,9 @@ pub struct Line {
     pub until: String,
     /// What is counted.
     pub per: Unit,
+    /// Which CPUs or memory that is; omitted for limits.
+    #[serde(default, skip_serializing_if = "Basis::is_limits")]
+    pub basis: Basis,
     /// How much of it is billed, exactly.
     pub quantity: String,
     /// Price of one unit.
@@ -120,7 +123,7 @@ pub struct Line {
     pub containers: u64,
     /// Their runs.
     pub runs: u64,
-    /// Containers whose limit, which this line counts, has changed in this time.
+    /// Containers whose limit or request, which this line counts, has changed in this time.
     pub changed_limits: u64,
     /// Why lowest and highest differ.
     pub reasons: Vec<String>,

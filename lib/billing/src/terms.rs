@@ -2,15 +2,15 @@
 
 use crate::money::{Exact, parse, whole};
 use crate::quantity::Measure;
-use billing_terms::{Calendar, Rate, Tariff, Unit};
+use billing_terms::{Basis, Calendar, Rate, Tariff, Unit};
 use e2l_reader::{DAY, Filter, Interval, Key};
 
 /// Nanoseconds of a second.
 const SECOND: i64 = 1_000_000_000;
 
-/// What a unit is called.
-pub fn unit_name(unit: Unit) -> &'static str {
-    match unit {
+/// A unit's name for people, such as `CPU-hour` or `requested CPU-hour`.
+pub fn unit_name(unit: Unit, basis: Basis) -> String {
+    let name = match unit {
         Unit::Second => "second",
         Unit::Hour => "hour",
         Unit::CpuSecond => "CPU-second",
@@ -22,6 +22,10 @@ pub fn unit_name(unit: Unit) -> &'static str {
         Unit::Start => "start",
         Unit::Container => "container",
         Unit::Month => "month",
+    };
+    match basis {
+        Basis::Limits => name.to_owned(),
+        Basis::Requests => format!("requested {name}"),
     }
 }
 
@@ -65,9 +69,9 @@ impl Terms {
             let filter = Filter::parse(text).map_err(|error| format!("`{}`: {error}", text.escape_debug()))?;
             match filter.key {
                 // Only lists prove that no container is missing.
-                Key::Image | Key::Host => Err(format!(
-                    "`{text}`: which containers are the customer's must be said by service, project, container or label: the ledger has lists \
-                     of these"
+                Key::Image | Key::Host | Key::Node => Err(format!(
+                    "`{text}`: which containers are the customer's must be said by project, service, namespace, workload, pod, container \
+                     or label: the ledger has lists of these"
                 )),
                 _ => Ok(filter),
             }
@@ -137,6 +141,7 @@ fn priced(rate: &Rate) -> Result<Priced, String> {
         tiers,
         measure: Measure {
             unit: rate.per,
+            basis: rate.basis,
             paused: number(&rate.paused)?,
             minimum: i64::from(rate.minimum_seconds) * SECOND,
         },

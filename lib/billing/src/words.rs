@@ -23,7 +23,7 @@ pub struct Row {
     /// How many units, rounded to six decimals.
     pub quantity: String,
     /// The unit.
-    pub per: &'static str,
+    pub per: String,
     /// Price of one unit.
     pub price: String,
     /// The amount charged, as a decimal.
@@ -171,7 +171,7 @@ impl Statement {
             number: Some(line.number),
             text,
             quantity: shortened(&line.quantity, DECIMALS),
-            per: unit_name(line.per),
+            per: unit_name(line.per, line.basis),
             price: if line.tiers.is_empty() {
                 line.price.clone()
             } else {
@@ -219,8 +219,9 @@ impl Statement {
         }
         for line in self.lines.iter().filter(|line| line.changed_limits > 0) {
             let (number, plural) = (line.number, if line.changed_limits == 1 { "" } else { "s" });
+            let amount = if line.basis.is_limits() { "limit" } else { "request" };
             warnings.push(format!(
-                "Line {number}: the limit of {} container{plural} has changed. The line's runs show how.",
+                "Line {number}: the {amount} of {} container{plural} has changed. The line's runs show how.",
                 line.changed_limits
             ));
         }

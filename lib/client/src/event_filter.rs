@@ -2,7 +2,7 @@
 
 use crate::wire::EventFilter;
 use e2l_ledger::Member;
-use e2l_ledger::event::labels::{Placement, SWARM_NODE_ID, SWARM_SERVICE_ID};
+use e2l_ledger::event::labels::{Placement, SWARM_NODE_ID, SWARM_SERVICE_ID, answers_to};
 use e2l_ledger::event::report::Gap;
 use e2l_ledger::event::{Event, EventKind, Observation, Subject};
 use e2l_reader::is_image;
@@ -118,7 +118,7 @@ impl<'a> Object<'a> {
 
     /// Nobody gives an object the name of another by calling it as that one's whole id.
     fn has_name(self, name: &str) -> bool {
-        name == self.text && (self.ids.is_empty() || !self.has_id(name))
+        answers_to(name, self.text) && (self.ids.is_empty() || !self.has_id(name))
     }
 }
 

@@ -119,6 +119,10 @@ pub struct Resources {
     pub memory: Option<i64>,
     /// Memory that it is left with where memory is scarce, bytes.
     pub memory_reservation: Option<i64>,
+    /// Its Kubernetes CPU request, in billionths of a CPU.
+    pub requested_nano_cpus: Option<i64>,
+    /// Its Kubernetes memory request, bytes.
+    pub requested_memory: Option<i64>,
 }
 
 /// One life-cycle event of a container or service, with what its collector knows about it.

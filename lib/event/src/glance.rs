@@ -205,7 +205,7 @@ impl<'a> Scan<'a> {
 
     fn resources(&mut self) -> Option<()> {
         // Numbers, but for the fifth, which is a text.
-        for field in 0..7 {
+        for field in 0..9 {
             if self.option()? {
                 if field == 4 {
                     self.text()?;

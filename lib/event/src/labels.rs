@@ -27,22 +27,38 @@ pub const SWARM_TASK_ID: &str = "com.docker.swarm.task.id";
 /// Id of a Swarm node.
 pub const SWARM_NODE_ID: &str = "com.docker.swarm.node.id";
 
-/// The labels from which a [`Placement`] follows.
-pub const PLACEMENT: [&str; 4] = [COMPOSE_PROJECT, COMPOSE_SERVICE, STACK, SWARM_SERVICE];
+/// The Kubernetes namespace of a container's pod.
+pub const NAMESPACE: &str = "io.kubernetes.pod.namespace";
+/// Name of a container's pod.
+pub const POD: &str = "io.kubernetes.pod.name";
+/// UID of a container's pod.
+pub const POD_UID: &str = "io.kubernetes.pod.uid";
+/// A container's name within its pod.
+pub const POD_CONTAINER: &str = "io.kubernetes.container.name";
+/// The workload that controls a container's pod, as `KIND/NAME`: `Deployment/web`. A pod without a controller is `Pod/NAME`.
+pub const WORKLOAD: &str = "event2ledger.workload";
+
+/// The attributes from which a [`Placement`] follows.
+pub const PLACEMENT: [&str; 7] = [
+    COMPOSE_PROJECT,
+    COMPOSE_SERVICE,
+    STACK,
+    SWARM_SERVICE,
+    NAMESPACE,
+    POD,
+    WORKLOAD,
+];
 
 /// Further labels of orchestrators that every network records.
-const ORCHESTRATORS: [&str; 11] = [
+const ORCHESTRATORS: [&str; 8] = [
     "com.docker.compose.container-number",
     "com.docker.compose.oneoff",
     SWARM_NODE_ID,
     SWARM_SERVICE_ID,
     SWARM_TASK_ID,
     "com.docker.swarm.task.name",
-    "io.cri-containerd.kind",
-    "io.kubernetes.container.name",
-    "io.kubernetes.pod.name",
-    "io.kubernetes.pod.namespace",
-    "io.kubernetes.pod.uid",
+    POD_CONTAINER,
+    POD_UID,
 ];
 
 /// Attributes that container engines put beside a container's labels.
@@ -79,26 +95,45 @@ pub fn is_agreed<'a>(list: impl IntoIterator<Item = &'a String>, name: &str) -> 
     })
 }
 
+/// Whether a text stands for a container's name. A Kubernetes container is named `NAMESPACE/POD/CONTAINER`, and also answers to `POD`,
+/// `NAMESPACE/POD` and `POD/CONTAINER`.
+pub fn answers_to(name: &str, text: &str) -> bool {
+    let of_pod = || {
+        let ((_, in_namespace), (qualified_pod, _)) = (name.split_once('/')?, name.rsplit_once('/')?);
+        let (pod, _) = in_namespace.split_once('/')?;
+        Some([pod, qualified_pod, in_namespace])
+    };
+    name == text || of_pod().is_some_and(|names| names.contains(&text))
+}
+
 /// The project and the service that a container belongs to.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Placement<'a> {
-    /// Its Swarm stack or Compose project.
+    /// Its Swarm stack, Compose project or Kubernetes namespace.
     pub project: Option<&'a str>,
-    /// Its Swarm or Compose service, as the project's file names it: `db`.
+    /// Its Swarm or Compose service, as the project's file names it, or its Kubernetes workload: `db`.
     pub service: Option<&'a str>,
     /// The name of its service in the Swarm: `shop_db`.
     pub swarm_service: Option<&'a str>,
+    /// Its Kubernetes pod.
+    pub pod: Option<&'a str>,
 }
 
 impl<'a> Placement<'a> {
-    /// Reads a container's labels. A Swarm task belongs to its stack, whatever Compose's labels say.
+    /// Reads a container's attributes. Swarm's labels come before those of Kubernetes, and Compose's last.
     pub fn of(label: impl Fn(&str) -> Option<&'a str>) -> Self {
         let label = |key| label(key).filter(|value| !value.is_empty());
         let Some(name) = label(SWARM_SERVICE) else {
+            let pod = label(POD);
+            let (project, service) = match pod {
+                Some(_) => (label(NAMESPACE), label(WORKLOAD).and_then(|text| Some(text.split_once('/')?.1))),
+                None => (label(COMPOSE_PROJECT), label(COMPOSE_SERVICE)),
+            };
             return Self {
-                project: label(COMPOSE_PROJECT),
-                service: label(COMPOSE_SERVICE),
+                project,
+                service,
                 swarm_service: None,
+                pod,
             };
         };
         let project = label(STACK);
@@ -107,16 +142,31 @@ impl<'a> Placement<'a> {
             project,
             service: short.filter(|short| !short.is_empty()).or(Some(name)),
             swarm_service: Some(name),
+            pod: None,
         }
     }
 
     /// The service's name with its project, such as `shop/db`. Two projects may both have a `db`.
     pub fn qualified_service(self) -> Option<String> {
-        let service = self.service?;
-        Some(
-            self.project
-                .map_or_else(|| service.to_owned(), |project| format!("{project}/{service}")),
-        )
+        self.service.map(|service| self.qualified(service))
+    }
+
+    /// The pod's name with its namespace, such as `shop/db-0`.
+    pub fn qualified_pod(self) -> Option<String> {
+        self.pod.map(|pod| self.qualified(pod))
+    }
+
+    fn qualified(self, name: &str) -> String {
+        self.project
+            .map_or_else(|| name.to_owned(), |project| format!("{project}/{name}"))
+    }
+
+    /// Whether the container belongs to a pod: `shop/db-0`, or `db-0` in any namespace.
+    pub fn is_pod(self, name: &str) -> bool {
+        match name.rsplit_once('/') {
+            Some((namespace, pod)) => (self.project, self.pod) == (Some(namespace), Some(pod)),
+            None => self.pod == Some(name),
+        }
     }
 
     /// Whether the container belongs to a service: `shop/db`, `db` in any project, or the Swarm's name `shop_db`.
@@ -170,6 +220,21 @@ mod tests {
             (alone.project, alone.qualified_service().unwrap()),
             (None, "web".to_owned())
         );
+    }
+
+    #[test]
+    fn a_namespace_is_a_project_and_a_workload_a_service() {
+        let web = placed(&[
+            (NAMESPACE, "acme"),
+            (POD, "web-1"),
+            (WORKLOAD, "Deployment/web"),
+            (COMPOSE_PROJECT, "other"),
+        ]);
+        assert_eq!(web.qualified_service().unwrap(), "acme/web");
+        assert!(web.is_pod("web-1") && web.is_pod("acme/web-1") && !web.is_pod("other/web-1"));
+        let answers = |text| answers_to("acme/web-1/app", text);
+        assert!(["web-1", "acme/web-1", "web-1/app", "acme/web-1/app"].map(answers) == [true; 4]);
+        assert!(!answers("acme") && !answers("app") && !answers_to("a/b", "a"));
     }
 
     #[test]

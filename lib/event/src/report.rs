@@ -227,7 +227,7 @@ report! {
 report! {
     /// The container engine that a collector reads, as that engine describes itself.
     EngineReport = "engine" {
-        /// `Docker Engine`, `Podman Engine` or `containerd`.
+        /// `Docker Engine`, `Podman Engine`, `containerd` or [`KUBERNETES`](Self::KUBERNETES).
         name: Option<String>,
         /// Its version.
         version: Option<String>,
@@ -248,6 +248,11 @@ report! {
         /// The containers to which the collector is limited, such as `project=shop`.
         selector: Option<String>,
     }
+}
+
+impl EngineReport {
+    /// The `name` if the collector watches a Kubernetes node.
+    pub const KUBERNETES: &str = "containerd with Kubernetes";
 }
 
 /// A container in an [`Inventory`]. In text: `ID@STARTED`, or `ID`.

@@ -27,6 +27,7 @@ fn events() -> Vec<Event> {
                 nano_cpus: Some(1_500_000_000),
                 cpuset_cpus: Some("0-2".to_owned()),
                 memory: Some(-1),
+                requested_memory: Some(5),
                 ..Resources::default()
             }),
         }),

@@ -27,3 +27,9 @@ pub const REFUSED_AT: &str = "event2ledger.refused_at";
 
 /// Marks an event of a throttled container. The value is the number of its events that were skipped just before this one.
 pub const THROTTLED: &str = "event2ledger.throttled";
+
+/// How often Kubernetes had restarted the container before this run.
+pub const RESTART_COUNT: &str = "event2ledger.restart_count";
+
+/// Present if the Kubernetes API server has not told the container's pod. The value says what the event lacks.
+pub const MISSING: &str = "event2ledger.missing";

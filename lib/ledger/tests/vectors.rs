@@ -178,6 +178,7 @@ fn event() -> Event {
                 nano_cpus: Some(1_500_000_000),
                 cpuset_cpus: Some("0-2".into()),
                 memory: Some(268_435_456),
+                requested_nano_cpus: Some(250_000_000),
                 ..Resources::default()
             }),
         }),

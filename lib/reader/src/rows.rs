@@ -4,6 +4,7 @@ use crate::gather::{Container, Key};
 use crate::record::rfc3339;
 use crate::shortened::beginning;
 use crate::usage::{End, Line, Measured, Run, Watch};
+use e2l_ledger::event::labels::WORKLOAD;
 use serde_json::{Map, Value, json};
 
 /// Fields that say which container it is: see [`container_fields`].
@@ -13,6 +14,8 @@ pub const CONTAINER_FIELDS: &[&str] = &[
     "service",
     "image",
     "project",
+    "workload",
+    "pod",
     "host",
     "labels",
     "collector",
@@ -28,6 +31,10 @@ pub const QUANTITY_FIELDS: &[&str] = &[
     "cpu_seconds_most",
     "memory_byte_seconds",
     "memory_byte_seconds_most",
+    "requested_cpu_seconds",
+    "requested_cpu_seconds_most",
+    "requested_memory_byte_seconds",
+    "requested_memory_byte_seconds_most",
     "seconds_without_cpu_limit",
     "seconds_without_memory_limit",
 ];
@@ -98,6 +105,8 @@ pub fn container_fields(container: &Container, watch: &Watch) -> Map<String, Val
         ("service", cut(placement.service)),
         ("image", cut(container.attribute("image"))),
         ("project", cut(placement.project)),
+        ("workload", cut(container.attribute(WORKLOAD))),
+        ("pod", cut(placement.pod)),
         ("host", Key::Host.value(container, watch).into()),
         ("labels", labels_object(container.labels())),
         ("collector", container.recorder.to_string().into()),
@@ -131,6 +140,10 @@ pub fn measured_fields(used: &Measured) -> Map<String, Value> {
         ("cpu_seconds_most", decimal(used.cpu.most, 18).into()),
         ("memory_byte_seconds", seconds(used.memory.least)),
         ("memory_byte_seconds_most", seconds(used.memory.most)),
+        ("requested_cpu_seconds", decimal(used.requested_cpu.least, 18).into()),
+        ("requested_cpu_seconds_most", decimal(used.requested_cpu.most, 18).into()),
+        ("requested_memory_byte_seconds", seconds(used.requested_memory.least)),
+        ("requested_memory_byte_seconds_most", seconds(used.requested_memory.most)),
         ("seconds_without_cpu_limit", seconds(used.without_cpu_limit)),
         ("seconds_without_memory_limit", seconds(used.without_memory_limit)),
         ("starts", used.starts.into()),

@@ -294,7 +294,8 @@ EVIDENCE = Enum(Struct(("lower", SIGNED_VOTE), ("upper", SIGNED_VOTE), ("headers
 
 OPT_I64, OPT_STR = Opt(I64), Opt(STR)
 RESOURCES = Struct(("nano_cpus", OPT_I64), ("cpu_quota", OPT_I64), ("cpu_period", OPT_I64), ("cpu_shares", OPT_I64),
-                   ("cpuset_cpus", OPT_STR), ("memory", OPT_I64), ("memory_reservation", OPT_I64))
+                   ("cpuset_cpus", OPT_STR), ("memory", OPT_I64), ("memory_reservation", OPT_I64),
+                   ("requested_nano_cpus", OPT_I64), ("requested_memory", OPT_I64))
 FACTS = Struct(("image_digest", OPT_STR), ("started_nano", OPT_I64), ("finished_nano", OPT_I64),
                ("exit_code", OPT_I64), ("oom_killed", Opt(BOOL)), ("resources", Opt(RESOURCES)))
 KINDS, OBSERVED = ["container", "service", "collector"], ["observed", "inferred", "gap"]

@@ -11,7 +11,7 @@ mod tariff;
 pub use calendar::Calendar;
 pub use exchange::{Deed, Exchange, Issued, Message, Place, Refused, StatementState, VersionState};
 pub use exclusions::{Exclusion, Exclusions};
-pub use tariff::{Bills, Extra, Invoice, Party, Rate, Rounding, Tariff, Tax, Tier, Unit};
+pub use tariff::{Basis, Bills, Extra, Invoice, Party, Rate, Rounding, Tariff, Tax, Tier, Unit};
 
 /// The roles whose members may speak about tariffs and statements.
 pub const ROLES: [&str; 2] = ["admin", "finance"];

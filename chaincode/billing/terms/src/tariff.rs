@@ -165,6 +165,9 @@ pub struct Rate {
     pub of: Option<String>,
     /// What is counted.
     pub per: Unit,
+    /// Which CPUs or memory the unit counts.
+    #[serde(default, skip_serializing_if = "Basis::is_limits")]
+    pub basis: Basis,
     /// Price of one unit, a decimal number.
     pub price: String,
     /// How many units of each month cost nothing, a decimal number.
@@ -183,6 +186,24 @@ pub struct Rate {
 
 fn fully() -> String {
     "1".to_owned()
+}
+
+/// Which of a container's CPUs or memory are billed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Basis {
+    /// Its limits. A container without a limit counts as its whole host.
+    #[default]
+    Limits,
+    /// Its Kubernetes requests. A container without a request counts nothing.
+    Requests,
+}
+
+impl Basis {
+    /// Whether it is the default.
+    pub fn is_limits(&self) -> bool {
+        *self == Self::Limits
+    }
 }
 
 /// What is counted.
@@ -314,6 +335,10 @@ impl Rate {
         }
         if self.per == Unit::Month && (self.of.is_some() || self.free.is_some() || !self.tiers.is_empty()) {
             return Err(of_line("a monthly fee has no `of`, `free` or `tiers`"));
+        }
+        let has_basis = !matches!(self.per, Unit::Second | Unit::Hour | Unit::Start | Unit::Container | Unit::Month);
+        if self.basis == Basis::Requests && !has_basis {
+            return Err(of_line("`basis` needs a `per` of CPUs or memory, such as cpu-hour"));
         }
         let tiers = self
             .tiers

@@ -121,7 +121,7 @@ pub async fn of_container(desk: &Desk, id: &str) -> Result<Value, Failure> {
         let money = |amount: &e2l_billing::Exact| shortened(&exact(amount), 6);
         let rows = lines.iter().map(|line| {
             json!({
-                "text": line.rate.name, "quantity": money(&line.quantity), "per": unit_name(line.rate.per), "price": line.rate.price,
+                "text": line.rate.name, "quantity": money(&line.quantity), "per": unit_name(line.rate.per, line.rate.basis), "price": line.rate.price,
                 "amount": fixed(&line.amount, terms.tariff.decimals()),
             })
         });

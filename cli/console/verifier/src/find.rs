@@ -167,7 +167,10 @@ pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, 
         *count += 1;
         *count <= MOST
     });
-    let groups = ["service", "project", "image"].into_iter().zip(groups).filter(|(_, members)| !members.is_empty());
+    // Only a Kubernetes container has slashes in its name.
+    let is_kubernetes = !found.is_empty() && found.iter().all(|hit| hit.name.contains('/'));
+    let keys = if is_kubernetes { ["workload", "namespace", "image"] } else { ["service", "project", "image"] };
+    let groups = keys.into_iter().zip(groups).filter(|(_, members)| !members.is_empty());
     Ok(json!({
         "hits": found, "groups": Vec::from_iter(groups.map(|(key, _)| key)), "has_more": counts.values().any(|count| *count > MOST),
         "is_exact": is_exact, "transaction": transaction,

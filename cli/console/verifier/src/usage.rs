@@ -71,12 +71,8 @@ fn between(time: &Interval) -> [f64; 2] {
 /// `None` if the container did not run within the period.
 fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<Value> {
     let life = gathered.life(container);
-    let runs = life
-        .runs
-        .iter()
-        .enumerate()
-        .filter(|(_, run)| run.is_within(period));
-    let runs: Vec<Value> = runs.map(|(number, run)| run_object(run, number > 0)).collect();
+    let runs = life.runs.iter().filter(|run| run.is_within(period));
+    let runs: Vec<Value> = runs.map(run_object).collect();
     let unknown = life
         .unknown
         .iter()
@@ -87,7 +83,7 @@ fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<
     }
     // A container without a service is shown with its project, or else with its image.
     let watch = gathered.watch(container);
-    let group = [Key::Service, Key::Project, Key::Image, Key::Container]
+    let group = [Key::Workload, Key::Namespace, Key::Service, Key::Project, Key::Image, Key::Container]
         .into_iter()
         .find_map(|key| Some(format!("{key}={}", key.value(container, watch)?)));
     Some(
@@ -95,7 +91,7 @@ fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<
     )
 }
 
-fn run_object(run: &Run, is_restart: bool) -> Value {
+fn run_object(run: &Run) -> Value {
     let (end, code, oom) = match run.end {
         End::Ended {
             exit_code,
@@ -106,7 +102,7 @@ fn run_object(run: &Run, is_restart: bool) -> Value {
     };
     let [from, to] = between(&run.time);
     let pauses: Vec<_> = run.pauses.iter().map(between).collect();
-    json!({ "from": from, "to": to, "end": end, "code": code, "oom": oom, "restart": is_restart, "pauses": pauses })
+    json!({ "from": from, "to": to, "end": end, "code": code, "oom": oom, "restart": run.restarts > 0, "pauses": pauses })
 }
 
 /// One line for each of the largest groups, with its run time between the `bounds` in milliseconds, and the totals of all groups.
@@ -119,6 +115,8 @@ pub async fn lines(
     let by = Key::parse(by).map_err(Failure::NoAnswer)?;
     let gathered = gather(desk, period, of, Some(&by)).await?;
     let (gaps, began) = (gaps(&gathered, period), began(&gathered, period));
+    let has_kubernetes = gathered.watches().any(|(_, watch)| watch.host().is_kubernetes);
+    let is_kubernetes = gathered.is_kubernetes();
     let usage = gathered.usage(&by);
     let bounds: Vec<i64> = bounds.iter().copied().map(nanoseconds).collect();
     let times = usage.run_times(&bounds);
@@ -140,7 +138,7 @@ pub async fn lines(
     });
     Ok(json!({
         "lines": shown.collect::<Vec<_>>(), "groups": lines.len(), "total": e2l_reader::measured_fields(&total),
-        "times": total_times, "gaps": gaps, "began": began,
+        "times": total_times, "gaps": gaps, "began": began, "has_kubernetes": has_kubernetes, "is_kubernetes": is_kubernetes,
     }))
 }
 

@@ -46,10 +46,10 @@ pub struct EventsArgs {
     #[arg(long, value_name = "ACTION")]
     pub action: Option<String>,
     /// Id of a container, its name (also one that it had before), or else the unique start of its id
-    #[arg(long, value_name = "ID|NAME")]
+    #[arg(long, value_name = "ID|NAME", visible_alias = "pod")]
     pub container: Option<String>,
-    /// The same of a Swarm service, with the events of its containers; or a Compose service, as NAME or PROJECT/NAME
-    #[arg(long, value_name = "ID|NAME")]
+    /// The same of a Swarm service, with the events of its containers; or a Compose service or Kubernetes workload, as NAME or PROJECT/NAME
+    #[arg(long, value_name = "ID|NAME", visible_alias = "workload")]
     pub service: Option<String>,
     /// Image of the container or service; without tag and digest, every image of that name
     #[arg(long, value_name = "IMAGE")]

@@ -15,6 +15,7 @@ use crate::session::Session;
 use crate::swarm_check::swarm_check;
 use compare::compare;
 use e2l_ledger::event::Event;
+use e2l_ledger::event::labels::WORKLOAD;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::{COLLECTOR, Role};
@@ -33,7 +34,7 @@ const MAX_NAMED: usize = 20;
 /// Whose life.
 #[derive(Debug, Clone, clap::Args)]
 pub struct HistoryArgs {
-    /// Id, name, or unique beginning of an id of a container or service; or a collector, as ACTOR/collector/NAME
+    /// Id, name, or unique beginning of an id of a container or service; a pod or workload; or a collector, as ACTOR/collector/NAME
     pub id: String,
     /// Only what this collector has recorded, or all collectors of an actor; each has a history of its own
     #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
@@ -273,6 +274,13 @@ fn print(session: &Session, id: &str, histories: &[History]) -> CliResult<()> {
 fn print_table(session: &Session, history: &History, is_one_of_several: bool) -> CliResult<()> {
     if is_one_of_several {
         writeln!(std::io::stdout(), "recorded by {}", history.recorder())?;
+    }
+    let of_pod = history.events.iter().rev().find_map(|event| {
+        let (name, workload) = event.attributes.get("name").zip(event.attributes.get(WORKLOAD))?;
+        Some(format!("{name}, of {}", workload.replacen('/', " ", 1)))
+    });
+    if let Some(title) = of_pod {
+        writeln!(std::io::stdout(), "{}", sanitise(&title))?;
     }
     let listing = Listing {
         columns: EVENT_FIELDS,

@@ -308,7 +308,7 @@ fn prices(terms: &Terms) -> String {
             "{} {} {currency} for each {}{}",
             sanitise(&line.name),
             line.price,
-            unit_name(line.per),
+            unit_name(line.per, line.basis),
             String::from_iter(free.chain(tiers))
         )
     });

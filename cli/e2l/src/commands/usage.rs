@@ -42,11 +42,11 @@ pub(crate) async fn gather(reader: &Reader<'_>, question: Question<'_>) -> CliRe
 pub struct UsageArgs {
     #[command(flatten)]
     period: PeriodArgs,
-    /// One line for each: service, project (a Compose project or Swarm stack), image, container, host, or label:KEY [default: the key of --of, else
-    /// service]
+    /// One line for each: service, project (a Compose project or Swarm stack), image, container, host, or label:KEY; on Kubernetes also
+    /// namespace, workload, pod or node [default: the key of --of, else service]
     #[arg(long, value_name = "KEY", value_parser = Key::parse)]
     by: Option<Key>,
-    /// Only containers of one of these, such as project=shop, service=shop/web, label:team=shop or container=NAME; KEY as for --by
+    /// Only containers of one of these, such as project=shop, namespace=shop, service=shop/web, label:team=shop or container=NAME; KEY as for --by
     #[arg(long, value_name = "KEY=VALUE", value_parser = Filter::parse)]
     of: Option<Filter>,
     /// Whose recordings count [default: all; where they contradict each other there are a lowest and a highest number]
@@ -131,6 +131,9 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         return Err(nothing((filter, &by), &gathered, args.no_verify));
     }
     let notes = notes(&gathered, args, period);
+    // Both keys have the same values there.
+    let is_default = args.by.is_none() && args.of.is_none();
+    let by = if is_default && gathered.is_kubernetes() { &Key::Workload } else { by };
     if args.events {
         show::events(&reader, &gathered, period).await?;
     } else if args.runs {

@@ -36,7 +36,8 @@ pub struct DemoArgs {
     /// Where keys, configurations and ledgers are kept; a directory that exists is started again
     #[arg(long, value_name = "DIR", default_value = DEMO_DIR)]
     pub dir: PathBuf,
-    /// Where events come from: auto (Docker if it answers), docker, docker:PATH, replay:FILE, synthetic; this leaves out the sample
+    /// Where events come from: auto (Docker if it answers); docker, podman, containerd or kubernetes, each also with :PATH of a socket;
+    /// replay:FILE; synthetic. This leaves out the sample
     #[arg(long, value_name = "SOURCE")]
     pub source: Option<DemoSource>,
     /// Leave out the sample shop and its bill

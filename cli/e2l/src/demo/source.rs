@@ -5,6 +5,9 @@ use crate::error::{CliError, CliResult};
 use std::path::PathBuf;
 use std::str::FromStr;
 
+/// The collector's sources that read another container engine than Docker.
+const OTHERS: [&str; 3] = ["podman", "containerd", "kubernetes"];
+
 /// What was asked for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DemoSource {
@@ -14,6 +17,8 @@ pub enum DemoSource {
     Docker,
     /// The engine at a socket.
     Socket(PathBuf),
+    /// Podman, containerd or Kubernetes, and the socket if one is named. The collector says if that does not answer.
+    Other(String, Option<PathBuf>),
     /// A recording.
     Replay(PathBuf),
     /// Invented events.
@@ -30,7 +35,11 @@ impl FromStr for DemoSource {
             None if text == "synthetic" => Ok(Self::Synthetic),
             Some(("docker", path)) if !path.is_empty() => Ok(Self::Socket(path.into())),
             Some(("replay", path)) if !path.is_empty() => Ok(Self::Replay(path.into())),
-            _ => Err("write auto, docker, docker:PATH, replay:FILE or synthetic".to_owned()),
+            None if OTHERS.contains(&text) => Ok(Self::Other(text.to_owned(), None)),
+            Some((engine, path)) if OTHERS.contains(&engine) && !path.is_empty() => {
+                Ok(Self::Other(engine.to_owned(), Some(path.into())))
+            }
+            _ => Err("write docker, podman, containerd or kubernetes, each also with :PATH of a socket, or auto, replay:FILE or synthetic".to_owned()),
         }
     }
 }
@@ -42,7 +51,7 @@ pub struct ChosenSource {
     pub argument: String,
     /// What it is, for people.
     pub about: String,
-    /// Whether containers started now will show.
+    /// Whether `docker run` will show.
     pub live: bool,
 }
 
@@ -97,6 +106,14 @@ fn named(source: &DemoSource) -> CliResult<ChosenSource> {
                     or_synthetic,
                 )
             }),
+        DemoSource::Other(engine, socket) => {
+            let mut argument = engine.clone();
+            if let Some(path) = socket {
+                let path = path.canonicalize().map_err(|error| CliError::file("open the socket", path, &error))?;
+                argument += &format!(":{}", path.display());
+            }
+            Ok(ChosenSource::new(&argument, format!("the containers of {argument}"), false))
+        }
         DemoSource::Replay(path) => {
             // The collector runs elsewhere: it needs the whole path.
             let path = path
@@ -131,7 +148,11 @@ mod tests {
             Ok(DemoSource::Socket("/run/d.sock".into()))
         );
         assert_eq!("replay:a:b".parse(), Ok(DemoSource::Replay("a:b".into())));
-        for wrong in ["", "docker:", "replay", "replay:", "podman"] {
+        assert_eq!(
+            "containerd:c.sock".parse(),
+            Ok(DemoSource::Other("containerd".into(), Some("c.sock".into())))
+        );
+        for wrong in ["", "docker:", "replay", "replay:", "podman:", "crio"] {
             assert!(wrong.parse::<DemoSource>().is_err(), "{wrong}");
         }
     }

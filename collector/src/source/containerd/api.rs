@@ -35,6 +35,11 @@ pub mod namespaces {
     include!("../../generated/containerd.services.namespaces.v1.rs");
 }
 
+/// Its service for Kubernetes, the Container Runtime Interface.
+pub mod cri {
+    include!("../../generated/runtime.v1.rs");
+}
+
 /// What it is.
 pub mod version {
     include!("../../generated/containerd.services.version.v1.rs");

@@ -4,6 +4,8 @@ use super::api::containers::containers_client::ContainersClient;
 use super::api::containers::{Container, GetContainerRequest, ListContainersRequest};
 use super::api::content::ReadContentRequest;
 use super::api::content::content_client::ContentClient;
+use super::api::cri::runtime_service_client::RuntimeServiceClient;
+use super::api::cri::{self, ContainerStatus, ContainerStatusRequest};
 use super::api::events::events_client::EventsClient;
 use super::api::events::{Envelope, SubscribeRequest};
 use super::api::images::GetImageRequest;
@@ -184,6 +186,31 @@ impl Client {
             Ok(answer) => Ok(answer.into_inner().process),
             Err(status) if is_gone(&status) => Ok(None),
             Err(status) => Err(refused("task")(status)),
+        }
+    }
+
+    /// The ids of all containers of Kubernetes, without the pods' sandboxes.
+    ///
+    /// # Errors
+    /// It does not answer, or does not serve Kubernetes.
+    pub async fn cri_containers(&self) -> Result<Vec<String>, ContainerdError> {
+        let mut client = RuntimeServiceClient::new(self.channel.clone()).max_decoding_message_size(MAX_MESSAGE);
+        let asked = client.list_containers(within(cri::ListContainersRequest {})).await;
+        let answer = asked.map_err(refused("Kubernetes's containers"))?.into_inner();
+        Ok(answer.containers.into_iter().map(|one| one.id).collect())
+    }
+
+    /// The status of a container of Kubernetes; `None` if there is none, or if the id is a sandbox's.
+    ///
+    /// # Errors
+    /// It does not answer.
+    pub async fn cri_status(&self, id: &str) -> Result<Option<ContainerStatus>, ContainerdError> {
+        let container_id = id.to_owned();
+        let request = within(ContainerStatusRequest { container_id });
+        match RuntimeServiceClient::new(self.channel.clone()).container_status(request).await {
+            Ok(answer) => Ok(answer.into_inner().status),
+            Err(status) if is_gone(&status) => Ok(None),
+            Err(status) => Err(refused("container status")(status)),
         }
     }
 

@@ -5,8 +5,7 @@
 
 use super::client::{Client, ContainerdError};
 use super::roster::Roster;
-use super::selection::ContainerdOptions;
-use super::state::{self, State};
+use super::state::{ReadState, State};
 use crate::backoff::Backoff;
 use crate::clock::{Ahead, now_nano};
 use crate::reconcile::{Inspected, Inventory};
@@ -31,11 +30,11 @@ const AFTER_FAILURE: Duration = Duration::from_secs(10);
 type Names = BTreeSet<String>;
 
 /// See the module.
-pub struct Inspector {
+pub struct Inspector<S> {
     /// Where containerd is.
     pub socket: PathBuf,
-    /// What of it is read.
-    pub selection: ContainerdOptions,
+    /// Reads the state.
+    pub state: S,
     /// Takes the answers.
     pub intake: Arc<Intake>,
     /// Learns which tasks there are.
@@ -50,10 +49,9 @@ pub struct Inspector {
     pub unknown: Unknown,
 }
 
-impl Inspector {
-    /// Asks at the beginning of each subscription, after each period, and again for those that changed meanwhile.
-    pub async fn run(mut self) {
-        let (again, mut wanted) = mpsc::unbounded_channel();
+impl<S: ReadState> Inspector<S> {
+    /// Asks at the beginning of each subscription, after each period, and again for the ids that are sent to `again`.
+    pub async fn run(mut self, again: mpsc::UnboundedSender<Vec<String>>, mut wanted: mpsc::UnboundedReceiver<Vec<String>>) {
         let mut names = Names::new();
         let mut failures = Failures::default();
         while self.connected().await {
@@ -120,7 +118,7 @@ impl Inspector {
         let epoch = *self.epoch.borrow();
         let (asked_at, asked_nano) = (self.intake.number(), now_nano());
         let client = Client::connect(&self.socket).await?;
-        let State { seen, unlisted } = state::all(&client, &self.selection, names).await?;
+        let State { seen, unlisted, is_partial } = self.state.read(&client, names).await?;
         match &unlisted {
             Some(namespace) => self.unknown.is_missing(
                 Part::Container,
@@ -135,9 +133,9 @@ impl Inspector {
             return Ok(());
         }
         let listed: Names = seen.iter().map(|seen| seen.name.clone()).collect();
-        let whole = unlisted.is_none() && seen.iter().all(|seen| seen.there.is_some());
+        let whole = !is_partial && unlisted.is_none() && seen.iter().all(|seen| seen.there.is_some());
         // A container that is no longer selected counts as gone too. Otherwise it would be billed for ever.
-        let gone = names.iter().filter(|name| !listed.contains(*name));
+        let gone = names.iter().filter(|name| !is_partial && !listed.contains(*name));
         let mut containers: Vec<_> = gone.map(|name| (name.clone(), None)).collect();
         containers.extend(seen.into_iter().filter_map(|seen| {
             let there = self.with_start(seen.there?, seen.pid);
@@ -149,7 +147,7 @@ impl Inspector {
                 asked_at,
                 read_nano: (!epoch.is_multiple_of(2)).then_some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
                 containers,
-                listed: Some(listed),
+                listed: (!is_partial).then_some(listed),
                 listed_at: asked_at,
                 whole,
                 services: None,

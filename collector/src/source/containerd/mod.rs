@@ -24,7 +24,12 @@ mod selection;
 mod state;
 mod wording;
 
+pub(super) use api::cri;
+pub(super) use client::{Client, ContainerdError};
+pub(super) use host::own_host;
 pub use selection::ContainerdOptions;
+pub(super) use selection::{KUBERNETES, name, split};
+pub(super) use state::{ReadState, Seen, State};
 
 use super::docker::EngineOptions;
 use super::image_labels::{ImageLabels, QUEUE};
@@ -78,6 +83,67 @@ impl ContainerdSource {
             stats,
         }
     }
+
+    /// Where containerd is.
+    pub(super) fn socket(&self) -> &Path {
+        &self.socket
+    }
+
+    /// Starts the tasks that read the events and the state. `node` is the name of the Kubernetes node, if containerd is read as one.
+    pub(super) fn subscribe(&self, resume: &Resume, node: Option<String>, state: impl ReadState) -> Subscription {
+        let (intake, outlet) = Intake::new(resume, self.options.memory_max_bytes);
+        let (epoch, epochs) = watch::channel(0);
+        let roster = Arc::new(Mutex::new(Roster::new(&resume.alive)));
+        let unknown = Unknown::new(self.stats.clone());
+        let pulse = {
+            let (socket, every) = (self.socket.clone(), self.options.pulse);
+            let ask = move || client::is_there(socket.clone(), every);
+            feel_pulse(unknown.clone(), every, epochs.clone(), ask)
+        };
+        let inspector = Inspector {
+            socket: self.socket.clone(),
+            state,
+            intake: Arc::clone(&intake),
+            roster: Arc::clone(&roster),
+            every: self.options.reconcile_every,
+            epoch: epochs,
+            places: Arc::new(Semaphore::new(ANSWERS)),
+            unknown,
+        };
+        let reader = Reader {
+            socket: self.socket.clone(),
+            selection: self.selection.clone(),
+            node,
+            intake: Arc::clone(&intake),
+            roster,
+            read_nano: resume.read_nano.unwrap_or(resume.floor_nano),
+            identity: None,
+            epoch,
+            stats: self.stats.clone(),
+        };
+        let (inspect, wanted) = mpsc::unbounded_channel();
+        let mut tasks = JoinSet::new();
+        tasks.spawn(reader.run());
+        tasks.spawn(inspector.run(inspect.clone(), wanted));
+        tasks.spawn(pulse);
+        Subscription {
+            tasks,
+            intake,
+            outlet,
+            inspect,
+        }
+    }
+}
+
+/// The tasks that read a containerd. They end when `outlet` is dropped.
+pub(super) struct Subscription {
+    pub tasks: JoinSet<()>,
+    /// Takes further events, in order with containerd's.
+    pub intake: Arc<Intake>,
+    /// Gives the events and the state.
+    pub outlet: Outlet,
+    /// Requests a comparison, with these containers in it.
+    pub inspect: mpsc::UnboundedSender<Vec<String>>,
 }
 
 impl Source for ContainerdSource {
@@ -112,44 +178,12 @@ impl Source for ContainerdSource {
         events: mpsc::Sender<Given>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
-            let (intake, outlet) = Intake::new(&resume, self.options.memory_max_bytes);
-            let (epoch, epochs) = watch::channel(0);
-            let roster = Arc::new(Mutex::new(Roster::new(&resume.alive)));
-            let unknown = Unknown::new(self.stats.clone());
-            let pulse = {
-                let (socket, every) = (self.socket.clone(), self.options.pulse);
-                let ask = move || client::is_there(socket.clone(), every);
-                feel_pulse(unknown.clone(), every, epochs.clone(), ask)
-            };
-            let inspector = Inspector {
-                socket: self.socket.clone(),
-                selection: self.selection.clone(),
-                intake: Arc::clone(&intake),
-                roster: Arc::clone(&roster),
-                every: self.options.reconcile_every,
-                epoch: epochs,
-                places: Arc::new(Semaphore::new(ANSWERS)),
-                unknown: unknown.clone(),
-            };
-            let reader = Reader {
-                socket: self.socket.clone(),
-                selection: self.selection,
-                intake,
-                roster,
-                read_nano: resume.read_nano.unwrap_or(resume.floor_nano),
-                identity: None,
-                epoch,
-                stats: self.stats.clone(),
-            };
-            let mut tasks = JoinSet::new();
+            let Subscription { mut tasks, outlet, .. } = self.subscribe(&resume, None, self.selection.clone());
             let (described, to_clean) = mpsc::channel(QUEUE);
             tasks.spawn(
                 ImageLabels::new(ContainerdImages(self.socket.clone()), self.stats).run(to_clean, events),
             );
             tasks.spawn(pass_on(Describer::new(self.socket), outlet, described));
-            tasks.spawn(reader.run());
-            tasks.spawn(inspector.run());
-            tasks.spawn(pulse);
             // Its end ends the others.
             while tasks.join_next().await.is_some() {}
             Ok(())

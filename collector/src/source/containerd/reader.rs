@@ -14,6 +14,7 @@ use crate::source::EngineIdentity;
 use crate::source::NOT_READ;
 use crate::source::intake::{Intake, Origin, PUBLISHED_WITHIN};
 use crate::stats::SharedStats;
+use e2l_ledger::event::report::EngineReport;
 use parking_lot::Mutex;
 use std::path::PathBuf;
 use std::pin::pin;
@@ -36,6 +37,8 @@ pub struct Reader {
     pub socket: PathBuf,
     /// What of it is read.
     pub selection: ContainerdOptions,
+    /// The Kubernetes node that it runs on, if it is read as one.
+    pub node: Option<String>,
     /// Takes what is read.
     pub intake: Arc<Intake>,
     /// Knows which tasks there are.
@@ -107,11 +110,13 @@ impl Reader {
     }
 
     async fn greet(&mut self, client: &Client) -> Result<(), ContainerdError> {
+        let mut host = own_host();
+        host.name = self.node.clone().or(host.name);
         let identity = EngineIdentity {
-            name: "containerd",
+            name: self.node.as_ref().map_or("containerd", |_| EngineReport::KUBERNETES),
             version: client.version().await?,
             api: API.to_owned(),
-            host: own_host(),
+            host,
         };
         tracing::info!(
             socket = %self.socket.display(), version = %identity.version, "reading containerd's events"

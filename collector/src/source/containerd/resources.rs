@@ -50,13 +50,13 @@ pub fn take(container: &mut Container) -> Option<Resources> {
     // Tools write 0 where nothing was asked for, as Docker does.
     let asked_for = |value: Option<i64>| value.filter(|value| *value != 0);
     Some(Resources {
-        nano_cpus: None,
         cpu_quota: asked_for(cpu.quota),
         cpu_period: asked_for(cpu.period),
         cpu_shares: asked_for(cpu.shares),
         cpuset_cpus: cpu.cpus.and_then(crate::source::cpuset::recorded),
         memory: asked_for(memory.limit),
         memory_reservation: asked_for(memory.reservation),
+        ..Resources::default()
     })
 }
 

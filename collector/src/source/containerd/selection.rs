@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 
 /// Namespace of a Docker Engine, whose own collector sees more of its containers.
 const DOCKERS: &str = "moby";
+/// Namespace of Kubernetes, which has a source of its own.
+pub const KUBERNETES: &str = "k8s.io";
 /// Between namespace and id.
 const SEPARATOR: char = '/';
 
@@ -11,7 +13,7 @@ const SEPARATOR: char = '/';
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ContainerdOptions {
-    /// Namespaces; if none is named all but `moby`, in which a Docker Engine keeps its containers.
+    /// Namespaces; if none is named all but those of Docker and Kubernetes, `moby` and `k8s.io`.
     pub namespaces: Vec<String>,
 }
 
@@ -19,7 +21,7 @@ impl ContainerdOptions {
     /// Whether containers of this namespace are meant.
     pub fn selects(&self, namespace: &str) -> bool {
         match self.namespaces.is_empty() {
-            true => namespace != DOCKERS,
+            true => ![DOCKERS, KUBERNETES].contains(&namespace),
             false => self.namespaces.iter().any(|named| named == namespace),
         }
     }
@@ -41,11 +43,11 @@ mod tests {
     use e2l_ledger::event::Subject;
 
     #[test]
-    fn dockers_own_containers_are_meant_only_when_they_are_named() {
+    fn the_containers_of_docker_and_kubernetes_are_meant_only_when_they_are_named() {
         let all = ContainerdOptions::default();
         assert_eq!(
             ["default", "k8s.io", "moby"].map(|name| all.selects(name)),
-            [true, true, false]
+            [true, false, false]
         );
         let named = ContainerdOptions {
             namespaces: vec!["moby".to_owned()],

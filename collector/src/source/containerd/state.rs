@@ -28,13 +28,26 @@ pub struct State {
     pub seen: Vec<Seen>,
     /// A namespace that could not be listed. Of such a namespace, only wanted containers and those with a task are found.
     pub unlisted: Option<String>,
+    /// Whether containers may exist that are not in `seen`, though they are wanted.
+    pub is_partial: bool,
 }
 
-/// Asks for all selected containers. Each one in `wanted` is found if it exists.
-///
-/// # Errors
-/// containerd does not answer.
-pub async fn all(
+/// Reads the state that is compared with the record.
+pub trait ReadState: Send + Sync + 'static {
+    /// Asks for all selected containers. Each one in `wanted` is found if it exists.
+    ///
+    /// # Errors
+    /// containerd does not answer.
+    fn read(&self, client: &Client, wanted: &BTreeSet<String>) -> impl Future<Output = Result<State, ContainerdError>> + Send;
+}
+
+impl ReadState for ContainerdOptions {
+    async fn read(&self, client: &Client, wanted: &BTreeSet<String>) -> Result<State, ContainerdError> {
+        all(client, self, wanted).await
+    }
+}
+
+async fn all(
     client: &Client,
     selection: &ContainerdOptions,
     wanted: &BTreeSet<String>,

@@ -198,6 +198,7 @@ impl From<HostConfig> for Resources {
             cpuset_cpus: asked.cpuset_cpus.and_then(crate::source::cpuset::recorded),
             memory: asked_for(asked.memory),
             memory_reservation: asked_for(asked.memory_reservation),
+            ..Self::default()
         }
     }
 }

@@ -8,8 +8,8 @@ use crate::read_limit::ENTRY;
 use crate::shortened::shortened;
 use crate::usage::{Interval, Life, LifeEvents, Watch};
 use e2l_ledger::Digest;
-use e2l_ledger::attributes::{IMAGE_LABELS, LABELS_FROM, REFUSED_AT};
-use e2l_ledger::event::labels::{Placement, RESERVED, is_always_recorded};
+use e2l_ledger::attributes::{IMAGE_LABELS, LABELS_FROM, MISSING, REFUSED_AT};
+use e2l_ledger::event::labels::{Placement, RELABEL_ACTION, RESERVED, is_always_recorded};
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
@@ -114,7 +114,8 @@ impl Container {
                 return;
             }
         }
-        if self.described.is_empty() && event.attributes.contains_key("image") {
+        let completes = event.action == RELABEL_ACTION && self.described.get(MISSING).is_some();
+        if (self.described.is_empty() || completes) && event.attributes.contains_key("image") {
             self.described = Attributes::of(&event.attributes);
             self.size += self.described.size();
         } else if event.attributes.contains_key(LABELS_FROM) && !event.attributes.contains_key(IMAGE_LABELS) {
@@ -216,12 +217,12 @@ impl Container {
             .map_or_else(|| short.unwrap_or(&self.id), String::as_str)
     }
 
-    /// Whether this is its id, in full or as engines print it, or a name that it has or had.
+    /// Whether this is its id, in full or as engines print it, a name that it has or had, or the name of its pod.
     pub fn is_called(&self, text: &str) -> bool {
         let is_id = self.id == text
             || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text);
         let name = shortened(text);
-        is_id || self.names.iter().any(|known| *known == name)
+        is_id || self.names.iter().any(|known| *known == name) || self.placement().pod == Some(text)
     }
 
     /// What describes it besides its name and image: its labels.

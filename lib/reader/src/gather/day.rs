@@ -52,7 +52,7 @@ pub struct DayRecord {
 }
 
 impl Summary for DayRecord {
-    const NAME: &str = "day-1";
+    const NAME: &str = "day-2";
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
         let event = limit_probe(Event::decode(&entry.value)?, entry.provenance.block_time_nano);

@@ -16,7 +16,7 @@ use std::fmt;
 /// Something that a container belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Key {
-    /// Its Swarm or Compose service, with the project: `shop/db`.
+    /// Its Swarm or Compose service or its Kubernetes workload, with the project: `shop/db`.
     Service,
     /// Its image.
     Image,
@@ -24,8 +24,16 @@ pub enum Key {
     Container,
     /// The host of its engine.
     Host,
-    /// Its Swarm stack or Compose project.
+    /// Its Swarm stack, Compose project or Kubernetes namespace.
     Project,
+    /// Like `Project`, for Kubernetes only.
+    Namespace,
+    /// Like `Service`, for Kubernetes only.
+    Workload,
+    /// Its Kubernetes pod, with the namespace: `shop/db-0`.
+    Pod,
+    /// Another word for `Host`.
+    Node,
     /// The value of one of its labels.
     Label(String),
 }
@@ -40,12 +48,16 @@ impl Key {
             "service" => Self::Service,
             "image" => Self::Image,
             "container" | "name" => Self::Container,
-            "host" | "node" => Self::Host,
+            "host" => Self::Host,
             "project" => Self::Project,
+            "namespace" => Self::Namespace,
+            "workload" => Self::Workload,
+            "pod" => Self::Pod,
+            "node" => Self::Node,
             _ => match text.strip_prefix("label:").filter(|key| !key.is_empty()) {
                 Some(key) => Self::Label(key.to_owned()),
                 None => {
-                    return Err("it must be service, image, container, host, project or label:KEY".to_owned());
+                    return Err("it must be service, image, container, host, project, namespace, workload, pod, node or label:KEY".to_owned());
                 }
             },
         })
@@ -56,19 +68,22 @@ impl Key {
         let value = self.value(container, watch).unwrap_or("-".into());
         match self {
             // These are shortened already.
-            Self::Container | Self::Host => value.into_owned(),
+            Self::Container | Self::Host | Self::Node => value.into_owned(),
             _ => shortened(&value).into_owned(),
         }
     }
 
     /// What a container belongs to from its creation to its end, as its engine tells it; `None` where that can change, or is not told.
     pub(super) fn fixed<'a>(&self, container: &'a Container) -> Option<Cow<'a, str>> {
+        let placement = container.placement();
         let value = match self {
-            Self::Service => return container.placement().qualified_service().map(Cow::Owned),
+            Self::Namespace | Self::Workload if placement.pod.is_none() => None,
+            Self::Service | Self::Workload => return placement.qualified_service().map(Cow::Owned),
+            Self::Pod => return placement.qualified_pod().map(Cow::Owned),
             Self::Image => container.attribute("image"),
-            Self::Project => container.placement().project,
+            Self::Project | Self::Namespace => placement.project,
             Self::Label(key) => container.attribute(key),
-            Self::Container | Self::Host => None,
+            Self::Container | Self::Host | Self::Node => None,
         };
         value.filter(|value| !value.is_empty()).map(Cow::Borrowed)
     }
@@ -78,7 +93,7 @@ impl Key {
         match self {
             Self::Container => Some(container.name().into()),
             // Who has no name for its host is known by its collector.
-            Self::Host => Some(
+            Self::Host | Self::Node => Some(
                 watch
                     .host()
                     .name
@@ -86,7 +101,7 @@ impl Key {
                     .unwrap_or(&container.recorder.name)
                     .into(),
             ),
-            Self::Service | Self::Image | Self::Project | Self::Label(_) => self.fixed(container),
+            _ => self.fixed(container),
         }
     }
 }
@@ -99,6 +114,10 @@ impl fmt::Display for Key {
             Self::Container => f.write_str("container"),
             Self::Host => f.write_str("host"),
             Self::Project => f.write_str("project"),
+            Self::Namespace => f.write_str("namespace"),
+            Self::Workload => f.write_str("workload"),
+            Self::Pod => f.write_str("pod"),
+            Self::Node => f.write_str("node"),
             Self::Label(key) => write!(f, "label:{key}"),
         }
     }
@@ -142,16 +161,17 @@ impl Filter {
         let value = self.value.as_str();
         Some(match (&self.key, value.rsplit_once('/')) {
             // The service's own list would lead to other customers' containers too.
-            (Key::Service, Some((project, _))) => vec![Index::Project(project)],
-            (Key::Service, None) => vec![Index::Service(value)],
-            (Key::Project, _) => vec![Index::Project(value)],
+            (Key::Service | Key::Workload | Key::Pod, Some((project, _))) => vec![Index::Project(project)],
+            (Key::Service | Key::Workload, None) => vec![Index::Service(value)],
+            (Key::Pod, None) => vec![Index::Name(value)],
+            (Key::Project | Key::Namespace, _) => vec![Index::Project(value)],
             (Key::Container, parts) => vec![
                 Index::Name(value),
                 Index::Short(parts.map_or(value, |(_, id)| id)),
             ],
             (Key::Label(key), _) => vec![Index::Label { key, value }],
             // Images have several spellings, and hosts are called otherwise than their collectors.
-            (Key::Image | Key::Host, _) => return None,
+            (Key::Image | Key::Host | Key::Node, _) => return None,
         })
     }
 
@@ -160,7 +180,7 @@ impl Filter {
         let value = self.value.as_str();
         match &self.key {
             Key::Container => container.is_called(value),
-            Key::Host => {
+            Key::Host | Key::Node => {
                 self.key.value(container, watch) == Some(shortened(value))
                     || container.recorder.name == value
                     || container.recorder.to_string() == value
@@ -169,15 +189,17 @@ impl Filter {
         }
     }
 
-    /// Whether this filter selects a container with these attributes. Always false for the keys `container` and `host`.
+    /// Whether this filter selects a container with these attributes. Always false for the keys `container`, `host` and `node`.
     pub fn matches<'a>(&self, attribute: impl Fn(&str) -> Option<&'a str>) -> bool {
-        let value = self.value.as_str();
+        let (value, placement) = (self.value.as_str(), Placement::of(&attribute));
         match &self.key {
-            Key::Service => Placement::of(attribute).is_service(value),
-            Key::Project => Placement::of(attribute).project == Some(value),
+            Key::Namespace | Key::Workload if placement.pod.is_none() => false,
+            Key::Service | Key::Workload => placement.is_service(value),
+            Key::Project | Key::Namespace => placement.project == Some(value),
+            Key::Pod => placement.is_pod(value),
             Key::Label(key) => attribute(key) == Some(value),
             Key::Image => attribute("image").is_some_and(|image| is_image(image, value)),
-            Key::Container | Key::Host => false,
+            Key::Container | Key::Host | Key::Node => false,
         }
     }
 }

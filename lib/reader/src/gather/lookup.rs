@@ -110,7 +110,8 @@ impl<S: Source> Gatherer<'_, S> {
     /// Looks a text up in the contract's lists, and searches all events if they have nothing. No list has fewer than 12 characters of
     /// an id, so a name comes before such a start.
     ///
-    /// `kind` is `container` or `service`, and `recorded_by` is `ACTOR` or `ACTOR/NAME`. Without them all count.
+    /// `kind` is `container` or `service`, and `recorded_by` is `ACTOR` or `ACTOR/NAME`. Without them all count, and the
+    /// name of a Compose service or a Kubernetes workload stands for its containers.
     ///
     /// # Errors
     /// There is no answer, it is not proven, or it exceeds the read limit.
@@ -121,8 +122,11 @@ impl<S: Source> Gatherer<'_, S> {
         recorded_by: Option<&str>,
     ) -> Result<Lookup, S::Error> {
         let mut lookup = self.lookup_in_lists(text, kind, recorded_by).await?;
+        if lookup.meaning() == Meaning::Nothing && kind.is_none() {
+            lookup.by_name = self.newest_in(Index::Service(text), recorded_by).await?;
+        }
         if lookup.meaning() != Meaning::Nothing {
-            return Ok(lookup);
+            return Ok(lookup.sorted());
         }
         let objects = self.search(
             |object| object.has_id_prefix(text) || object.is_named(text),

@@ -116,6 +116,11 @@ impl Gathered {
         self.watches.iter().map(|(recorder, watch)| (recorder, &**watch))
     }
 
+    /// Whether all collectors watch Kubernetes nodes, and there is one.
+    pub fn is_kubernetes(&self) -> bool {
+        !self.watches.is_empty() && self.watches().all(|(_, watch)| watch.host().is_kubernetes)
+    }
+
     /// The gaps that overlap a period, sorted by collector. Whole containers may be missing there.
     pub fn gaps(&self, period: Interval) -> impl Iterator<Item = (&Recorder, &HostGap)> {
         let all = self

@@ -9,6 +9,7 @@ use crate::shortened::{brief_gap, shortened};
 use crate::usage::LedgerPlace;
 use crate::verify::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
 use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::event::labels::answers_to;
 use e2l_ledger::event::logs::{of_day, recorded};
 use e2l_ledger::event::{Event, EventKind, Glance, Observation};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
@@ -36,9 +37,9 @@ impl Object {
         starts_id(text, &self.id)
     }
 
-    /// Whether this is its name.
+    /// Whether it [answers to](answers_to) this name.
     pub fn is_named(&self, text: &str) -> bool {
-        self.name == shortened(text)
+        answers_to(&self.name, &shortened(text))
     }
 
     /// Bytes of memory, estimated.

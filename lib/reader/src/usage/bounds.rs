@@ -61,13 +61,17 @@ impl Bound {
     }
 }
 
-/// The limits that may have held at one moment.
+/// The limits and requests that may have held at one moment.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Bounds {
     /// CPUs, in billionths of one.
     pub cpu: Bound,
     /// Memory, bytes.
     pub memory: Bound,
+    /// Requested CPUs, in billionths of one.
+    pub requested_cpu: Bound,
+    /// Requested memory, bytes.
+    pub requested_memory: Bound,
 }
 
 impl Bounds {
@@ -75,6 +79,8 @@ impl Bounds {
         Self {
             cpu: Bound::of((!share.all_cpus).then_some(share.nano_cpus)),
             memory: Bound::of((!share.all_memory).then_some(share.memory)),
+            requested_cpu: Bound::of(Some(share.requested_nano_cpus)),
+            requested_memory: Bound::of(Some(share.requested_memory)),
         }
     }
 
@@ -84,6 +90,8 @@ impl Bounds {
         Self {
             cpu: any,
             memory: any,
+            requested_cpu: any,
+            requested_memory: any,
         }
     }
 
@@ -91,6 +99,8 @@ impl Bounds {
         Self {
             cpu: self.cpu.or(other.cpu),
             memory: self.memory.or(other.memory),
+            requested_cpu: self.requested_cpu.or(other.requested_cpu),
+            requested_memory: self.requested_memory.or(other.requested_memory),
         }
     }
 }
@@ -174,12 +184,16 @@ impl Life {
         let said = self.other_limits.iter();
         let said: Vec<_> = said.map(|other| (other.time, Bounds::of(other.limits))).collect();
         let (mut cpu, mut memory) = (Others::of(&said, |of| of.cpu), Others::of(&said, |of| of.memory));
+        let mut requested_cpu = Others::of(&said, |of| of.requested_cpu);
+        let mut requested_memory = Others::of(&said, |of| of.requested_memory);
         let at = |moment: &i64| {
             // The limits changed at an unknown moment: what holds afterwards may have held all the time.
             let after = unknown.range_at(*moment).map_or(*moment, |((_, end), _)| end);
             let others = Bounds {
                 cpu: cpu.at(*moment),
                 memory: memory.at(*moment),
+                requested_cpu: requested_cpu.at(*moment),
+                requested_memory: requested_memory.at(*moment),
             };
             told(*moment).or(told(after)).or(others)
         };

@@ -40,6 +40,9 @@ pub struct Run {
     pub is_exact: bool,
     /// When it was paused, ascending.
     pub pauses: Vec<Interval>,
+    /// How many restarts its start stands for: 0 for a container's first run, else 1. It is more if Kubernetes has counted restarts
+    /// that were not recorded.
+    pub restarts: u32,
 }
 
 impl Run {

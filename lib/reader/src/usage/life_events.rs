@@ -6,8 +6,10 @@ use super::life::{End, Life, Run, Unknown, Why};
 use super::limits::LimitsTold;
 use super::losses::LedgerPlace;
 use super::watch::Watch;
+use e2l_ledger::attributes::RESTART_COUNT;
 use e2l_ledger::event::report;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// How much later than something happened an engine tells it at most, nanoseconds. 0.66 s were seen. It matters where inspection has not said
@@ -108,6 +110,8 @@ pub struct LifeEvents {
     lost_end: Option<i64>,
     /// Moments at which a collector that had forgotten a run found it again. If it was paused then, a `pause` of that moment follows.
     found_running: Vec<i64>,
+    /// Kubernetes's restart count for each run, by the moment of its start.
+    restart_counts: BTreeMap<i64, u32>,
 }
 
 impl LifeEvents {
@@ -229,7 +233,10 @@ impl LifeEvents {
 
     fn start(&mut self, event: &Event, facts: &Facts) {
         let open = self.open;
-        self.begin(Moment::of(facts.started_nano, event));
+        let started = Moment::of(facts.started_nano, event);
+        self.begin(started);
+        let count = event.attributes.get(RESTART_COUNT).and_then(|count| count.parse().ok());
+        self.restart_counts.extend(count.map(|count| (started.nano, count)));
         if self.open == open && event.observation == Observation::Inferred {
             self.found_running.push(event.received_nano);
         }
@@ -376,7 +383,10 @@ impl LifeEvents {
         let runs = self.sorted_runs();
         for (at, run) in runs.iter().enumerate() {
             let next = runs.get(at + 1).map(|next| next.started.nano);
-            let run = self.run(run, (after, next), watch, &mut life.unknown);
+            let run = Run {
+                restarts: self.restarts(run, life.runs.last()),
+                ..self.run(run, (after, next), watch, &mut life.unknown)
+            };
             after = run.time.to;
             life.runs.push(run);
         }
@@ -387,6 +397,18 @@ impl LifeEvents {
         life.doubt_pauses(watch);
         life.set_limits(self.limits, watch);
         life
+    }
+
+    /// See [`Run::restarts`].
+    fn restarts(&self, run: &Begun, previous: Option<&Run>) -> u32 {
+        let count = |started: i64| self.restart_counts.get(&started).copied();
+        match (count(run.started.nano), previous.map(|previous| count(previous.time.from))) {
+            (Some(count), Some(Some(before))) => count.saturating_sub(before).max(1),
+            (_, Some(_)) => 1,
+            (Some(count), None) if self.is_from_creation => count,
+            // Earlier restarts were before the collector's time.
+            (count, None) => count.unwrap_or(0).min(1),
+        }
     }
 
     /// Whether an event tells of a pause, or of its end, close to a moment. The pauses are sorted.
@@ -452,6 +474,7 @@ impl LifeEvents {
             is_exact: run.started.is_exact && run.ended.is_some_and(|(ended, _)| ended.is_exact),
             // No run outlasts the start of the next.
             pauses: self.pauses_within(Interval::new(time.from, next.unwrap_or(i64::MAX).min(time.to))),
+            restarts: 0,
         }
     }
 

@@ -5,9 +5,11 @@ use super::life::{End, Life};
 use super::meter::Meter;
 use super::used::Used;
 use super::watch::{Host, Watch};
+use crate::rows::decimal;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::Resources;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::ops::AddAssign;
 
 /// Billionths of a CPU.
@@ -42,6 +44,31 @@ pub struct Share {
     pub memory: u64,
     /// Whether it had no limit of memory of its own.
     pub all_memory: bool,
+    /// Its Kubernetes CPU request, in billionths of a CPU; 0 for none.
+    pub requested_nano_cpus: u64,
+    /// Its Kubernetes memory request, bytes; 0 for none.
+    pub requested_memory: u64,
+}
+
+/// The container's own limits for people, and its requests if it has some: `0.5 CPU, 256 MiB; requests 0.1 CPU`. No limits are `none`.
+impl fmt::Display for Share {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let words = |cpus: Option<u64>, memory: Option<u64>| {
+            let amounts = [(cpus, u128::from(CPU), "CPU"), (memory, 1 << 20, "MiB")];
+            let each = amounts.into_iter().filter_map(|(amount, unit, name)| {
+                let thousandths = (u128::from(amount?) * 1000 + unit / 2) / unit;
+                Some(format!("{} {name}", decimal(thousandths, 3)))
+            });
+            each.reduce(|cpus, memory| format!("{cpus}, {memory}"))
+        };
+        let limits = words(
+            (!self.all_cpus).then_some(self.nano_cpus),
+            (!self.all_memory).then_some(self.memory),
+        );
+        f.write_str(limits.as_deref().unwrap_or("none"))?;
+        let [cpus, memory] = [self.requested_nano_cpus, self.requested_memory].map(|amount| (amount > 0).then_some(amount));
+        words(cpus, memory).map_or(Ok(()), |requests| write!(f, "; requests {requests}"))
+    }
 }
 
 impl Share {
@@ -81,6 +108,8 @@ impl Share {
             all_cpus: cpus.is_none(),
             memory: memory.unwrap_or(host.memory.unwrap_or(0)),
             all_memory: memory.is_none(),
+            requested_nano_cpus: limits.and_then(|limits| above_zero(limits.requested_nano_cpus)).unwrap_or(0),
+            requested_memory: limits.and_then(|limits| above_zero(limits.requested_memory)).unwrap_or(0),
         }
     }
 }
@@ -107,13 +136,17 @@ pub struct Measured {
     pub cpu: Range,
     /// Memory that it might use, bytes times nanoseconds.
     pub memory: Range,
+    /// CPUs that it requested from Kubernetes, in billionths, times nanoseconds.
+    pub requested_cpu: Range,
+    /// Memory that it requested, bytes times nanoseconds.
+    pub requested_memory: Range,
     /// Of `run`, the time without a limit of CPUs: then the host's count. Nanoseconds.
     pub without_cpu_limit: u128,
     /// Time without a memory limit, in nanoseconds.
     pub without_memory_limit: u128,
     /// Runs that began in the period.
     pub starts: u64,
-    /// Those of them that were not their container's first.
+    /// Sum of their [`Run::restarts`](super::Run::restarts).
     pub restarts: u64,
     /// Runs that were under way in the period, or began in it.
     pub runs: u64,
@@ -131,6 +164,8 @@ impl AddAssign<&Self> for Measured {
         self.paused += other.paused;
         self.cpu += other.cpu;
         self.memory += other.memory;
+        self.requested_cpu += other.requested_cpu;
+        self.requested_memory += other.requested_memory;
         self.without_cpu_limit = self.without_cpu_limit.saturating_add(other.without_cpu_limit);
         self.without_memory_limit = self
             .without_memory_limit
@@ -151,6 +186,8 @@ impl Measured {
         self.run += used.run;
         self.cpu += used.cpu;
         self.memory += used.memory;
+        self.requested_cpu += used.requested_cpu;
+        self.requested_memory += used.requested_memory;
         self.without_cpu_limit += used.without_cpu_limit;
         self.without_memory_limit += used.without_memory_limit;
     }
@@ -209,10 +246,10 @@ impl Life {
     }
 
     fn count(&self, period: Interval, measured: &mut Measured) {
-        for (number, run) in self.runs.iter().enumerate() {
+        for run in &self.runs {
             let begins = period.contains(run.time.from);
             measured.starts += u64::from(begins);
-            measured.restarts += u64::from(begins && number > 0);
+            measured.restarts += u64::from(begins) * u64::from(run.restarts);
             measured.runs += u64::from(run.is_within(period));
             match run.end {
                 End::Ended {

@@ -132,6 +132,8 @@ impl<'a> Meter<'a> {
             },
             cpu: bounds.cpu.sum(&host.cpu, &time, self.cap),
             memory: bounds.memory.sum(&host.memory, &time, self.cap),
+            requested_cpu: bounds.requested_cpu.sum(&host.cpu, &time, self.cap),
+            requested_memory: bounds.requested_memory.sum(&host.memory, &time, self.cap),
             without_cpu_limit: unlimited(bounds.cpu),
             without_memory_limit: unlimited(bounds.memory),
         }

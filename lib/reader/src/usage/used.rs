@@ -12,6 +12,10 @@ pub struct Used {
     pub cpu: Range,
     /// Memory that it might use, bytes times nanoseconds.
     pub memory: Range,
+    /// CPUs that it requested from Kubernetes, in billionths, times nanoseconds.
+    pub requested_cpu: Range,
+    /// Memory that it requested, bytes times nanoseconds.
+    pub requested_memory: Range,
     /// Time without a CPU limit, in nanoseconds.
     pub without_cpu_limit: u128,
     /// Time without a memory limit, in nanoseconds.
@@ -22,7 +26,7 @@ impl Used {
     /// Sets the lowest amounts to zero, for a time in which the container may not have run.
     #[must_use]
     pub fn uncertain(mut self) -> Self {
-        for range in [&mut self.run, &mut self.cpu, &mut self.memory] {
+        for range in [&mut self.run, &mut self.cpu, &mut self.memory, &mut self.requested_cpu, &mut self.requested_memory] {
             range.least = 0;
         }
         self
@@ -37,6 +41,8 @@ impl Used {
             run: range(self.run, other.run),
             cpu: range(self.cpu, other.cpu),
             memory: range(self.memory, other.memory),
+            requested_cpu: range(self.requested_cpu, other.requested_cpu),
+            requested_memory: range(self.requested_memory, other.requested_memory),
             without_cpu_limit: how(self.without_cpu_limit, other.without_cpu_limit),
             without_memory_limit: how(self.without_memory_limit, other.without_memory_limit),
         }

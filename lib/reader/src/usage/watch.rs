@@ -38,6 +38,8 @@ pub struct Host {
     pub cpus: Option<u64>,
     /// Its memory, bytes.
     pub memory: Option<u64>,
+    /// Whether it is watched as a Kubernetes node.
+    pub is_kubernetes: bool,
 }
 
 /// Where nothing was told.
@@ -46,6 +48,7 @@ static UNKNOWN: Host = Host {
     swarm_node: None,
     cpus: None,
     memory: None,
+    is_kubernetes: false,
 };
 
 /// See the module. Made from a collector's own history, in the order of the ledger.
@@ -182,6 +185,7 @@ impl Watch {
             swarm_node: short(engine.swarm_node),
             cpus: engine.cpus,
             memory: engine.memory,
+            is_kubernetes: engine.name.as_deref() == Some(EngineReport::KUBERNETES),
         };
         if self
             .hosts

@@ -85,7 +85,7 @@ impl What {
             "out_of_memory" if self == Self::Runs => Kind::Flag,
             "out_of_memory" => Kind::Integer,
             "time" | "block_time" | "started" | "ended" => Kind::Moment,
-            "cpu_seconds" | "cpu_seconds_most" => Kind::Decimal(18),
+            _ if name.contains("cpu_seconds") => Kind::Decimal(18),
             _ if name.ends_with("_nano") => Kind::Integer,
             _ if name.contains("seconds") => Kind::Decimal(9),
             _ => Kind::Text,

@@ -45,11 +45,12 @@ pub async fn find(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliR
     }
     if let Some(subject) = Subject::of(text) {
         match of_whole_id(reader, text, subject, wanted).await? {
-            // `NAMESPACE/START` looks like a whole id of containerd.
-            Found::Unknown { list, named } if subject.is_of_containerd() => {
-                return match any(text, wanted).resolve(reader).await?.id() {
-                    Some(id) => all_of(reader, id, wanted).await,
-                    None => Ok(Found::Unknown { list, named }),
+            // `NAMESPACE/START` and `NAMESPACE/POD` look like a whole id of containerd.
+            Found::Unknown { list, named } if subject.is_of_containerd() && named.is_empty() => {
+                let found = any(text, wanted).resolve(reader).await?;
+                return match found.ids().is_empty() {
+                    false => all_of(reader, &found.newest(reader)?, wanted).await,
+                    true => Ok(Found::Unknown { list, named }),
                 };
             }
             found => return Ok(found),

@@ -38,12 +38,20 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         Column::new("PAUSED").right().optional(3),
         Column::new("CPU-HOURS").right(),
         Column::new("GIB-HOURS").right(),
+    ];
+    let has_requests = lines
+        .iter()
+        .any(|line| line.measured.requested_cpu.least > 0 || line.measured.requested_memory.least > 0);
+    if has_requests {
+        columns.extend(["CPU-REQ", "GIB-REQ"].map(|title| Column::new(title).right()));
+    }
+    columns.extend([
         Column::new("STARTS").right().optional(5),
         Column::new("FAILED").right().optional(4),
-        Column::new("RESTARTS").right().optional(2),
+        Column::new("RESTARTS").right().optional(if has_requests { 6 } else { 2 }),
         Column::new("AVERAGE").right().optional(2),
         Column::new("MOST").right().optional(2),
-    ];
+    ]);
     if terminal.width.is_some() {
         columns.push(Column::new("SHARE").optional(1));
     }
@@ -68,12 +76,18 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
                 hours(used.memory, GIB_HOUR, used.without_memory_limit),
                 Style::Plain,
             ),
+        ];
+        if has_requests {
+            row.push(Cell::from(hours(used.requested_cpu, CPU_HOUR, 0)));
+            row.push(Cell::from(hours(used.requested_memory, GIB_HOUR, 0)));
+        }
+        row.extend([
             Cell::from(used.starts.to_string()),
             Cell::new(failed.to_string(), style(failed > 0, Style::Bad)),
             Cell::from(used.restarts.to_string()),
             Cell::from(thousandths(used.run.most, period.length().into())),
             Cell::from(line.most_at_once.to_string()),
-        ];
+        ]);
         if terminal.width.is_some() {
             row.push(Cell::new(bar(used.run.most, all), Style::Accent));
         }
@@ -91,6 +105,9 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     } else if lines.iter().all(|line| line.group == "-") {
         session.note("no container has this key: try `--by container` or `--by image`");
     }
+    if has_requests {
+        session.note("CPU-HOURS and GIB-HOURS count limits; CPU-REQ and GIB-REQ count requests");
+    }
     explain(session, &lines);
     Ok(())
 }
@@ -103,6 +120,10 @@ fn title(by: &Key) -> &'static str {
         Key::Container => "CONTAINER",
         Key::Host => "HOST",
         Key::Project => "PROJECT",
+        Key::Namespace => "NAMESPACE",
+        Key::Workload => "WORKLOAD",
+        Key::Pod => "POD",
+        Key::Node => "NODE",
         Key::Label(_) => "LABEL",
     }
 }

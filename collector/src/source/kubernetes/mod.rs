@@ -1,0 +1,252 @@
+//! The containers of a Kubernetes node.
+//!
+//! ```text
+//! containerd's events ───► when a run starts and ends ─────┐
+//! containerd's CRI ──────► its pod, name and restart count ├─► Node ─► events, state
+//! API server, this node ─► requests, limits, owner, labels ┘
+//! ```
+//!
+//! The ledger has one container for each container of a pod, and each restart is a run of it. containerd has a new container for
+//! each run, and a sandbox for each pod. [`node::Node`] translates between the two, and knows no clock or network.
+
+mod api_server;
+mod node;
+mod pod;
+mod runtime;
+#[cfg(test)]
+mod tests;
+
+use super::containerd::{
+    Client, ContainerdError, ContainerdOptions, ContainerdSource, KUBERNETES, ReadState, State, Subscription, name,
+    own_host, split,
+};
+use super::engine_event::EngineActor;
+use super::intake::{Intake, Origin, Outlet};
+use super::{EngineEvent, EngineOptions, Given, LeftOut, Resume, Source, SourceError, Sourced};
+use crate::clock::now_nano;
+use crate::gap;
+use crate::stats::SharedStats;
+use api_server::{Change, PodWatch};
+use e2l_ledger::event::{Event, EventKind};
+use futures::future::{BoxFuture, poll_fn};
+use node::{Node, Verdict};
+use parking_lot::Mutex;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep};
+
+/// Longest wait for the first list of pods.
+const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(10);
+/// Longest wait for the pod of a container that starts. The kubelet's watch can be ahead of ours.
+const POD_TIMEOUT: Duration = Duration::from_secs(2);
+/// Between two checks while waiting.
+const POLL: Duration = Duration::from_millis(10);
+/// The trouble while pods are not watched.
+const API_AWAY: &str = "the Kubernetes API server is not read, so new containers lack requests, limits, workload and labels";
+
+type SharedNode = Arc<Mutex<Node>>;
+
+/// See the module.
+pub struct KubernetesSource {
+    containerd: ContainerdSource,
+    watches: Vec<PodWatch>,
+    node_name: String,
+    node: SharedNode,
+    stats: SharedStats,
+}
+
+impl KubernetesSource {
+    /// The node that `NODE_NAME` names, else the one with this host's name. `socket` is as for [`ContainerdSource::new`]. Without
+    /// `namespaces` all are read.
+    pub fn new(socket: Option<&Path>, namespaces: BTreeSet<String>, options: EngineOptions, stats: SharedStats) -> Self {
+        let node_name = std::env::var("NODE_NAME").ok().or(own_host().name);
+        let node_name = node_name.unwrap_or_default().to_lowercase();
+        let scopes = match namespaces.is_empty() {
+            true => vec![None],
+            false => Vec::from_iter(namespaces.into_iter().map(Some)),
+        };
+        let selection = ContainerdOptions {
+            namespaces: vec![KUBERNETES.to_owned()],
+        };
+        Self {
+            node: Arc::new(Mutex::new(Node::new(&scopes, options.record_probes))),
+            containerd: ContainerdSource::new(socket, selection, options, stats.clone()),
+            watches: Vec::from_iter(scopes.into_iter().map(|scope| PodWatch::new(&node_name, scope))),
+            node_name,
+            stats,
+        }
+    }
+}
+
+impl Source for KubernetesSource {
+    fn name(&self) -> String {
+        format!("Kubernetes node {}, {}", self.node_name, self.containerd.name())
+    }
+
+    fn probe(&self) -> BoxFuture<'_, Result<Option<String>, SourceError>> {
+        Box::pin(async {
+            self.containerd.probe().await?;
+            let listed = async { Client::connect(self.containerd.socket()).await?.cri_containers().await };
+            listed.await.map_err(|error| {
+                SourceError::Kubernetes(format!("{error}; name the socket of the kubelet's containerd"))
+            })?;
+            for watch in &self.watches {
+                watch.probe().await.map_err(|why| {
+                    SourceError::Kubernetes(format!("{why}; check the service account's rights, or KUBECONFIG"))
+                })?;
+            }
+            Ok(Some(self.node_name.clone()))
+        })
+    }
+
+    fn repeats(&self) -> bool {
+        self.containerd.repeats()
+    }
+
+    fn waits(&self) -> bool {
+        false
+    }
+
+    fn run(self: Box<Self>, resume: Resume, events: mpsc::Sender<Given>) -> BoxFuture<'static, Result<(), SourceError>> {
+        Box::pin(async move {
+            let Subscription {
+                mut tasks,
+                intake,
+                outlet,
+                inspect,
+            } = self.containerd.subscribe(&resume, Some(self.node_name), Arc::clone(&self.node));
+            for watch in self.watches {
+                let (node, intake, inspect) = (Arc::clone(&self.node), Arc::clone(&intake), inspect.clone());
+                let (scope, stats) = (watch.namespace.clone(), self.stats.clone());
+                tasks.spawn(watch.run(move |change| {
+                    let mut node = node.lock();
+                    // A comparison completes the containers that were recorded without their pods. It fails only when the source ends.
+                    if matches!(change, Change::Listed(_)) && node.api_error().is_some() {
+                        let _ = inspect.send(Vec::new());
+                    }
+                    for id in node.note(&scope, change) {
+                        intake.offer(resize(&id, now_nano()), Origin::Memory, now_nano());
+                    }
+                    stats.trouble_because(API_AWAY, node.api_error().map(str::to_owned));
+                }));
+            }
+            let translator = Translator {
+                socket: self.containerd.socket().to_owned(),
+                client: None,
+                node: self.node,
+                intake,
+                stats: self.stats,
+            };
+            translator.run(outlet, events).await;
+            Ok(())
+        })
+    }
+}
+
+/// The event for a change of a container's requests or limits, which the API server has told. `id` is containerd's.
+fn resize(id: &str, time_nano: i64) -> EngineEvent {
+    EngineEvent {
+        kind: EventKind::Container.to_string(),
+        action: node::RESIZE.to_owned(),
+        actor: EngineActor {
+            id: name(KUBERNETES, id),
+            attributes: None,
+        },
+        scope: "local".to_owned(),
+        time_nano,
+        ..EngineEvent::default()
+    }
+}
+
+impl ReadState for SharedNode {
+    async fn read(&self, client: &Client, _: &BTreeSet<String>) -> Result<State, ContainerdError> {
+        wait_while(FIRST_LIST_TIMEOUT, || self.lock().is_connecting()).await;
+        let containers = runtime::all(client).await?;
+        Ok(self.lock().state(containers))
+    }
+}
+
+async fn wait_while(timeout: Duration, condition: impl Fn() -> bool) {
+    let deadline = Instant::now() + timeout;
+    while condition() && Instant::now() < deadline {
+        sleep(POLL).await;
+    }
+}
+
+/// The task that turns containerd's events into the ledger's.
+struct Translator {
+    socket: PathBuf,
+    client: Option<Client>,
+    node: SharedNode,
+    intake: Arc<Intake>,
+    stats: SharedStats,
+}
+
+impl Translator {
+    /// Passes everything on in order, until nobody listens.
+    async fn run(mut self, mut outlet: Outlet, events: mpsc::Sender<Given>) {
+        wait_while(FIRST_LIST_TIMEOUT, || self.node.lock().is_connecting()).await;
+        loop {
+            let next = tokio::select! {
+                next = poll_fn(|context| outlet.poll_next(context)) => next,
+                () = events.closed() => None,
+            };
+            let given = match next {
+                Some((Given::Event(sourced), _)) if sourced.event.kind == EventKind::Container => self.translate(sourced).await,
+                Some((other, _)) => other,
+                None => return,
+            };
+            if events.send(given).await.is_err() {
+                return;
+            }
+        }
+    }
+
+    async fn translate(&mut self, mut sourced: Sourced) -> Given {
+        let id = split(&sourced.event.actor_id).map_or("", |(_, id)| id).to_owned();
+        if self.node.lock().needs_status(&id, &sourced.event.action) {
+            let is_start = sourced.event.action == "start";
+            match self.learn(&id, is_start).await {
+                Err(why) if is_start => self.say_gap(&sourced.event, &why),
+                _ => {}
+            }
+        }
+        let verdict = self.node.lock().translate(&id, &mut sourced);
+        match verdict {
+            Verdict::Record => return sourced.into(),
+            Verdict::Probe => self.stats.change(|stats| stats.probes += 1),
+            Verdict::LeaveOut => {}
+        }
+        Given::LeftOut(LeftOut::of(sourced.print))
+    }
+
+    /// Tells the node what a container of containerd is, unless it is a sandbox. The error says why that is not known.
+    async fn learn(&mut self, id: &str, is_start: bool) -> Result<(), String> {
+        let failed = |error: ContainerdError| error.to_string();
+        let client = match self.client.take() {
+            Some(client) => client,
+            None => Client::connect(&self.socket).await.map_err(failed)?,
+        };
+        let found = runtime::one(&client, id, is_start).await.map_err(failed)?;
+        self.client = Some(client.clone());
+        let Some(container) = found else {
+            let is_known = self.node.lock().knows(id) || client.container(KUBERNETES, id).await.map_err(failed)?.is_some();
+            return is_known.then_some(()).ok_or_else(|| "it is gone".to_owned());
+        };
+        if !self.node.lock().knows(id) {
+            wait_while(POD_TIMEOUT, || self.node.lock().awaits_pod(&container.owner)).await;
+        }
+        self.node.lock().learn(container);
+        Ok(())
+    }
+
+    /// Records that a run may be missing. A comparison finds it if Kubernetes still knows it.
+    fn say_gap(&self, start: &Event, why: &str) {
+        tracing::warn!(container = %start.actor_id, %why, "containerd does not tell a container's pod");
+        let reason = "a container has started whose pod could not be read";
+        self.intake.say(gap::unproven(self.intake.collector(), reason, (start.time_nano, now_nano())));
+    }
+}

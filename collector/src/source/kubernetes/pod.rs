@@ -1,0 +1,234 @@
+//! What the collector keeps of a pod. Only the declared fields are parsed, so it never holds an environment or a command line.
+
+use super::runtime::exit;
+use crate::labels::Labels;
+use crate::reconcile::Attempt;
+use crate::source::engine_event::of_labels;
+use e2l_ledger::event::Resources;
+use e2l_ledger::event::labels::is_always_recorded;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::core::Object;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Nanoseconds of a second, and billionths of a CPU.
+const BILLION: i64 = 1_000_000_000;
+/// The annotation with the UID under which the kubelet runs a static pod.
+const MIRROR: &str = "kubernetes.io/config.mirror";
+
+/// A pod as the API server sends it.
+pub type PodObject = Object<PodSpec, PodStatus>;
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct PodSpec {
+    containers: Vec<ContainerSpec>,
+    init_containers: Vec<ContainerSpec>,
+    ephemeral_containers: Vec<ContainerSpec>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct ContainerSpec {
+    name: String,
+    image: String,
+    resources: Requirements,
+    liveness_probe: Probe,
+    readiness_probe: Probe,
+    startup_probe: Probe,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Probe {
+    exec: Option<Exec>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Exec {}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Requirements {
+    limits: BTreeMap<String, String>,
+    requests: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct PodStatus {
+    container_statuses: Vec<ContainerStatus>,
+    init_container_statuses: Vec<ContainerStatus>,
+    ephemeral_container_statuses: Vec<ContainerStatus>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct ContainerStatus {
+    name: String,
+    #[serde(rename = "containerID")]
+    container_id: String,
+    restart_count: u32,
+    state: ContainerState,
+    last_state: ContainerState,
+    resources: Option<Requirements>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct ContainerState {
+    running: Option<Times>,
+    terminated: Option<Times>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Times {
+    started_at: Option<Time>,
+    finished_at: Option<Time>,
+    exit_code: i64,
+    reason: String,
+}
+
+/// A pod of this node.
+#[derive(Debug)]
+pub struct Pod {
+    pub namespace: String,
+    pub name: String,
+    /// The UID under which the kubelet runs it.
+    pub uid: String,
+    /// Nanoseconds since the Unix epoch, rounded down to a second.
+    pub created_nano: i64,
+    pub is_being_deleted: bool,
+    /// `KIND/NAME`.
+    pub workload: String,
+    /// Its labels, without those that could say where a container belongs.
+    pub labels: Labels,
+    /// By name, with init containers, sidecars and ephemeral containers.
+    pub containers: BTreeMap<String, Container>,
+}
+
+/// What the API server says of one container of a pod.
+#[derive(Debug)]
+pub struct Container {
+    pub image: String,
+    /// The requests and limits that are in effect.
+    pub resources: Resources,
+    pub has_exec_probe: bool,
+    /// containerd's id of its newest run.
+    pub runtime_id: Option<String>,
+    /// Its last ended runs, at most two.
+    pub ended: Vec<Attempt>,
+}
+
+impl Pod {
+    /// `workload` is its controller, as `KIND/NAME`.
+    pub fn of(object: PodObject, workload: String) -> Self {
+        let (meta, spec, status) = (object.metadata, object.spec, object.status.unwrap_or_default());
+        let statuses = [status.container_statuses, status.init_container_statuses, status.ephemeral_container_statuses].concat();
+        let specs = [spec.containers, spec.init_containers, spec.ephemeral_containers].concat();
+        let containers = specs.into_iter().map(|spec| {
+            let status = statuses.iter().find(|status| status.name == spec.name);
+            (spec.name.clone(), Container::of(spec, status))
+        });
+        let mut labels = meta.labels.unwrap_or_default();
+        let forged = labels.extract_if(.., |key, _| is_always_recorded(key)).count();
+        let mirror = meta.annotations.unwrap_or_default().remove(MIRROR);
+        Self {
+            namespace: meta.namespace.unwrap_or_default(),
+            name: meta.name.unwrap_or_default(),
+            uid: mirror.or(meta.uid).unwrap_or_default(),
+            created_nano: nano(meta.creation_timestamp.as_ref()).unwrap_or(0),
+            is_being_deleted: meta.deletion_timestamp.is_some(),
+            workload,
+            labels: of_labels(labels, forged as u64),
+            containers: containers.collect(),
+        }
+    }
+}
+
+impl Container {
+    fn of(spec: ContainerSpec, status: Option<&ContainerStatus>) -> Self {
+        // The specification may ask for a resize that the node has not granted.
+        let Requirements { limits, requests } = status.and_then(|status| status.resources.as_ref()).unwrap_or(&spec.resources);
+        let amount = |of: &BTreeMap<String, String>, key: &str, scale| quantity(of.get(key)?, scale).filter(|amount| *amount > 0);
+        let probes = [spec.liveness_probe, spec.readiness_probe, spec.startup_probe];
+        Self {
+            resources: Resources {
+                nano_cpus: amount(limits, "cpu", BILLION),
+                memory: amount(limits, "memory", 1),
+                requested_nano_cpus: amount(requests, "cpu", BILLION),
+                requested_memory: amount(requests, "memory", 1),
+                ..Resources::default()
+            },
+            image: spec.image,
+            has_exec_probe: probes.iter().any(|probe| probe.exec.is_some()),
+            runtime_id: status.and_then(|status| Some(status.container_id.split_once("://")?.1.to_owned())),
+            ended: status.map(ContainerStatus::ended).unwrap_or_default(),
+        }
+    }
+}
+
+impl ContainerStatus {
+    fn ended(&self) -> Vec<Attempt> {
+        // While a container waits for its restart, the count is still that of its last run.
+        let is_waiting = self.state.running.is_none() && self.state.terminated.is_none();
+        let last_count = self.restart_count.checked_sub(u32::from(!is_waiting));
+        let states = [(last_count, &self.last_state), (Some(self.restart_count), &self.state)];
+        let end_of_second = |time: &Option<Time>| Some(nano(time.as_ref())?.saturating_add(BILLION));
+        let each = states.into_iter().filter_map(|(count, state)| {
+            let times = state.terminated.as_ref()?;
+            Some(Attempt {
+                restart_count: count?,
+                started_nano: end_of_second(&times.started_at)?,
+                exit: Some(exit(end_of_second(&times.finished_at)?, times.exit_code, &times.reason)),
+                is_exact: false,
+            })
+        });
+        each.collect()
+    }
+}
+
+/// Nanoseconds since the Unix epoch. A container that failed to start has the epoch itself as its start, which gives `None`.
+fn nano(time: Option<&Time>) -> Option<i64> {
+    time?.0.as_second().checked_mul(BILLION).filter(|nano| *nano > 0)
+}
+
+/// A Kubernetes quantity such as `250m`, `1.5Gi` or `1e3`, times `scale`, rounded up. `None` if it is malformed or too large.
+///
+/// Source: <https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/>
+fn quantity(text: &str, scale: i64) -> Option<i64> {
+    let (number, suffix) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let position = |suffixes: &[&str]| suffixes.iter().position(|known| *known == suffix).map(|at| at as u32);
+    let (twos, tens) = match (
+        position(&["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"]),
+        position(&["n", "u", "m", "", "k", "M", "G", "T", "P", "E"]),
+    ) {
+        (Some(power), _) => (10 * power, 0),
+        (_, Some(power)) => (0, 3 * power.cast_signed() - 9),
+        _ => (0, suffix.strip_prefix(['e', 'E'])?.parse().ok()?),
+    };
+    let tens = tens.checked_sub(i32::try_from(fraction.len()).ok()?)?;
+    let digits: u128 = format!("{whole}{fraction}").parse().ok()?;
+    let amount = digits.checked_mul(u128::from(scale.unsigned_abs()) << twos)?;
+    let power = 10_u128.checked_pow(tens.unsigned_abs())?;
+    let amount = if tens < 0 { amount.div_ceil(power) } else { amount.checked_mul(power)? };
+    amount.try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quantities_have_every_notation() {
+        let cpus = ["250m", "2", "0.5", "1500u", "1n"].map(|text| quantity(text, BILLION).unwrap());
+        assert_eq!(cpus, [250_000_000, 2 * BILLION, 500_000_000, 1_500_000, 1]);
+        let bytes = ["32Mi", "1.5Gi", "129M", "129e6", "1E", "1500m"].map(|text| quantity(text, 1).unwrap());
+        assert_eq!(bytes, [32 << 20, 3 << 29, 129_000_000, 129_000_000, BILLION * BILLION, 2]);
+        for text in ["", "Mi", "-1", "1x", "9Ei", "1e99"] {
+            assert_eq!(quantity(text, 1), None, "{text}");
+        }
+    }
+}
