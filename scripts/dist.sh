@@ -46,7 +46,7 @@ mkdir -p "$out"
 env -u E2L_CHAINCODE "$bin/e2l" network init "$work/trial" --actors a >/dev/null 2>&1
 python3 scripts/components.py "$work/trial/actors/a/peer" "$out"
 "$bin/e2l" verify-page >"$out/verify.html"
-cp -r deploy/{compose,swarm,prometheus} "$out/"
+cp -r deploy/{compose,swarm,helm,prometheus} "$out/"
 rm "$out"/*/README.md
 mkdir -p "$tree/share/e2l"
 cp -r "$out"/{contracts,prometheus,sbom.cdx.json,verify.html} LICENSE CHANGELOG.md "$tree/share/e2l/"

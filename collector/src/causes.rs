@@ -1,12 +1,17 @@
-//! What is wrong, from what was tried down to what the system said: clients of HTTP and gRPC say the first only.
+//! Reads an error's chain of sources. HTTP and gRPC clients print only its first link.
 
 use std::error;
 use std::io;
 
-/// An error with its causes.
+/// Formats an error with those of its sources that its own text lacks.
 pub(crate) fn whole(error: &dyn error::Error) -> String {
     let causes = std::iter::successors(error.source(), |cause| cause.source());
-    causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
+    causes
+        .map(ToString::to_string)
+        .fold(error.to_string(), |text, cause| match text.contains(&cause) {
+            true => text,
+            false => format!("{text}: {cause}"),
+        })
 }
 
 /// What the system said that is the cause of an error, if it was the system.

@@ -16,8 +16,8 @@ use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name
 use crate::renewal::{Reason, Renewal};
 use crate::saved_changes::SavedChanges;
 use crate::source::{
-    Alive, ContainerdSource, DockerSource, EngineOptions, Given, KubernetesSource, ReplaySource, Resume, SampleSource, Source,
-    SourceError, SourceSpec, SyntheticSource,
+    Alive, ContainerdSource, DockerSource, EngineOptions, Given, KubernetesSource, ReplaySource, Resume,
+    SampleSource, Source, SourceError, SourceSpec, SyntheticSource,
 };
 use crate::spool::{BatchLimits, Directory, Opening, Owner, Spool, Verdict};
 use crate::stats::SharedStats;

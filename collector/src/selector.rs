@@ -102,7 +102,8 @@ mod tests {
         assert!(selects("com.docker.compose.project", "shop") && selects("customer", "acme"));
         assert!(!selects("com.docker.compose.project", "shop2") && !selects("name", "shop"));
         assert!(selector.namespaces().is_empty(), "a label can be in any");
-        let selector = Selector::try_from(vec!["namespace=a".to_owned(), "workload=b/web".to_owned()]).unwrap();
+        let selector =
+            Selector::try_from(vec!["namespace=a".to_owned(), "workload=b/web".to_owned()]).unwrap();
         assert_eq!(Vec::from_iter(selector.namespaces()), ["a", "b"]);
         for text in ["container=web", "service=db"] {
             assert!(

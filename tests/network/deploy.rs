@@ -1,7 +1,8 @@
-//! The artefacts, and the three ways from them to the first event. Each test executes the screen in its way's README.
+//! The artefacts, and the ways from them to the first event. Each test executes the screen in its way's README.
 
 mod artefacts;
 mod compose;
+mod helm;
 mod swarm;
 mod systemd;
 

@@ -14,13 +14,17 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 /// Environment variables that a daemon may see: none of them is a secret.
-const PASSED_ON: [&str; 8] = [
+const PASSED_ON: [&str; 12] = [
     "PATH",
     "HOME",
     "TZ",
     "RUST_LOG",
     "RUST_BACKTRACE",
     "DOCKER_HOST",
+    "CONTAINER_HOST",
+    "CONTAINERD_ADDRESS",
+    "KUBECONFIG",
+    "NODE_NAME",
     "XDG_RUNTIME_DIR",
     "TMPDIR",
 ];

@@ -2,7 +2,7 @@
 
 use crate::output::{Cell, Column, Style, Table, Terminal, clock, short_id, short_stamp, span, stamp};
 use e2l_ledger::ValidationCode;
-use e2l_ledger::attributes::{MISSING, RESTART_COUNT, OOM, PROBES, THROTTLED};
+use e2l_ledger::attributes::{MISSING, OOM, PROBES, RESTART_COUNT, THROTTLED};
 use e2l_reader::{EventRecord, Host, Share};
 use std::time::Duration;
 

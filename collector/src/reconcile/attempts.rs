@@ -11,7 +11,12 @@ use e2l_ledger::attributes::RESTART_COUNT;
 use e2l_ledger::event::{Event, Facts};
 
 /// The events to record, in order. `entry` is `None` for a container of which nothing was recorded.
-pub fn missed(entry: Option<&Container>, seen: &Inspected, attempts: &[Attempt], context: &Context) -> Vec<Event> {
+pub fn missed(
+    entry: Option<&Container>,
+    seen: &Inspected,
+    attempts: &[Attempt],
+    context: &Context,
+) -> Vec<Event> {
     let mut missed = Missed {
         seen,
         now_nano: context.now_nano,
@@ -40,7 +45,8 @@ struct Missed<'a> {
 impl Missed<'_> {
     /// Records the creation, and returns the runs that had not ended when the spool was begun.
     fn without_record(&mut self, attempts: &[Attempt], opened_nano: i64) -> Vec<Attempt> {
-        let ended_before = |attempt: &Attempt| attempt.exit.is_some_and(|exit| exit.finished_nano < opened_nano);
+        let ended_before =
+            |attempt: &Attempt| attempt.exit.is_some_and(|exit| exit.finished_nano < opened_nano);
         let (old, new): (Vec<Attempt>, _) = attempts.iter().copied().partition(ended_before);
         self.next_count = old.last().map_or(0, |last| last.restart_count.saturating_add(1));
         if !new.is_empty() && self.seen.created_nano >= opened_nano {
@@ -53,14 +59,31 @@ impl Missed<'_> {
     fn after_record(&mut self, entry: &Container, attempts: &[Attempt]) -> Vec<Attempt> {
         let count: Option<u32> = entry.run.as_ref().and_then(|run| run.parse().ok());
         let is_recorded = |attempt: &&Attempt| Some(attempt.restart_count) == count;
-        let is_later = |attempt: &&Attempt| entry.started.is_none_or(|started| started.nano < attempt.started_nano);
-        let later = Vec::from_iter(attempts.iter().filter(|one| !is_recorded(one)).filter(is_later).copied());
-        (self.next_count, self.known_until) = (count.map_or(0, |count| count.saturating_add(1)), entry.last_nano);
+        let is_later = |attempt: &&Attempt| {
+            entry
+                .started
+                .is_none_or(|started| started.nano < attempt.started_nano)
+        };
+        let later = Vec::from_iter(
+            attempts
+                .iter()
+                .filter(|one| !is_recorded(one))
+                .filter(is_later)
+                .copied(),
+        );
+        (self.next_count, self.known_until) =
+            (count.map_or(0, |count| count.saturating_add(1)), entry.last_nano);
         if !entry.phase.is_alive() {
             return later;
         }
         match (attempts.iter().find(is_recorded), later.first()) {
-            (Some(same), _) => self.end(same, entry.started.filter(|started| started.exact).map(|started| started.nano)),
+            (Some(same), _) => self.end(
+                same,
+                entry
+                    .started
+                    .filter(|started| started.exact)
+                    .map(|started| started.nano),
+            ),
             (None, Some(next)) => self.gap(END_NOT_READ, next.started_nano),
             (None, None) => {
                 self.gap(END_NOT_READ, self.now_nano);
@@ -116,14 +139,17 @@ impl Missed<'_> {
 
     fn put(&mut self, what: (&str, i64), restart_count: u32, facts: Facts) {
         let mut event = wording::of_container(self.seen, what, facts, self.now_nano);
-        event.attributes.insert(RESTART_COUNT.to_owned(), restart_count.to_string());
+        event
+            .attributes
+            .insert(RESTART_COUNT.to_owned(), restart_count.to_string());
         self.events.push(event);
     }
 
     /// Records that nothing is known up to a moment.
     fn gap(&mut self, reason: &str, until: i64) {
         if self.known_until < until {
-            self.events.push(gap::unproven(&self.seen.id, reason, (self.known_until, until)));
+            self.events
+                .push(gap::unproven(&self.seen.id, reason, (self.known_until, until)));
             self.known_until = until;
         }
     }

@@ -532,7 +532,11 @@ impl Container {
             "start" => {
                 self.phase = Phase::Runs;
                 self.started = Some(moment(facts.started_nano));
-                self.run = event.attributes.get(RUN).or(event.attributes.get(RESTART_COUNT)).cloned();
+                self.run = event
+                    .attributes
+                    .get(RUN)
+                    .or(event.attributes.get(RESTART_COUNT))
+                    .cloned();
             }
             // The end of a run, told after another has begun, is not that one's.
             "die"

@@ -35,6 +35,8 @@ fn is_same_run(entry: &Container, seen: &Inspected) -> bool {
             started.is_some_and(|(recorded, now)| recorded.is(now))
         }
         RunMark::Process(run) => entry.run == *run,
-        RunMark::Attempts(runs) => runs.last().is_some_and(|last| entry.run == Some(last.restart_count.to_string())),
+        RunMark::Attempts(runs) => runs
+            .last()
+            .is_some_and(|last| entry.run == Some(last.restart_count.to_string())),
     }
 }

@@ -58,8 +58,11 @@ impl RunPart {
 
     /// Its limits and requests for people, one text for each: `0.5 CPU, 256 MiB`.
     pub fn limits_in_words(&self) -> impl Iterator<Item = (i64, String)> {
-        let words = |share: Option<Share>| share.map_or_else(|| "not known".to_owned(), |share| share.to_string());
-        self.limits.iter().map(move |(since, share)| (*since, words(*share)))
+        let words =
+            |share: Option<Share>| share.map_or_else(|| "not known".to_owned(), |share| share.to_string());
+        self.limits
+            .iter()
+            .map(move |(since, share)| (*since, words(*share)))
     }
 }
 

@@ -219,7 +219,11 @@ impl Statement {
         }
         for line in self.lines.iter().filter(|line| line.changed_limits > 0) {
             let (number, plural) = (line.number, if line.changed_limits == 1 { "" } else { "s" });
-            let amount = if line.basis.is_limits() { "limit" } else { "request" };
+            let amount = if line.basis.is_limits() {
+                "limit"
+            } else {
+                "request"
+            };
             warnings.push(format!(
                 "Line {number}: the {amount} of {} container{plural} has changed. The line's runs show how.",
                 line.changed_limits

@@ -126,7 +126,10 @@ impl<'a> Placement<'a> {
         let Some(name) = label(SWARM_SERVICE) else {
             let pod = label(POD);
             let (project, service) = match pod {
-                Some(_) => (label(NAMESPACE), label(WORKLOAD).and_then(|text| Some(text.split_once('/')?.1))),
+                Some(_) => (
+                    label(NAMESPACE),
+                    label(WORKLOAD).and_then(|text| Some(text.split_once('/')?.1)),
+                ),
                 None => (label(COMPOSE_PROJECT), label(COMPOSE_SERVICE)),
             };
             return Self {

@@ -140,10 +140,22 @@ pub fn measured_fields(used: &Measured) -> Map<String, Value> {
         ("cpu_seconds_most", decimal(used.cpu.most, 18).into()),
         ("memory_byte_seconds", seconds(used.memory.least)),
         ("memory_byte_seconds_most", seconds(used.memory.most)),
-        ("requested_cpu_seconds", decimal(used.requested_cpu.least, 18).into()),
-        ("requested_cpu_seconds_most", decimal(used.requested_cpu.most, 18).into()),
-        ("requested_memory_byte_seconds", seconds(used.requested_memory.least)),
-        ("requested_memory_byte_seconds_most", seconds(used.requested_memory.most)),
+        (
+            "requested_cpu_seconds",
+            decimal(used.requested_cpu.least, 18).into(),
+        ),
+        (
+            "requested_cpu_seconds_most",
+            decimal(used.requested_cpu.most, 18).into(),
+        ),
+        (
+            "requested_memory_byte_seconds",
+            seconds(used.requested_memory.least),
+        ),
+        (
+            "requested_memory_byte_seconds_most",
+            seconds(used.requested_memory.most),
+        ),
         ("seconds_without_cpu_limit", seconds(used.without_cpu_limit)),
         ("seconds_without_memory_limit", seconds(used.without_memory_limit)),
         ("starts", used.starts.into()),

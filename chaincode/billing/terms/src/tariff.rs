@@ -336,9 +336,14 @@ impl Rate {
         if self.per == Unit::Month && (self.of.is_some() || self.free.is_some() || !self.tiers.is_empty()) {
             return Err(of_line("a monthly fee has no `of`, `free` or `tiers`"));
         }
-        let has_basis = !matches!(self.per, Unit::Second | Unit::Hour | Unit::Start | Unit::Container | Unit::Month);
+        let has_basis = !matches!(
+            self.per,
+            Unit::Second | Unit::Hour | Unit::Start | Unit::Container | Unit::Month
+        );
         if self.basis == Basis::Requests && !has_basis {
-            return Err(of_line("`basis` needs a `per` of CPUs or memory, such as cpu-hour"));
+            return Err(of_line(
+                "`basis` needs a `per` of CPUs or memory, such as cpu-hour",
+            ));
         }
         let tiers = self
             .tiers

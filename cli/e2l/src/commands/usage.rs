@@ -133,7 +133,11 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
     let notes = notes(&gathered, args, period);
     // Both keys have the same values there.
     let is_default = args.by.is_none() && args.of.is_none();
-    let by = if is_default && gathered.is_kubernetes() { &Key::Workload } else { by };
+    let by = if is_default && gathered.is_kubernetes() {
+        &Key::Workload
+    } else {
+        by
+    };
     if args.events {
         show::events(&reader, &gathered, period).await?;
     } else if args.runs {

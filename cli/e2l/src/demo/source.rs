@@ -109,10 +109,16 @@ fn named(source: &DemoSource) -> CliResult<ChosenSource> {
         DemoSource::Other(engine, socket) => {
             let mut argument = engine.clone();
             if let Some(path) = socket {
-                let path = path.canonicalize().map_err(|error| CliError::file("open the socket", path, &error))?;
+                let path = path
+                    .canonicalize()
+                    .map_err(|error| CliError::file("open the socket", path, &error))?;
                 argument += &format!(":{}", path.display());
             }
-            Ok(ChosenSource::new(&argument, format!("the containers of {argument}"), false))
+            Ok(ChosenSource::new(
+                &argument,
+                format!("the containers of {argument}"),
+                false,
+            ))
         }
         DemoSource::Replay(path) => {
             // The collector runs elsewhere: it needs the whole path.

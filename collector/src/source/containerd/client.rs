@@ -194,8 +194,11 @@ impl Client {
     /// # Errors
     /// It does not answer, or does not serve Kubernetes.
     pub async fn cri_containers(&self) -> Result<Vec<String>, ContainerdError> {
-        let mut client = RuntimeServiceClient::new(self.channel.clone()).max_decoding_message_size(MAX_MESSAGE);
-        let asked = client.list_containers(within(cri::ListContainersRequest {})).await;
+        let mut client =
+            RuntimeServiceClient::new(self.channel.clone()).max_decoding_message_size(MAX_MESSAGE);
+        let asked = client
+            .list_containers(within(cri::ListContainersRequest {}))
+            .await;
         let answer = asked.map_err(refused("Kubernetes's containers"))?.into_inner();
         Ok(answer.containers.into_iter().map(|one| one.id).collect())
     }
@@ -207,7 +210,10 @@ impl Client {
     pub async fn cri_status(&self, id: &str) -> Result<Option<ContainerStatus>, ContainerdError> {
         let container_id = id.to_owned();
         let request = within(ContainerStatusRequest { container_id });
-        match RuntimeServiceClient::new(self.channel.clone()).container_status(request).await {
+        match RuntimeServiceClient::new(self.channel.clone())
+            .container_status(request)
+            .await
+        {
             Ok(answer) => Ok(answer.into_inner().status),
             Err(status) if is_gone(&status) => Ok(None),
             Err(status) => Err(refused("container status")(status)),

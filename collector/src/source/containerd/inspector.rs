@@ -51,7 +51,11 @@ pub struct Inspector<S> {
 
 impl<S: ReadState> Inspector<S> {
     /// Asks at the beginning of each subscription, after each period, and again for the ids that are sent to `again`.
-    pub async fn run(mut self, again: mpsc::UnboundedSender<Vec<String>>, mut wanted: mpsc::UnboundedReceiver<Vec<String>>) {
+    pub async fn run(
+        mut self,
+        again: mpsc::UnboundedSender<Vec<String>>,
+        mut wanted: mpsc::UnboundedReceiver<Vec<String>>,
+    ) {
         let mut names = Names::new();
         let mut failures = Failures::default();
         while self.connected().await {
@@ -118,7 +122,11 @@ impl<S: ReadState> Inspector<S> {
         let epoch = *self.epoch.borrow();
         let (asked_at, asked_nano) = (self.intake.number(), now_nano());
         let client = Client::connect(&self.socket).await?;
-        let State { seen, unlisted, is_partial } = self.state.read(&client, names).await?;
+        let State {
+            seen,
+            unlisted,
+            is_partial,
+        } = self.state.read(&client, names).await?;
         match &unlisted {
             Some(namespace) => self.unknown.is_missing(
                 Part::Container,

@@ -90,7 +90,12 @@ impl ContainerdSource {
     }
 
     /// Starts the tasks that read the events and the state. `node` is the name of the Kubernetes node, if containerd is read as one.
-    pub(super) fn subscribe(&self, resume: &Resume, node: Option<String>, state: impl ReadState) -> Subscription {
+    pub(super) fn subscribe(
+        &self,
+        resume: &Resume,
+        node: Option<String>,
+        state: impl ReadState,
+    ) -> Subscription {
         let (intake, outlet) = Intake::new(resume, self.options.memory_max_bytes);
         let (epoch, epochs) = watch::channel(0);
         let roster = Arc::new(Mutex::new(Roster::new(&resume.alive)));
@@ -178,7 +183,9 @@ impl Source for ContainerdSource {
         events: mpsc::Sender<Given>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
-            let Subscription { mut tasks, outlet, .. } = self.subscribe(&resume, None, self.selection.clone());
+            let Subscription {
+                mut tasks, outlet, ..
+            } = self.subscribe(&resume, None, self.selection.clone());
             let (described, to_clean) = mpsc::channel(QUEUE);
             tasks.spawn(
                 ImageLabels::new(ContainerdImages(self.socket.clone()), self.stats).run(to_clean, events),

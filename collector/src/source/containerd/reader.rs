@@ -113,7 +113,10 @@ impl Reader {
         let mut host = own_host();
         host.name = self.node.clone().or(host.name);
         let identity = EngineIdentity {
-            name: self.node.as_ref().map_or("containerd", |_| EngineReport::KUBERNETES),
+            name: self
+                .node
+                .as_ref()
+                .map_or("containerd", |_| EngineReport::KUBERNETES),
             version: client.version().await?,
             api: API.to_owned(),
             host,

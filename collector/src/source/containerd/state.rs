@@ -38,7 +38,11 @@ pub trait ReadState: Send + Sync + 'static {
     ///
     /// # Errors
     /// containerd does not answer.
-    fn read(&self, client: &Client, wanted: &BTreeSet<String>) -> impl Future<Output = Result<State, ContainerdError>> + Send;
+    fn read(
+        &self,
+        client: &Client,
+        wanted: &BTreeSet<String>,
+    ) -> impl Future<Output = Result<State, ContainerdError>> + Send;
 }
 
 impl ReadState for ContainerdOptions {

@@ -5,7 +5,9 @@ use crate::backoff::Backoff;
 use crate::causes::whole;
 use futures::TryStreamExt;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams, ObjectMeta, WatchEvent, WatchParams};
+use kube::api::{
+    ApiResource, DynamicObject, GroupVersionKind, ListParams, ObjectMeta, WatchEvent, WatchParams,
+};
 use kube::{Api, Client, Config};
 use std::collections::HashMap;
 use std::time::Duration;
@@ -78,22 +80,32 @@ impl PodWatch {
     }
 
     /// Returns when the server has forgotten the version that it watches from.
-    async fn list_and_watch(&mut self, report: &mut impl FnMut(Change), pauses: &mut Backoff) -> kube::Result<()> {
+    async fn list_and_watch(
+        &mut self,
+        report: &mut impl FnMut(Change),
+        pauses: &mut Backoff,
+    ) -> kube::Result<()> {
         let client = connect().await?;
         let pods = self.pods(client.clone());
-        let list = pods.list(&ListParams::default().fields(&self.field_selector)).await?;
+        let list = pods
+            .list(&ListParams::default().fields(&self.field_selector))
+            .await?;
         let (mut version, mut listed) = (list.metadata.resource_version.unwrap_or_default(), Vec::new());
         for pod in list.items {
             let workload = self.workload(&client, &pod.metadata).await?;
             listed.push((pod, workload));
         }
         report(Change::Listed(listed));
-        let params = WatchParams::default().fields(&self.field_selector).timeout(WATCH_SECONDS);
+        let params = WatchParams::default()
+            .fields(&self.field_selector)
+            .timeout(WATCH_SECONDS);
         loop {
             let mut events = std::pin::pin!(pods.watch(&params, &version).await?);
             while let Some(event) = events.try_next().await? {
                 let newer = match &event {
-                    WatchEvent::Added(pod) | WatchEvent::Modified(pod) | WatchEvent::Deleted(pod) => pod.metadata.resource_version.clone(),
+                    WatchEvent::Added(pod) | WatchEvent::Modified(pod) | WatchEvent::Deleted(pod) => {
+                        pod.metadata.resource_version.clone()
+                    }
                     WatchEvent::Bookmark(bookmark) => Some(bookmark.metadata.resource_version.clone()),
                     WatchEvent::Error(_) => None,
                 };
@@ -145,7 +157,12 @@ impl PodWatch {
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, "v1", &owner.kind));
         let owners = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, &resource);
         let found = owners.get_metadata_opt(&owner.name).await?;
-        let workload = text(found.as_ref().and_then(|found| controller(&found.metadata)).unwrap_or(owner));
+        let workload = text(
+            found
+                .as_ref()
+                .and_then(|found| controller(&found.metadata))
+                .unwrap_or(owner),
+        );
         if self.workloads.len() >= MOST_CACHED {
             self.workloads.clear();
         }
@@ -161,7 +178,10 @@ async fn connect() -> kube::Result<Client> {
 }
 
 fn controller(meta: &ObjectMeta) -> Option<&OwnerReference> {
-    meta.owner_references.iter().flatten().find(|owner| owner.controller == Some(true))
+    meta.owner_references
+        .iter()
+        .flatten()
+        .find(|owner| owner.controller == Some(true))
 }
 
 /// Whether a text has only the characters and length of a DNS subdomain.

@@ -17,8 +17,8 @@ mod runtime;
 mod tests;
 
 use super::containerd::{
-    Client, ContainerdError, ContainerdOptions, ContainerdSource, KUBERNETES, ReadState, State, Subscription, name,
-    own_host, split,
+    Client, ContainerdError, ContainerdOptions, ContainerdSource, KUBERNETES, ReadState, State, Subscription,
+    name, own_host, split,
 };
 use super::engine_event::EngineActor;
 use super::intake::{Intake, Origin, Outlet};
@@ -45,7 +45,8 @@ const POD_TIMEOUT: Duration = Duration::from_secs(2);
 /// Between two checks while waiting.
 const POLL: Duration = Duration::from_millis(10);
 /// The trouble while pods are not watched.
-const API_AWAY: &str = "the Kubernetes API server is not read, so new containers lack requests, limits, workload and labels";
+const API_AWAY: &str =
+    "the Kubernetes API server is not read, so new containers lack requests, limits, workload and labels";
 
 type SharedNode = Arc<Mutex<Node>>;
 
@@ -61,7 +62,12 @@ pub struct KubernetesSource {
 impl KubernetesSource {
     /// The node that `NODE_NAME` names, else the one with this host's name. `socket` is as for [`ContainerdSource::new`]. Without
     /// `namespaces` all are read.
-    pub fn new(socket: Option<&Path>, namespaces: BTreeSet<String>, options: EngineOptions, stats: SharedStats) -> Self {
+    pub fn new(
+        socket: Option<&Path>,
+        namespaces: BTreeSet<String>,
+        options: EngineOptions,
+        stats: SharedStats,
+    ) -> Self {
         let node_name = std::env::var("NODE_NAME").ok().or(own_host().name);
         let node_name = node_name.unwrap_or_default().to_lowercase();
         let scopes = match namespaces.is_empty() {
@@ -89,13 +95,20 @@ impl Source for KubernetesSource {
     fn probe(&self) -> BoxFuture<'_, Result<Option<String>, SourceError>> {
         Box::pin(async {
             self.containerd.probe().await?;
-            let listed = async { Client::connect(self.containerd.socket()).await?.cri_containers().await };
+            let listed = async {
+                Client::connect(self.containerd.socket())
+                    .await?
+                    .cri_containers()
+                    .await
+            };
             listed.await.map_err(|error| {
                 SourceError::Kubernetes(format!("{error}; name the socket of the kubelet's containerd"))
             })?;
             for watch in &self.watches {
                 watch.probe().await.map_err(|why| {
-                    SourceError::Kubernetes(format!("{why}; check the service account's rights, or KUBECONFIG"))
+                    SourceError::Kubernetes(format!(
+                        "{why}; check the service account's rights, or KUBECONFIG"
+                    ))
                 })?;
             }
             Ok(Some(self.node_name.clone()))
@@ -110,14 +123,20 @@ impl Source for KubernetesSource {
         false
     }
 
-    fn run(self: Box<Self>, resume: Resume, events: mpsc::Sender<Given>) -> BoxFuture<'static, Result<(), SourceError>> {
+    fn run(
+        self: Box<Self>,
+        resume: Resume,
+        events: mpsc::Sender<Given>,
+    ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
             let Subscription {
                 mut tasks,
                 intake,
                 outlet,
                 inspect,
-            } = self.containerd.subscribe(&resume, Some(self.node_name), Arc::clone(&self.node));
+            } = self
+                .containerd
+                .subscribe(&resume, Some(self.node_name), Arc::clone(&self.node));
             for watch in self.watches {
                 let (node, intake, inspect) = (Arc::clone(&self.node), Arc::clone(&intake), inspect.clone());
                 let (scope, stats) = (watch.namespace.clone(), self.stats.clone());
@@ -195,7 +214,9 @@ impl Translator {
                 () = events.closed() => None,
             };
             let given = match next {
-                Some((Given::Event(sourced), _)) if sourced.event.kind == EventKind::Container => self.translate(sourced).await,
+                Some((Given::Event(sourced), _)) if sourced.event.kind == EventKind::Container => {
+                    self.translate(sourced).await
+                }
                 Some((other, _)) => other,
                 None => return,
             };
@@ -233,7 +254,8 @@ impl Translator {
         let found = runtime::one(&client, id, is_start).await.map_err(failed)?;
         self.client = Some(client.clone());
         let Some(container) = found else {
-            let is_known = self.node.lock().knows(id) || client.container(KUBERNETES, id).await.map_err(failed)?.is_some();
+            let is_known = self.node.lock().knows(id)
+                || client.container(KUBERNETES, id).await.map_err(failed)?.is_some();
             return is_known.then_some(()).ok_or_else(|| "it is gone".to_owned());
         };
         if !self.node.lock().knows(id) {
@@ -247,6 +269,10 @@ impl Translator {
     fn say_gap(&self, start: &Event, why: &str) {
         tracing::warn!(container = %start.actor_id, %why, "containerd does not tell a container's pod");
         let reason = "a container has started whose pod could not be read";
-        self.intake.say(gap::unproven(self.intake.collector(), reason, (start.time_nano, now_nano())));
+        self.intake.say(gap::unproven(
+            self.intake.collector(),
+            reason,
+            (start.time_nano, now_nano()),
+        ));
     }
 }

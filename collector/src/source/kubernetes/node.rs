@@ -92,12 +92,19 @@ impl Node {
         match change {
             // When the resizes in a list happened is not known. The comparison records them with a gap.
             Change::Listed(pods) => {
-                self.pods.retain(|(namespace, _), _| scope.as_ref().is_some_and(|listed| listed != namespace));
-                pods.into_iter().for_each(|(pod, workload)| drop(self.insert(Pod::of(pod, workload))));
+                self.pods
+                    .retain(|(namespace, _), _| scope.as_ref().is_some_and(|listed| listed != namespace));
+                pods.into_iter()
+                    .for_each(|(pod, workload)| drop(self.insert(Pod::of(pod, workload))));
                 self.watches.insert(scope.clone(), Watch::Current);
             }
             Change::Applied(pod, workload) => return self.insert(Pod::of(pod, workload)),
-            Change::Deleted(pod) => drop(pod.metadata.namespace.zip(pod.metadata.name).and_then(|key| self.pods.remove(&key))),
+            Change::Deleted(pod) => drop(
+                pod.metadata
+                    .namespace
+                    .zip(pod.metadata.name)
+                    .and_then(|key| self.pods.remove(&key)),
+            ),
             Change::Failed(why) => drop(self.watches.insert(scope.clone(), Watch::Failed(why))),
         }
         Vec::new()
@@ -106,15 +113,28 @@ impl Node {
     /// Returns containerd's ids of the pod's containers that had other resources before.
     fn insert(&mut self, pod: Pod) -> Vec<String> {
         let pod = Arc::new(pod);
-        for tracked in self.tracked.values_mut().filter(|tracked| is_in(&tracked.container.owner, &pod)) {
+        for tracked in self
+            .tracked
+            .values_mut()
+            .filter(|tracked| is_in(&tracked.container.owner, &pod))
+        {
             tracked.pod = Some(Arc::clone(&pod));
         }
-        let before = self.pods.insert((pod.namespace.clone(), pod.name.clone()), Arc::clone(&pod));
+        let before = self
+            .pods
+            .insert((pod.namespace.clone(), pod.name.clone()), Arc::clone(&pod));
         let Some(before) = before.filter(|before| before.uid == pod.uid) else {
             return Vec::new();
         };
-        let resized = pod.containers.iter().filter(|(name, now)| before.containers.get(*name).is_some_and(|was| was.resources != now.resources));
-        resized.filter_map(|(_, container)| container.runtime_id.clone()).collect()
+        let resized = pod.containers.iter().filter(|(name, now)| {
+            before
+                .containers
+                .get(*name)
+                .is_some_and(|was| was.resources != now.resources)
+        });
+        resized
+            .filter_map(|(_, container)| container.runtime_id.clone())
+            .collect()
     }
 
     /// Whether an id of containerd was [learned](Self::learn).
@@ -169,11 +189,14 @@ impl Node {
 
     /// The state of all pods' containers, given all that containerd has.
     pub fn state(&mut self, containers: Vec<RuntimeContainer>) -> State {
-        self.tracked.retain(|_, tracked| !std::mem::replace(&mut tracked.is_unlisted, true));
+        self.tracked
+            .retain(|_, tracked| !std::mem::replace(&mut tracked.is_unlisted, true));
         containers.into_iter().for_each(|container| self.learn(container));
         let mut all = BTreeMap::<PodContainer, Vec<&Tracked>>::new();
         for tracked in self.tracked.values().filter(|tracked| !tracked.is_unlisted) {
-            all.entry(tracked.container.owner.clone()).or_default().push(tracked);
+            all.entry(tracked.container.owner.clone())
+                .or_default()
+                .push(tracked);
         }
         for pod in self.pods.values().filter(|pod| !pod.is_being_deleted) {
             for name in pod.containers.keys() {
@@ -205,7 +228,9 @@ impl Node {
     }
 
     fn watch_of(&self, owner: &PodContainer) -> Option<&Watch> {
-        self.watches.get(&None).or_else(|| self.watches.get(&Some(owner.namespace.clone())))
+        self.watches
+            .get(&None)
+            .or_else(|| self.watches.get(&Some(owner.namespace.clone())))
     }
 
     fn pod_of(&self, owner: &PodContainer) -> Option<&Arc<Pod>> {
@@ -250,7 +275,8 @@ impl Tracked {
             }
             "die" if let Some(attempt) = container.attempt => Some(Facts {
                 started_nano: Some(attempt.started_nano),
-                oom_killed: (self.was_out_of_memory || attempt.exit.is_some_and(|exit| exit.oom_killed)).then_some(true),
+                oom_killed: (self.was_out_of_memory || attempt.exit.is_some_and(|exit| exit.oom_killed))
+                    .then_some(true),
                 ..event.facts.take().unwrap_or_default()
             }),
             "oom" => {
@@ -264,7 +290,8 @@ impl Tracked {
             }
             RESIZE => {
                 let applied = self.updated_nano.take();
-                let applied = applied.filter(|applied| event.time_nano.saturating_sub(*applied) <= RESIZE_SHOWN_WITHIN);
+                let applied =
+                    applied.filter(|applied| event.time_nano.saturating_sub(*applied) <= RESIZE_SHOWN_WITHIN);
                 event.time_nano = applied.unwrap_or(event.time_nano);
                 (event.action, event.time) = ("update".to_owned(), event.time_nano / 1_000_000_000);
                 Some(begun)
@@ -282,8 +309,14 @@ impl Tracked {
         };
         event.actor_id = container.owner.id();
         event.attributes.retain(|name, _| KEPT.contains(&name.as_str()));
-        event.attributes.extend(attributes(&container.owner, self.pod.as_deref(), &container.image));
-        event.attributes.insert(RESTART_COUNT.to_owned(), container.restart_count.to_string());
+        event.attributes.extend(attributes(
+            &container.owner,
+            self.pod.as_deref(),
+            &container.image,
+        ));
+        event
+            .attributes
+            .insert(RESTART_COUNT.to_owned(), container.restart_count.to_string());
         if let count @ 1.. = std::mem::take(&mut self.probes) {
             event.attributes.insert(PROBES.to_owned(), count.to_string());
         }
@@ -312,7 +345,9 @@ fn attributes(owner: &PodContainer, pod: Option<&Pod>, image: &str) -> Labels {
         (POD, &owner.pod),
         (POD_UID, &owner.pod_uid),
         (POD_CONTAINER, &owner.name),
-        pod.map_or((MISSING, "requests, limits, workload and labels"), |pod| (WORKLOAD, &pod.workload)),
+        pod.map_or((MISSING, "requests, limits, workload and labels"), |pod| {
+            (WORKLOAD, &pod.workload)
+        }),
     ]
     .map(|(name, value)| (name.to_owned(), value.to_owned()));
     let mut attributes = pod.map(|pod| pod.labels.clone()).unwrap_or_default();
@@ -327,8 +362,15 @@ fn inspected(owner: &PodContainer, runs: &[&RuntimeContainer], pod: Option<&Pod>
     }
     let spec = spec_of(owner, pod);
     let in_runtime = |attempt: &Attempt| runs.iter().any(|run| run.restart_count == attempt.restart_count);
-    let only_in_api = spec.into_iter().flat_map(|spec| &spec.ended).filter(|attempt| !in_runtime(attempt));
-    let mut attempts = Vec::from_iter(only_in_api.copied().chain(runs.iter().filter_map(|run| run.attempt)));
+    let only_in_api = spec
+        .into_iter()
+        .flat_map(|spec| &spec.ended)
+        .filter(|attempt| !in_runtime(attempt));
+    let mut attempts = Vec::from_iter(
+        only_in_api
+            .copied()
+            .chain(runs.iter().filter_map(|run| run.attempt)),
+    );
     attempts.sort_by_key(|attempt| attempt.started_nano);
     let labels = attributes(owner, pod, runs.last().map_or("", |run| &run.image));
     let created_nano = match (runs.first(), pod) {
@@ -345,7 +387,9 @@ fn inspected(owner: &PodContainer, runs: &[&RuntimeContainer], pod: Option<&Pod>
         labels,
         health_command: None,
         created_nano,
-        phase: last.map_or(Phase::Created, |last| last.exit.map_or(Phase::Runs, |_| Phase::Dead)),
+        phase: last.map_or(Phase::Created, |last| {
+            last.exit.map_or(Phase::Runs, |_| Phase::Dead)
+        }),
         mark: RunMark::Attempts(attempts),
         started_nano: last.map(|last| last.started_nano),
         finished_nano: last.and_then(|last| Some(last.exit?.finished_nano)),

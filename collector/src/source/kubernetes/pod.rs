@@ -125,7 +125,12 @@ impl Pod {
     /// `workload` is its controller, as `KIND/NAME`.
     pub fn of(object: PodObject, workload: String) -> Self {
         let (meta, spec, status) = (object.metadata, object.spec, object.status.unwrap_or_default());
-        let statuses = [status.container_statuses, status.init_container_statuses, status.ephemeral_container_statuses].concat();
+        let statuses = [
+            status.container_statuses,
+            status.init_container_statuses,
+            status.ephemeral_container_statuses,
+        ]
+        .concat();
         let specs = [spec.containers, spec.init_containers, spec.ephemeral_containers].concat();
         let containers = specs.into_iter().map(|spec| {
             let status = statuses.iter().find(|status| status.name == spec.name);
@@ -150,8 +155,12 @@ impl Pod {
 impl Container {
     fn of(spec: ContainerSpec, status: Option<&ContainerStatus>) -> Self {
         // The specification may ask for a resize that the node has not granted.
-        let Requirements { limits, requests } = status.and_then(|status| status.resources.as_ref()).unwrap_or(&spec.resources);
-        let amount = |of: &BTreeMap<String, String>, key: &str, scale| quantity(of.get(key)?, scale).filter(|amount| *amount > 0);
+        let Requirements { limits, requests } = status
+            .and_then(|status| status.resources.as_ref())
+            .unwrap_or(&spec.resources);
+        let amount = |of: &BTreeMap<String, String>, key: &str, scale| {
+            quantity(of.get(key)?, scale).filter(|amount| *amount > 0)
+        };
         let probes = [spec.liveness_probe, spec.readiness_probe, spec.startup_probe];
         Self {
             resources: Resources {
@@ -174,14 +183,21 @@ impl ContainerStatus {
         // While a container waits for its restart, the count is still that of its last run.
         let is_waiting = self.state.running.is_none() && self.state.terminated.is_none();
         let last_count = self.restart_count.checked_sub(u32::from(!is_waiting));
-        let states = [(last_count, &self.last_state), (Some(self.restart_count), &self.state)];
+        let states = [
+            (last_count, &self.last_state),
+            (Some(self.restart_count), &self.state),
+        ];
         let end_of_second = |time: &Option<Time>| Some(nano(time.as_ref())?.saturating_add(BILLION));
         let each = states.into_iter().filter_map(|(count, state)| {
             let times = state.terminated.as_ref()?;
             Some(Attempt {
                 restart_count: count?,
                 started_nano: end_of_second(&times.started_at)?,
-                exit: Some(exit(end_of_second(&times.finished_at)?, times.exit_code, &times.reason)),
+                exit: Some(exit(
+                    end_of_second(&times.finished_at)?,
+                    times.exit_code,
+                    &times.reason,
+                )),
                 is_exact: false,
             })
         });
@@ -200,7 +216,12 @@ fn nano(time: Option<&Time>) -> Option<i64> {
 fn quantity(text: &str, scale: i64) -> Option<i64> {
     let (number, suffix) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let position = |suffixes: &[&str]| suffixes.iter().position(|known| *known == suffix).map(|at| at as u32);
+    let position = |suffixes: &[&str]| {
+        suffixes
+            .iter()
+            .position(|known| *known == suffix)
+            .map(|at| at as u32)
+    };
     let (twos, tens) = match (
         position(&["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"]),
         position(&["n", "u", "m", "", "k", "M", "G", "T", "P", "E"]),
@@ -213,7 +234,11 @@ fn quantity(text: &str, scale: i64) -> Option<i64> {
     let digits: u128 = format!("{whole}{fraction}").parse().ok()?;
     let amount = digits.checked_mul(u128::from(scale.unsigned_abs()) << twos)?;
     let power = 10_u128.checked_pow(tens.unsigned_abs())?;
-    let amount = if tens < 0 { amount.div_ceil(power) } else { amount.checked_mul(power)? };
+    let amount = if tens < 0 {
+        amount.div_ceil(power)
+    } else {
+        amount.checked_mul(power)?
+    };
     amount.try_into().ok()
 }
 
@@ -226,7 +251,10 @@ mod tests {
         let cpus = ["250m", "2", "0.5", "1500u", "1n"].map(|text| quantity(text, BILLION).unwrap());
         assert_eq!(cpus, [250_000_000, 2 * BILLION, 500_000_000, 1_500_000, 1]);
         let bytes = ["32Mi", "1.5Gi", "129M", "129e6", "1E", "1500m"].map(|text| quantity(text, 1).unwrap());
-        assert_eq!(bytes, [32 << 20, 3 << 29, 129_000_000, 129_000_000, BILLION * BILLION, 2]);
+        assert_eq!(
+            bytes,
+            [32 << 20, 3 << 29, 129_000_000, 129_000_000, BILLION * BILLION, 2]
+        );
         for text in ["", "Mi", "-1", "1x", "9Ei", "1e99"] {
             assert_eq!(quantity(text, 1), None, "{text}");
         }

@@ -57,7 +57,11 @@ impl RuntimeContainer {
         let (metadata, label) = (status.metadata.as_ref()?, |key| status.labels.get(key).cloned());
         let exit = (status.state() == ContainerState::ContainerExited)
             .then(|| exit(status.finished_at, status.exit_code.into(), &status.reason));
-        let digest = status.image_ref.rsplit('@').next().filter(|digest| !digest.is_empty());
+        let digest = status
+            .image_ref
+            .rsplit('@')
+            .next()
+            .filter(|digest| !digest.is_empty());
         Some(Self {
             id: status.id.clone(),
             owner: PodContainer {
@@ -67,7 +71,11 @@ impl RuntimeContainer {
                 name: metadata.name.clone(),
             },
             restart_count: metadata.attempt,
-            image: status.image.as_ref().map(|spec| spec.image.clone()).unwrap_or_default(),
+            image: status
+                .image
+                .as_ref()
+                .map(|spec| spec.image.clone())
+                .unwrap_or_default(),
             image_digest: digest.map(str::to_owned),
             created_nano: status.created_at,
             attempt: (status.started_at > 0).then_some(Attempt {
@@ -95,11 +103,19 @@ pub fn exit(finished_nano: i64, code: i64, reason: &str) -> Exit {
 ///
 /// # Errors
 /// containerd does not answer.
-pub async fn one(client: &Client, id: &str, may_have_started: bool) -> Result<Option<RuntimeContainer>, ContainerdError> {
+pub async fn one(
+    client: &Client,
+    id: &str,
+    may_have_started: bool,
+) -> Result<Option<RuntimeContainer>, ContainerdError> {
     let mut retries = if may_have_started { START_RETRIES.0 } else { 0 };
     loop {
         let status = client.cri_status(id).await?;
-        if retries == 0 || status.as_ref().is_none_or(|status| status.state() != ContainerState::ContainerCreated) {
+        if retries == 0
+            || status
+                .as_ref()
+                .is_none_or(|status| status.state() != ContainerState::ContainerCreated)
+        {
             return Ok(status.as_ref().and_then(RuntimeContainer::of));
         }
         retries -= 1;

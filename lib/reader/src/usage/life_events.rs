@@ -235,8 +235,12 @@ impl LifeEvents {
         let open = self.open;
         let started = Moment::of(facts.started_nano, event);
         self.begin(started);
-        let count = event.attributes.get(RESTART_COUNT).and_then(|count| count.parse().ok());
-        self.restart_counts.extend(count.map(|count| (started.nano, count)));
+        let count = event
+            .attributes
+            .get(RESTART_COUNT)
+            .and_then(|count| count.parse().ok());
+        self.restart_counts
+            .extend(count.map(|count| (started.nano, count)));
         if self.open == open && event.observation == Observation::Inferred {
             self.found_running.push(event.received_nano);
         }
@@ -402,7 +406,10 @@ impl LifeEvents {
     /// See [`Run::restarts`].
     fn restarts(&self, run: &Begun, previous: Option<&Run>) -> u32 {
         let count = |started: i64| self.restart_counts.get(&started).copied();
-        match (count(run.started.nano), previous.map(|previous| count(previous.time.from))) {
+        match (
+            count(run.started.nano),
+            previous.map(|previous| count(previous.time.from)),
+        ) {
             (Some(count), Some(Some(before))) => count.saturating_sub(before).max(1),
             (_, Some(_)) => 1,
             (Some(count), None) if self.is_from_creation => count,

@@ -66,7 +66,8 @@ impl fmt::Display for Share {
             (!self.all_memory).then_some(self.memory),
         );
         f.write_str(limits.as_deref().unwrap_or("none"))?;
-        let [cpus, memory] = [self.requested_nano_cpus, self.requested_memory].map(|amount| (amount > 0).then_some(amount));
+        let [cpus, memory] =
+            [self.requested_nano_cpus, self.requested_memory].map(|amount| (amount > 0).then_some(amount));
         words(cpus, memory).map_or(Ok(()), |requests| write!(f, "; requests {requests}"))
     }
 }
@@ -108,8 +109,12 @@ impl Share {
             all_cpus: cpus.is_none(),
             memory: memory.unwrap_or(host.memory.unwrap_or(0)),
             all_memory: memory.is_none(),
-            requested_nano_cpus: limits.and_then(|limits| above_zero(limits.requested_nano_cpus)).unwrap_or(0),
-            requested_memory: limits.and_then(|limits| above_zero(limits.requested_memory)).unwrap_or(0),
+            requested_nano_cpus: limits
+                .and_then(|limits| above_zero(limits.requested_nano_cpus))
+                .unwrap_or(0),
+            requested_memory: limits
+                .and_then(|limits| above_zero(limits.requested_memory))
+                .unwrap_or(0),
         }
     }
 }

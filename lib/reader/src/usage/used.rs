@@ -26,7 +26,13 @@ impl Used {
     /// Sets the lowest amounts to zero, for a time in which the container may not have run.
     #[must_use]
     pub fn uncertain(mut self) -> Self {
-        for range in [&mut self.run, &mut self.cpu, &mut self.memory, &mut self.requested_cpu, &mut self.requested_memory] {
+        for range in [
+            &mut self.run,
+            &mut self.cpu,
+            &mut self.memory,
+            &mut self.requested_cpu,
+            &mut self.requested_memory,
+        ] {
             range.least = 0;
         }
         self

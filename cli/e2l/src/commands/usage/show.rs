@@ -48,7 +48,9 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     columns.extend([
         Column::new("STARTS").right().optional(5),
         Column::new("FAILED").right().optional(4),
-        Column::new("RESTARTS").right().optional(if has_requests { 6 } else { 2 }),
+        Column::new("RESTARTS")
+            .right()
+            .optional(if has_requests { 6 } else { 2 }),
         Column::new("AVERAGE").right().optional(2),
         Column::new("MOST").right().optional(2),
     ]);
