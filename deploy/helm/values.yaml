@@ -23,6 +23,7 @@ collector:
     limits: {memory: 512Mi}
   nodeSelector: {kubernetes.io/os: linux}
   tolerations: [{operator: Exists}]
+  # A full node has no room for a collector without a priority. Use system-node-critical where you may.
   priorityClassName: ""
 
 peer:

@@ -547,6 +547,7 @@ impl Container {
                         .is_some_and(|run| self.run.as_ref() != Some(run)) => {}
             "die" => {
                 self.phase = Phase::Dead;
+                self.run = event.attributes.get(RESTART_COUNT).cloned().or(self.run.take());
                 self.finished = Some(moment(facts.finished_nano));
                 self.correct_start(facts.started_nano);
             }

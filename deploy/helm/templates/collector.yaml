@@ -1,6 +1,9 @@
 {{- if .Values.collector.enabled }}
 {{- $this := list . "collector" }}
 {{- $own := .Values.collector }}
+{{- if gt (len (join ", namespace=" $own.namespaces)) 502 }}
+{{- fail "collector.namespaces is too long for a collector's selector: record all namespaces, or use several releases and networks" }}
+{{- end }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {{- include "e2l.metadata" $this | nindent 2 }}

@@ -73,6 +73,10 @@ impl Terms {
                     "`{text}`: which containers are the customer's must be said by project, service, namespace, workload, pod, container \
                      or label: the ledger has lists of these"
                 )),
+                Key::Workload | Key::Pod if !filter.value.contains('/') => Err(format!(
+                    "`{text}` would bill every namespace that has one of this name: write {}=NAMESPACE/{}",
+                    filter.key, filter.value
+                )),
                 _ => Ok(filter),
             }
         });

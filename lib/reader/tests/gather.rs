@@ -543,3 +543,33 @@ fn labels_that_are_recorded_later_move_no_container_into_a_project() {
         (None, Some("red"))
     );
 }
+
+#[test]
+fn a_days_summary_keeps_kubernetess_restart_count_and_a_workload_that_came_later() {
+    let with = |event: &mut Event, pairs: &[(&str, &str)]| {
+        event
+            .attributes
+            .retain(|name, _| !name.starts_with("com.docker."));
+        let of_pod = [
+            ("io.kubernetes.pod.namespace", "acme"),
+            ("io.kubernetes.pod.name", "web-1"),
+        ];
+        let pairs = pairs.iter().chain(&of_pod);
+        event
+            .attributes
+            .extend(pairs.map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+    };
+    let mut life = minute(0, 0);
+    let mut later = Event {
+        action: "labels".to_owned(),
+        ..life[0].clone()
+    };
+    with(&mut later, &[("event2ledger.workload", "Deployment/web")]);
+    with(&mut life[0], &[("event2ledger.missing", "workload")]);
+    with(&mut life[1], &[("event2ledger.restart_count", "2")]);
+    life.insert(2, later);
+    let mut ledger = Ledger::default();
+    life.iter().for_each(|event| ledger.record("c1", event));
+    let (lines, _) = lines(&ledger, None, asked(0, Some(&Key::Service)));
+    assert_eq!((&*lines[0].group, lines[0].measured.restarts), ("acme/web", 2));
+}

@@ -181,18 +181,10 @@ fn number(row: &Value, field: &str) -> f64 {
 fn check(name: &str, truth: &Truth, runs: &[&Value], usage: &Value) {
     let context = format!("{name}: {truth:?}\n{runs:?}\n{usage}");
     for run in runs {
-        let [start, end] =
-            ["started_nano", "ended_nano"].map(|field| run[field].as_i64().unwrap() / 1_000_000_000);
-        // A run that only the API server knew is dated at the end of its second.
-        let late = i64::from(run["exact"] == false);
-        let ended = truth
-            .runs
-            .get(&(start - late))
-            .unwrap_or_else(|| panic!("{context}"));
-        assert!(
-            ended.is_none_or(|ended| ended == (end - late, run["exit_code"].as_i64().unwrap())),
-            "{context}"
-        );
+        // A time that only the API server knew is dated at the end of its second.
+        let [start, end] = ["started_nano", "ended_nano"].map(|field| (run[field].as_i64().unwrap() - 1) / 1_000_000_000);
+        let ended = truth.runs.get(&start).unwrap_or_else(|| panic!("{context}"));
+        assert!(ended.is_none_or(|ended| ended == (end, run["exit_code"].as_i64().unwrap())), "{context}");
     }
     assert_eq!(usage["restarts"], truth.restarts, "{context}");
     let (least, most) = (number(usage, "run_seconds"), number(usage, "run_seconds_most"));
@@ -307,7 +299,7 @@ fn the_chart_records_what_the_api_server_says() {
 
     let watch = Background::start(&mut cluster.shell("kubectl get pods -A --watch -o json"));
     run_workloads(&cluster);
-    cluster.run("kubectl delete daemonset agent --cascade foreground; kubectl delete namespace acme");
+    cluster.run("kubectl delete daemonset agent --cascade=foreground; kubectl delete namespace acme");
     cluster.wait_for("! e2l usage --of namespace=acme --runs -o csv | grep ,open,");
 
     let (runs, usage) = (cluster.rows("usage --runs"), cluster.rows("usage --by container"));
@@ -366,7 +358,8 @@ fn the_chart_records_what_the_api_server_says() {
 
     let tariff = repository().join("docs/tutorials/tariffs/kubernetes.toml");
     cluster.run(&format!(
-        "e2l tariff propose {}; e2l tariff agree provider/cluster --actor user; sleep 5",
+        "if sed s/namespace=acme/pod=db-0/ {0} >any.toml && e2l tariff propose any.toml; then exit 1; fi
+        e2l tariff propose {0}; e2l tariff agree provider/cluster --actor user; sleep 5",
         tariff.display()
     ));
     let statement = cluster.run("e2l statement issue provider/cluster --out bill.html >&2; e2l verify bill.html >&2; e2l statement show provider/cluster/1 -o json");

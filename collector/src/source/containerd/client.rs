@@ -210,10 +210,10 @@ impl Client {
     pub async fn cri_status(&self, id: &str) -> Result<Option<ContainerStatus>, ContainerdError> {
         let container_id = id.to_owned();
         let request = within(ContainerStatusRequest { container_id });
-        match RuntimeServiceClient::new(self.channel.clone())
-            .container_status(request)
-            .await
-        {
+        // A status repeats the pod's hooks, which its author can make megabytes long.
+        let mut client =
+            RuntimeServiceClient::new(self.channel.clone()).max_decoding_message_size(MAX_MESSAGE);
+        match client.container_status(request).await {
             Ok(answer) => Ok(answer.into_inner().status),
             Err(status) if is_gone(&status) => Ok(None),
             Err(status) => Err(refused("container status")(status)),

@@ -5,7 +5,7 @@
 use super::api_server::{Change, Scope};
 use super::pod::{Container, Pod};
 use super::runtime::{PodContainer, RuntimeContainer};
-use crate::labels::Labels;
+use crate::labels::{Labels, count_left_out, is_wanted};
 use crate::reconcile::{Attempt, Inspected, Phase, RunMark};
 use crate::source::Sourced;
 use crate::source::containerd::{Seen, State};
@@ -199,7 +199,11 @@ impl Node {
                 .push(tracked);
         }
         for pod in self.pods.values().filter(|pod| !pod.is_being_deleted) {
-            for name in pod.containers.keys() {
+            for (name, _) in pod
+                .containers
+                .iter()
+                .filter(|(_, container)| !container.ended.is_empty())
+            {
                 let owner = PodContainer {
                     namespace: pod.namespace.clone(),
                     pod: pod.name.clone(),
@@ -350,7 +354,15 @@ fn attributes(owner: &PodContainer, pod: Option<&Pod>, image: &str) -> Labels {
         }),
     ]
     .map(|(name, value)| (name.to_owned(), value.to_owned()));
-    let mut attributes = pod.map(|pod| pod.labels.clone()).unwrap_or_default();
+    // Each container of a pod has a copy of these.
+    let labels = pod.into_iter().flat_map(|pod| &pod.labels);
+    let (wanted, others): (Vec<_>, Vec<_>) = labels.partition(|(key, _)| is_wanted(key));
+    let mut attributes = Labels::from_iter(
+        wanted
+            .into_iter()
+            .map(|(key, value)| (key.clone(), value.clone())),
+    );
+    count_left_out(&mut attributes, others.len() as u64);
     attributes.extend(own);
     attributes
 }

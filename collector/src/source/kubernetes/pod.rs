@@ -131,11 +131,37 @@ impl Pod {
             status.ephemeral_container_statuses,
         ]
         .concat();
-        let specs = [spec.containers, spec.init_containers, spec.ephemeral_containers].concat();
-        let containers = specs.into_iter().map(|spec| {
+        let of_spec = |spec: ContainerSpec| {
             let status = statuses.iter().find(|status| status.name == spec.name);
             (spec.name.clone(), Container::of(spec, status))
-        });
+        };
+        let mut containers = BTreeMap::from_iter(
+            spec.containers
+                .into_iter()
+                .chain(spec.init_containers)
+                .map(of_spec),
+        );
+        // An ephemeral container cannot have resources. Those of its whole pod limit it.
+        let sum = |limit: fn(&Resources) -> Option<i64>| {
+            containers.values().try_fold(0_i64, |sum, container| {
+                sum.checked_add(limit(&container.resources)?)
+            })
+        };
+        let of_pod = Resources {
+            nano_cpus: sum(|resources| resources.nano_cpus),
+            memory: sum(|resources| resources.memory),
+            ..Resources::default()
+        };
+        for (name, container) in spec.ephemeral_containers.into_iter().map(of_spec) {
+            let resources = of_pod.clone();
+            containers.insert(
+                name,
+                Container {
+                    resources,
+                    ..container
+                },
+            );
+        }
         let mut labels = meta.labels.unwrap_or_default();
         let forged = labels.extract_if(.., |key, _| is_always_recorded(key)).count();
         let mirror = meta.annotations.unwrap_or_default().remove(MIRROR);
@@ -147,7 +173,7 @@ impl Pod {
             is_being_deleted: meta.deletion_timestamp.is_some(),
             workload,
             labels: of_labels(labels, forged as u64),
-            containers: containers.collect(),
+            containers,
         }
     }
 }
@@ -245,6 +271,18 @@ fn quantity(text: &str, scale: i64) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_debug_container_has_its_pods_limits_and_no_requests() {
+        let app = |name| serde_json::json!({"name": name, "resources": {"limits": {"cpu": "100m"}, "requests": {"cpu": "50m"}}});
+        let pod = serde_json::json!({"metadata": {}, "spec": {"containers": [app("a"), app("b")], "ephemeralContainers": [{"name": "debug"}]}});
+        let pod = Pod::of(serde_json::from_value(pod).unwrap(), String::new());
+        let expected = Resources {
+            nano_cpus: Some(200_000_000),
+            ..Resources::default()
+        };
+        assert_eq!(pod.containers["debug"].resources, expected);
+    }
 
     #[test]
     fn quantities_have_every_notation() {

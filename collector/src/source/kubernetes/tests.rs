@@ -46,15 +46,20 @@ struct Replay {
 }
 
 impl Replay {
+    fn new(opened_nano: i64) -> Self {
+        Self {
+            node: Node::new(&[None], false),
+            known: Known::default(),
+            opened_nano,
+            events: Vec::new(),
+        }
+    }
+
     /// Replays the recording. The collector is down during `outage`, and cannot reach the API server during `api_outage`.
     fn of(outage: Range<i64>, api_outage: Range<i64>) -> Self {
         let inputs = recording();
-        let mut replay = Self {
-            node: Node::new(&[None], false),
-            known: Known::default(),
-            opened_nano: inputs[0].0 - SECOND,
-            events: Vec::new(),
-        };
+        crate::labels::want(["customer".to_owned()]);
+        let mut replay = Self::new(inputs[0].0 - SECOND);
         let (mut pods, mut is_down, mut is_listed) = (BTreeMap::new(), false, false);
         for (now, input) in inputs {
             if let Input::Pods(change) = &input {
@@ -384,6 +389,19 @@ fn without_the_api_server_events_say_what_is_missing_and_are_completed_later() {
         ("Pod/requests-only", "acme")
     );
     assert_eq!(replay.usage(name), whole.usage(name));
+}
+
+#[test]
+fn a_run_whose_end_comes_before_the_first_comparison_gets_its_requests() {
+    let (whole, name) = (Replay::of(0..0, 0..0), "acme/oom/app");
+    let ended = whole.life(name).runs[0].time.to;
+    let mut replay = Replay::new(whole.opened_nano);
+    for (now, input) in recording() {
+        if now >= ended || matches!(input, Input::Pods(_)) {
+            replay.apply(now, input);
+        }
+    }
+    assert_eq!(replay.usage(name).requested_cpu, whole.usage(name).requested_cpu);
 }
 
 /// Appends to the recording.

@@ -138,7 +138,7 @@ impl Findings {
             .terms
             .containers
             .iter()
-            .filter(|filter| matches!(filter.key, Key::Service | Key::Workload));
+            .filter(|filter| filter.key == Key::Service);
         for filter in services.filter(|filter| placement.service == Some(&filter.value)) {
             let projects = self.shared_services.entry(filter.value.clone()).or_default();
             projects.insert(placement.project.unwrap_or("-").to_owned());

@@ -217,12 +217,12 @@ impl Container {
             .map_or_else(|| short.unwrap_or(&self.id), String::as_str)
     }
 
-    /// Whether this is its id, in full or as engines print it, a name that it has or had, or the name of its pod.
+    /// Whether this is its id, in full or as engines print it, or a name that it has or had.
     pub fn is_called(&self, text: &str) -> bool {
         let is_id = self.id == text
             || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text);
         let name = shortened(text);
-        is_id || self.names.iter().any(|known| *known == name) || self.placement().pod == Some(text)
+        is_id || self.names.iter().any(|known| *known == name)
     }
 
     /// What describes it besides its name and image: its labels.

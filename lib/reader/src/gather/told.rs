@@ -3,11 +3,12 @@
 use super::container::Container;
 use super::recorder::Recorder;
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT};
+use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT, RESTART_COUNT};
+use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
 /// The attributes in which a container's later events differ from the one that describes it.
-const CHANGING: [&str; 3] = ["name", "exitCode", REFUSED_AT];
+const CHANGING: [&str; 4] = ["name", "exitCode", REFUSED_AT, RESTART_COUNT];
 /// Actions that say nothing of when a container ran.
 const NEEDLESS: [&str; 2] = ["kill", "stop"];
 
@@ -77,7 +78,8 @@ impl Told {
     pub fn push(&mut self, mut event: Event) -> u64 {
         let (before, is_of_container) = (self.events.len(), event.kind == EventKind::Container);
         let is_probe = is_of_container && is_probe(&event.action);
-        if self.is_described && is_of_container && !event.attributes.contains_key(LABELS_FROM) {
+        let describes_again = event.action == RELABEL_ACTION || event.attributes.contains_key(LABELS_FROM);
+        if self.is_described && is_of_container && !describes_again {
             event
                 .attributes
                 .retain(|name, _| CHANGING.contains(&name.as_str()));
