@@ -73,7 +73,7 @@ const runsOf = (runs) => [
     [`From (${zone()})`, (run) => stamp(run.since) || "not known"],
     ["For", (run) => [run.until && span(run.until - run.since), Boolean(run.exit_code) && h("span", { class: "bad" }, `, exit code ${run.exit_code}`)]],
     runs.some((run) => run.limits.length) &&
-      ["Limits", (run) => run.limits.map(([since, words], place) => (place ? `; from ${stamp(since)} ${words}` : words)), "wraps minor"],
+      [runs[0].basis === "requests" ? "Requests" : "Limits", (run) => run.limits.map(([since, words], place) => (place ? `; from ${stamp(since)} ${words}` : words)), "wraps minor"],
     ["Quantity", (run) => run.quantity, "right"],
   ].filter(Boolean), runs.slice(0, RUNS_SHOWN)),
   runs.length > RUNS_SHOWN && note(`These are the first ${RUNS_SHOWN}. \`e2l statement show --line\` lists all.`),

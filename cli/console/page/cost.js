@@ -64,11 +64,11 @@ export function thisMonth(signal) {
 
 // The card of a container's page.
 export function ofContainer(id, signal) {
-  const draw = ({ of, total, limits, rows, has_tiers }, viewer) => h("article", {},
+  const draw = ({ of, total, limits, basis, rows, has_tiers }, viewer) => h("article", {},
     parties(of, viewer),
     numbers([
       [money(total, of), `so far${beforeTax(of)}${has_tiers ? ", without free units and tiers" : ""}`],
-      limits.length > 0 && [limits.at(-1)[1].replace("none", "the whole host"), "its limits"],
+      limits.length > 0 && [limits.at(-1)[1].replace("none", basis === "limits" ? "the whole host" : "none"), `the ${basis} that it pays for`],
     ].filter(Boolean)),
     limits.length > 1 && facts(limits.slice(-10).map(([since, words]) => [`From ${stamp(since)} ${zone()}`, words])),
     table([

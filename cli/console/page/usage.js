@@ -61,18 +61,18 @@ function report(answer, bounds, by) {
       !answer.is_kubernetes && ["Paused", (line) => duration(line.paused_seconds), "right"],
       ["CPU hours", (line) => hours(line, "cpu_seconds"), "right"],
       ["GiB hours", (line) => hours(line, "memory_byte_seconds", GIB_HOUR), "right"],
-      answer.has_kubernetes && ["Requested CPU h", (line) => hours(line, "requested_cpu_seconds"), "right"],
-      answer.has_kubernetes && ["Requested GiB h", (line) => hours(line, "requested_memory_byte_seconds", GIB_HOUR), "right"],
+      answer.has_kubernetes && ["Req. CPU h", (line) => hours(line, "requested_cpu_seconds"), "right"],
+      answer.has_kubernetes && ["Req. GiB h", (line) => hours(line, "requested_memory_byte_seconds", GIB_HOUR), "right"],
       ["Starts", (line) => line.starts, "right"],
       answer.has_kubernetes && ["Restarts", (line) => line.restarts, "right"],
       ["Failed", (line) => h("span", { class: failures(line) > 0 && "bad" }, failures(line)), "right"],
       ["Recorded by", (line) => Object.keys(line.recorded_by).join(", ")],
-      ["Share", (line) => share(line.run_seconds_most, total.run_seconds_most), "wide"],
+      !answer.has_kubernetes && ["Share", (line) => share(line.run_seconds_most, total.run_seconds_most), "wide"],
     ].filter(Boolean), lines),
     groups > lines.length && note(`These are the largest ${lines.length} of ${groups}. \`e2l usage\` lists all.`),
     reasons.length > 0 && note(quote(`Some numbers are ranges, because ${reasons.join(", and ")}.`)),
     gapsNote(answer),
-    note("CPU hours and GiB hours count a container's limits, or its whole host if it has none."),
+    note("CPU hours and GiB hours count a container's limits, or its whole host if it has none.", answer.has_kubernetes && " Req. counts its requests."),
   ];
 }
 

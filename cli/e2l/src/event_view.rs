@@ -7,7 +7,7 @@ use e2l_reader::{EventRecord, Host, Share};
 use std::time::Duration;
 
 /// What is shown of a container whose facts say so, in the place of [`OOM`].
-const OOM_KILLED: &str = "killed for lack of memory";
+const OOM_KILLED: &str = "out of memory";
 
 /// Narrower terminals get times without year and fraction.
 const WIDE: usize = 120;
@@ -137,9 +137,9 @@ pub fn life_table(events: &[EventRecord]) -> Table {
     let mut table = Table::new([
         Column::new("TIME (UTC)"),
         Column::new("ACTION").shrink(8),
-        Column::new("DETAILS").shrink(12),
+        Column::new("DETAILS").shrink(25),
         Column::new("COLLECTOR").names().optional(1),
-        Column::new("HEIGHT").right(),
+        Column::new("HEIGHT").right().optional(2),
         Column::new("TRANSACTION").shrink(12),
     ]);
     for event in events {
@@ -236,7 +236,11 @@ fn particulars(event: &EventRecord) -> Vec<String> {
     }
     let resources = event.facts.as_ref().and_then(|facts| facts.resources.as_ref());
     if resources.is_some() && event.action == "update" {
-        parts.push(format!("limits {}", Share::of(resources, &Host::default())));
+        let share = Share::of(resources, &Host::default());
+        parts.push(format!("limits {}", share.limits_in_words()));
+        if share.requested_nano_cpus > 0 || share.requested_memory > 0 {
+            parts.push(format!("requests {}", share.requests_in_words()));
+        }
     }
     if let Some(signal) = attribute("signal") {
         parts.push(format!("signal {signal}"));

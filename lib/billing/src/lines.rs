@@ -6,7 +6,7 @@ use crate::quantity::Quantity;
 use crate::reasons::Reasons;
 use crate::statement::{Line, TierPart};
 use crate::terms::Priced;
-use billing_terms::{Bills, Unit};
+use billing_terms::{Basis, Bills, Unit};
 use e2l_reader::{End, EventRef, HostCap, Interval, Life, Run, Share, rfc3339};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +30,8 @@ pub struct RunPart {
     pub paused: u64,
     /// The container's own limits in that part, each with the moment from which it holds. `None`: they are not known.
     pub limits: Vec<(i64, Option<Share>)>,
+    /// Whether the line counts limits or requests.
+    pub basis: Basis,
     /// What it adds to the line's quantity. In a correction it is the change.
     pub exact: Exact,
     /// Whether the quantity is lower because the container's limit exceeds its host's size.
@@ -56,13 +58,16 @@ impl RunPart {
         }
     }
 
-    /// Its limits and requests for people, one text for each: `0.5 CPU, 256 MiB`.
-    pub fn limits_in_words(&self) -> impl Iterator<Item = (i64, String)> {
-        let words =
-            |share: Option<Share>| share.map_or_else(|| "not known".to_owned(), |share| share.to_string());
-        self.limits
-            .iter()
-            .map(move |(since, share)| (*since, words(*share)))
+    /// Its limits for people, or its requests if the line counts those. Each text comes with the moment from which it holds.
+    pub fn limits_in_words(&self) -> Vec<(i64, String)> {
+        let words = |share: &Option<Share>| match (share, self.basis) {
+            (None, _) => "not known".to_owned(),
+            (Some(share), Basis::Limits) => share.limits_in_words(),
+            (Some(share), Basis::Requests) => share.requests_in_words(),
+        };
+        let mut all = Vec::from_iter(self.limits.iter().map(|(since, share)| (*since, words(share))));
+        all.dedup_by(|later, earlier| later.1 == earlier.1);
+        all
     }
 }
 
@@ -164,6 +169,7 @@ pub fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPa
                 limits: time
                     .map(|time| limits_within(&ran.life, time))
                     .unwrap_or_default(),
+                basis: priced.rate.basis,
                 run: run.cloned(),
                 events: run.map(|run| ran.events_of(run)).unwrap_or_default(),
                 time,

@@ -22,6 +22,9 @@ pub(crate) fn passes(filter: &EventFilter, event: &Event, sender: &Member) -> bo
                     || attribute(SWARM_SERVICE_ID).is_some_and(|id| wanted.has_id(id))
             }
         })
+        && unset_or(&filter.project, &|wanted| {
+            Placement::of(attribute).project == Some(wanted)
+        })
         && unset_or(&filter.image, &|wanted| {
             attribute("image").is_some_and(|image| is_image(image, wanted))
         })

@@ -182,9 +182,13 @@ fn check(name: &str, truth: &Truth, runs: &[&Value], usage: &Value) {
     let context = format!("{name}: {truth:?}\n{runs:?}\n{usage}");
     for run in runs {
         // A time that only the API server knew is dated at the end of its second.
-        let [start, end] = ["started_nano", "ended_nano"].map(|field| (run[field].as_i64().unwrap() - 1) / 1_000_000_000);
+        let [start, end] =
+            ["started_nano", "ended_nano"].map(|field| (run[field].as_i64().unwrap() - 1) / 1_000_000_000);
         let ended = truth.runs.get(&start).unwrap_or_else(|| panic!("{context}"));
-        assert!(ended.is_none_or(|ended| ended == (end, run["exit_code"].as_i64().unwrap())), "{context}");
+        assert!(
+            ended.is_none_or(|ended| ended == (end, run["exit_code"].as_i64().unwrap())),
+            "{context}"
+        );
     }
     assert_eq!(usage["restarts"], truth.restarts, "{context}");
     let (least, most) = (number(usage, "run_seconds"), number(usage, "run_seconds_most"));
@@ -345,8 +349,10 @@ fn the_chart_records_what_the_api_server_says() {
     assert_eq!(cluster.rows("usage --by node")[0]["group"], "node1");
     assert!(
         cluster.run("e2l history crash").contains("restart 1")
-            && cluster.run("e2l history web").contains("Deployment web")
+            && cluster.run("e2l history acme/web").contains("Deployment web")
     );
+    let of_default = cluster.run("e2l events --namespace default");
+    assert!(of_default.contains("default/forger/app") && !of_default.contains("acme/"));
     let ledger = cluster.run("e2l events --limit 100000 -o json");
     assert!(
         !ledger.contains("hunter2")

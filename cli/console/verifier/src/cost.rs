@@ -125,13 +125,16 @@ pub async fn of_container(desk: &Desk, id: &str) -> Result<Value, Failure> {
                 "amount": fixed(&line.amount, terms.tariff.decimals()),
             })
         });
-        let mut limits = Vec::from_iter(lines.iter().flat_map(|line| &line.runs).flat_map(|run| run.limits_in_words()));
+        let basis = lines.iter().map(|line| line.rate.basis).find(|basis| !basis.is_limits()).unwrap_or_default();
+        let runs = lines.iter().flat_map(|line| &line.runs).filter(|run| run.basis == basis);
+        let mut limits = Vec::from_iter(runs.flat_map(|run| run.limits_in_words()));
         limits.sort();
         limits.dedup_by(|later, earlier| later.1 == earlier.1);
         shown.push(json!({
             "of": heading(&record, &terms), "rows": Vec::from_iter(rows),
             "total": fixed(&lines.iter().map(|line| &line.amount).sum(), terms.tariff.decimals()),
             "limits": Vec::from_iter(limits.into_iter().map(|(since, words)| (milliseconds(since), words))),
+            "basis": basis,
             "has_tiers": lines.iter().any(|line| line.rate.free.is_some() || !line.rate.tiers.is_empty()),
         }));
     }

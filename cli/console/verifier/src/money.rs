@@ -164,7 +164,8 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
             // A line that counts runs bills no time.
             let time = part.time.or(part.run.as_ref().map(|run| run.time));
             json!({
-                "limits": Vec::from_iter(part.limits_in_words().map(|(since, words)| (milliseconds(since), words))),
+                "limits": Vec::from_iter(part.limits_in_words().into_iter().map(|(since, words)| (milliseconds(since), words))),
+                "basis": part.basis,
                 "container": part.container, "name": part.name, "quantity": e2l_billing::shortened(&part.quantity(), 6),
                 "since": time.map(|time| milliseconds(time.from)), "until": time.map(|time| milliseconds(time.to)), "exit_code": part.exit_code(),
             })

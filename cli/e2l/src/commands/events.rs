@@ -51,10 +51,13 @@ pub struct EventsArgs {
     /// The same of a Swarm service, with the events of its containers; or a Compose service or Kubernetes workload, as NAME or PROJECT/NAME
     #[arg(long, value_name = "ID|NAME", visible_alias = "workload")]
     pub service: Option<String>,
+    /// A Compose project, a Swarm stack or a Kubernetes namespace
+    #[arg(long, value_name = "NAME", visible_alias = "namespace")]
+    pub project: Option<String>,
     /// Image of the container or service; without tag and digest, every image of that name
     #[arg(long, value_name = "IMAGE")]
     pub image: Option<String>,
-    /// Swarm node
+    /// The id of a Swarm node, or the name of a host's collector
     #[arg(long, value_name = "NODE")]
     pub node: Option<String>,
     /// Collector, as `actor/name` or `name`
@@ -102,6 +105,7 @@ impl EventsArgs {
                 action: text(&self.action),
                 container: text(&self.container),
                 service: text(&self.service),
+                project: text(&self.project),
                 image: text(&self.image),
                 node: text(&self.node),
                 collector: text(&self.collector),

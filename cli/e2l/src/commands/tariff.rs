@@ -299,6 +299,7 @@ async fn close(session: &Session, name: &TariffName, done: &str, deed: fn(u32) -
 fn prices(terms: &Terms) -> String {
     let currency = &terms.tariff.currency;
     let lines = terms.tariff.lines.iter().map(|line| {
+        let of = line.of.iter().map(|of| format!(" of {}", sanitise(of)));
         let free = line.free.iter().map(|free| format!(", {free} free a month"));
         let tiers = line
             .tiers
@@ -309,7 +310,7 @@ fn prices(terms: &Terms) -> String {
             sanitise(&line.name),
             line.price,
             unit_name(line.per, line.basis),
-            String::from_iter(free.chain(tiers))
+            String::from_iter(of.chain(free).chain(tiers))
         )
     });
     let taxes = terms

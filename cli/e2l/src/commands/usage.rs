@@ -269,6 +269,18 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         "{from} to {to} UTC; {proven} up to block {}",
         gathered.height
     )];
+    // A heartbeat that is older than the period says nothing of what runs in it.
+    let heard = gathered.watches().filter_map(|(_, watch)| watch.last_word());
+    if let Some(last) = heard
+        .filter(|last| period.contains(*last))
+        .min()
+        .filter(|_| period.to > gathered.time_nano)
+    {
+        notes.push(format!(
+            "running containers count up to their collector's last heartbeat: {:.19} UTC",
+            stamp(last)
+        ));
+    }
     let unlisted = gathered.without_inventory.iter().map(|recorder| {
         let note = format!(
             "{recorder} has no inventory near this period: containers that have no event in it MAY BE MISSING"

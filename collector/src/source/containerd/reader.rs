@@ -25,7 +25,7 @@ use tokio::time::sleep;
 use tonic::Streaming;
 
 /// Why each subscription begins with a gap.
-const FORGETS: &str = "containerd remembers no events: what is not known from its state was not read";
+const FORGETS: &str = "containerd remembers no events, and the collector was not connected";
 /// containerd answers a subscription with the first event only. After so long it surely has begun.
 const BEGUN: Duration = Duration::from_millis(500);
 /// Name and version of the interface.

@@ -314,6 +314,9 @@ pub struct EventFilter {
     /// The same for `service`.
     #[prost(string, repeated, tag = "12")]
     pub service_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// A Compose project, a Swarm stack or a Kubernetes namespace.
+    #[prost(string, tag = "13")]
+    pub project: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct EventsReply {

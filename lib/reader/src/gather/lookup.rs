@@ -123,7 +123,7 @@ impl<S: Source> Gatherer<'_, S> {
     ) -> Result<Lookup, S::Error> {
         let mut lookup = self.lookup_in_lists(text, kind, recorded_by).await?;
         if lookup.meaning() == Meaning::Nothing && kind.is_none() {
-            lookup.by_name = self.newest_in(Index::Service(text), recorded_by).await?;
+            lookup.by_name = self.containers_of_service(text, recorded_by).await?;
         }
         if lookup.meaning() != Meaning::Nothing {
             return Ok(lookup.sorted());
@@ -142,6 +142,24 @@ impl<S: Source> Gatherer<'_, S> {
         }
         lookup.searched = Some(objects.gaps.into_vec());
         Ok(lookup.sorted())
+    }
+
+    /// The newest containers of a service, given as `NAME` or `PROJECT/NAME`.
+    async fn containers_of_service(
+        &self,
+        text: &str,
+        recorded_by: Option<&str>,
+    ) -> Result<Vec<Match>, S::Error> {
+        let (project, service) = text
+            .rsplit_once('/')
+            .map_or((None, text), |(project, name)| (Some(project), name));
+        let mut found = self.newest_in(Index::Service(service), recorded_by).await?;
+        if let Some(project) = project {
+            let members = self.newest_in(Index::Project(project), recorded_by).await?;
+            let ids = BTreeSet::from_iter(members.iter().map(|one| &one.id));
+            found.retain(|one| ids.contains(&one.id));
+        }
+        Ok(found)
     }
 
     /// The first step of [`lookup`](Self::lookup). Its cost does not grow with the ledger.

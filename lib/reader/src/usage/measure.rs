@@ -9,7 +9,6 @@ use crate::rows::decimal;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::Resources;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::ops::AddAssign;
 
 /// Billionths of a CPU.
@@ -50,29 +49,33 @@ pub struct Share {
     pub requested_memory: u64,
 }
 
-/// The container's own limits for people, and its requests if it has some: `0.5 CPU, 256 MiB; requests 0.1 CPU`. No limits are `none`.
-impl fmt::Display for Share {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let words = |cpus: Option<u64>, memory: Option<u64>| {
-            let amounts = [(cpus, u128::from(CPU), "CPU"), (memory, 1 << 20, "MiB")];
-            let each = amounts.into_iter().filter_map(|(amount, unit, name)| {
-                let thousandths = (u128::from(amount?) * 1000 + unit / 2) / unit;
-                Some(format!("{} {name}", decimal(thousandths, 3)))
-            });
-            each.reduce(|cpus, memory| format!("{cpus}, {memory}"))
-        };
-        let limits = words(
-            (!self.all_cpus).then_some(self.nano_cpus),
-            (!self.all_memory).then_some(self.memory),
-        );
-        f.write_str(limits.as_deref().unwrap_or("none"))?;
-        let [cpus, memory] =
-            [self.requested_nano_cpus, self.requested_memory].map(|amount| (amount > 0).then_some(amount));
-        words(cpus, memory).map_or(Ok(()), |requests| write!(f, "; requests {requests}"))
-    }
+/// CPUs and memory for people: `0.5 CPU, 256 MiB`, or `none`.
+fn in_words(nano_cpus: Option<u64>, memory: Option<u64>) -> String {
+    let amounts = [(nano_cpus, u128::from(CPU), "CPU"), (memory, 1 << 20, "MiB")];
+    let each = amounts.into_iter().filter_map(|(amount, unit, name)| {
+        let thousandths = (u128::from(amount?) * 1000 + unit / 2) / unit;
+        Some(format!("{} {name}", decimal(thousandths, 3)))
+    });
+    each.reduce(|cpus, memory| format!("{cpus}, {memory}"))
+        .unwrap_or_else(|| "none".to_owned())
 }
 
 impl Share {
+    /// The container's own limits for people: `0.5 CPU, 256 MiB`, or `none`.
+    pub fn limits_in_words(&self) -> String {
+        in_words(
+            (!self.all_cpus).then_some(self.nano_cpus),
+            (!self.all_memory).then_some(self.memory),
+        )
+    }
+
+    /// The same of its requests.
+    pub fn requests_in_words(&self) -> String {
+        let [cpus, memory] =
+            [self.requested_nano_cpus, self.requested_memory].map(|amount| (amount > 0).then_some(amount));
+        in_words(cpus, memory)
+    }
+
     /// The share of a container without limits, on an unknown host.
     pub(super) fn unlimited() -> Self {
         Self::of(None, &Host::default())

@@ -105,6 +105,10 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         session.note("no run adds to this line; a monthly fee is billed by the part of the month");
         return Ok(());
     }
+    let (title, noun) = match parts.iter().all(|part| part.basis.is_limits()) {
+        true => ("LIMITS", "limits"),
+        false => ("REQUESTS", "requests"),
+    };
     let mut table = Table::new([
         Column::new("CONTAINER").names(),
         Column::new("ID").optional(3),
@@ -112,20 +116,20 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         Column::new("FOR").right(),
         Column::new("PAUSED").right().optional(2),
         Column::new("EXIT").right().optional(4),
-        Column::new("LIMITS").shrink(8),
+        Column::new(title).shrink(8),
         Column::new("QUANTITY").right(),
         Column::new("COLLECTOR").names().optional(1),
     ]);
     let (mut items, mut changes) = (Vec::new(), Vec::new());
     for part in parts {
-        let limits = Vec::from_iter(part.limits_in_words());
+        let limits = part.limits_in_words();
         changes.extend(
             limits
                 .iter()
                 .zip(limits.iter().skip(1))
                 .map(|((_, before), (since, now))| {
                     format!(
-                        "* {} UTC: the limits of {} changed from {before} to {now}",
+                        "* {} UTC: the {noun} of {} changed from {before} to {now}",
                         short_stamp(*since),
                         sanitise(&part.name)
                     )
@@ -139,7 +143,8 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
         .to_owned();
         let limits = Vec::from_iter(part.limits.iter().map(|(since, share)| {
             let (cpus, memory) = (share.filter(|share| !share.all_cpus), share.filter(|share| !share.all_memory));
-            json!({ "since": rfc3339(*since), "is_known": share.is_some(), "nano_cpus": cpus.map(|share| share.nano_cpus), "memory": memory.map(|share| share.memory) })
+            json!({ "since": rfc3339(*since), "is_known": share.is_some(), "nano_cpus": cpus.map(|share| share.nano_cpus), "memory": memory.map(|share| share.memory),
+                "requested_nano_cpus": share.map(|share| share.requested_nano_cpus), "requested_memory": share.map(|share| share.requested_memory) })
         }));
         // What a line counts by runs has no time of its own.
         let time = part.time.or(part.run.as_ref().map(|run| run.time));

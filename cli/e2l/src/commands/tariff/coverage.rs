@@ -35,10 +35,15 @@ pub async fn run(session: &Session, period: &PeriodArgs) -> CliResult<()> {
     let gathered = gather(&Reader::new(session, EVENTS_CONTRACT, true), question).await?;
     let (mut groups, mut billed_once) = (BTreeMap::<_, Group>::new(), 0);
     for container in &gathered.containers {
-        let service = container.placement().qualified_service();
-        let selector = service.map_or_else(
+        let placement = container.placement();
+        let key = if placement.pod.is_some() {
+            "workload"
+        } else {
+            "service"
+        };
+        let selector = placement.qualified_service().map_or_else(
             || format!("container={}", container.name()),
-            |service| format!("service={service}"),
+            |service| format!("{key}={service}"),
         );
         for (tariffs, nano) in coverage.run_time(
             (container, gathered.watch(container)),

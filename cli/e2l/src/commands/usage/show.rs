@@ -32,18 +32,22 @@ const BAR: usize = 10;
 /// Writes one line for each group.
 pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) -> CliResult<()> {
     let terminal = Terminal::stdout();
+    let has_requests = lines
+        .iter()
+        .any(|line| line.measured.requested_cpu.least > 0 || line.measured.requested_memory.least > 0);
     let mut columns = vec![
         Column::new(title(by)).names(),
         Column::new("RUN TIME").right(),
         Column::new("PAUSED").right().optional(3),
-        Column::new("CPU-HOURS").right(),
-        Column::new("GIB-HOURS").right(),
     ];
-    let has_requests = lines
-        .iter()
-        .any(|line| line.measured.requested_cpu.least > 0 || line.measured.requested_memory.least > 0);
-    if has_requests {
-        columns.extend(["CPU-REQ", "GIB-REQ"].map(|title| Column::new(title).right()));
+    // A narrow terminal keeps the requests rather than the limits.
+    let limits = ["CPU-HOURS", "GIB-HOURS"].map(|title| Column::new(title).right());
+    match has_requests {
+        true => {
+            columns.extend(["REQ CPU-H", "REQ GIB-H"].map(|title| Column::new(title).right()));
+            columns.extend(limits.map(|column| column.optional(4)));
+        }
+        false => columns.extend(limits),
     }
     columns.extend([
         Column::new("STARTS").right().optional(5),
@@ -73,17 +77,14 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
             Cell::new(&line.group, Style::Bold),
             Cell::new(range(used.run, clock), bounds),
             Cell::from(clock(used.paused.least)),
-            Cell::new(hours(used.cpu, CPU_HOUR, used.without_cpu_limit), Style::Plain),
-            Cell::new(
-                hours(used.memory, GIB_HOUR, used.without_memory_limit),
-                Style::Plain,
-            ),
         ];
         if has_requests {
             row.push(Cell::from(hours(used.requested_cpu, CPU_HOUR, 0)));
             row.push(Cell::from(hours(used.requested_memory, GIB_HOUR, 0)));
         }
         row.extend([
+            Cell::from(hours(used.cpu, CPU_HOUR, used.without_cpu_limit)),
+            Cell::from(hours(used.memory, GIB_HOUR, used.without_memory_limit)),
             Cell::from(used.starts.to_string()),
             Cell::new(failed.to_string(), style(failed > 0, Style::Bad)),
             Cell::from(used.restarts.to_string()),
@@ -95,6 +96,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         }
         table.push(row);
     }
+    let shows_limits = !has_requests || table.render(terminal).contains("-HOURS");
     let (group, together, reasons) = (
         &["group"][..],
         &["containers", "recorded_by", "most_at_once"][..],
@@ -107,8 +109,16 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     } else if lines.iter().all(|line| line.group == "-") {
         session.note("no container has this key: try `--by container` or `--by image`");
     }
+    let is_unlimited =
+        |line: &Line| line.measured.without_cpu_limit > 0 || line.measured.without_memory_limit > 0;
     if has_requests {
-        session.note("CPU-HOURS and GIB-HOURS count limits; CPU-REQ and GIB-REQ count requests");
+        session.note(match shows_limits {
+            true => "REQ counts requests; CPU-HOURS and GIB-HOURS count limits",
+            false => "REQ counts requests; a wider terminal shows the limits too",
+        });
+    }
+    if shows_limits && lines.iter().any(is_unlimited) {
+        session.note("* a container without a limit counts as its whole host");
     }
     explain(session, &lines);
     Ok(())
@@ -132,11 +142,6 @@ fn title(by: &Key) -> &'static str {
 
 /// Says what the table leaves open.
 fn explain(session: &Session, lines: &[Line]) {
-    let is_unlimited =
-        |line: &&Line| line.measured.without_cpu_limit > 0 || line.measured.without_memory_limit > 0;
-    if lines.iter().any(|line| is_unlimited(&line)) {
-        session.note("* a container without a limit counts as its whole host");
-    }
     let actors = BTreeSet::from_iter(
         lines
             .iter()
@@ -294,7 +299,7 @@ fn end(end: End) -> String {
         } => {
             let code = exit_code.map_or_else(|| "ended".to_owned(), |code| format!("exit {code}"));
             if oom_killed {
-                format!("{code}, no memory")
+                format!("{code}, out of memory")
             } else {
                 code
             }
