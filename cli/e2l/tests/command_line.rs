@@ -134,9 +134,9 @@ fn wrong_arguments_are_usage() {
     );
     fails(&here(&["events", "-o", "xml"]), 2, &["xml", "jsonl"]);
     fails(
-        &here(&["demo", "--source", "podman"]),
+        &here(&["demo", "--source", "lxc"]),
         2,
-        &["podman", "replay:FILE"],
+        &["lxc", "replay:FILE"],
     );
     fails(
         &here(&["network", "init", "n", "--actors", "A"]),
