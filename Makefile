@@ -29,7 +29,7 @@ chaincode: ## write chaincode/eventdb.wasm and billing.wasm again, after a chang
 	for name in eventdb billing; do $(TARGET)/debug/e2l-chaincode-builder chaincode/$$name -o chaincode/$$name.wasm || exit; done
 
 interfaces: ## generate the Rust code of the gRPC interfaces anew, after a change of a .proto file
-	E2L_BLESS=1 CARGO_TARGET_DIR=$(TARGET)/generator cargo test --locked --manifest-path lib/client/generator/Cargo.toml
+	E2L_BLESS=1 CARGO_TARGET_DIR=$(TARGET)/generator cargo test --locked --manifest-path lib/transport/generator/Cargo.toml
 
 demo: setup build ## run three actors' peers and a collector on this machine; Ctrl-C stops them
 	bin/e2l demo

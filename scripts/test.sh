@@ -56,7 +56,7 @@ timed 'tests of single crates' run --exclude e2l-tests
 if [ "${1:-}" = --fast ]; then
     # Each has a target directory of its own, because its features are others than the workspace's.
     timed 'generating the code of the interfaces, to compare it' logged env CARGO_TARGET_DIR="$target/generator" \
-        cargo test --lib --locked --manifest-path lib/client/generator/Cargo.toml
+        cargo test --lib --locked --manifest-path lib/transport/generator/Cargo.toml
     # The fuzzers include source files of the programs, so a change there can break them.
     timed 'compiling the fuzzers' logged env CARGO_TARGET_DIR="$target/fuzz-check" \
         cargo check --locked --lib --tests --manifest-path tests/fuzz/Cargo.toml

@@ -22,7 +22,8 @@ use crate::source::{
 use crate::spool::{BatchLimits, Directory, Opening, Owner, Spool, Verdict};
 use crate::stats::SharedStats;
 use crate::submit::{Asks, SubmitError, Submitter, newest_place, settled_place};
-use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress, check_writable, serve_metrics};
+use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress};
+use e2l_daemon::{check_writable, serve_metrics};
 use e2l_identity::{
     CurrentIdentity, ExpectedPeer, Expiry, IdentityError, Wanted, client_config, introduction_config,
     read_genesis, watch_expiry,
@@ -41,9 +42,9 @@ use tokio::task::{JoinError, JoinHandle, JoinSet};
 /// Events between source and spool.
 const EVENTS: usize = 1024;
 /// How long a collector that was asked to stop waits for what is under way; the spool has it anyway.
-const STOP_PATIENCE: Duration = Duration::from_secs(3);
+const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a start waits for the peers to say where this collector stands. After that events are taken, and nothing is signed.
-const PLACE_PATIENCE: Duration = Duration::from_secs(5);
+const PLACE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Between two writes of the stats file.
 const STATS_EVERY: Duration = Duration::from_secs(1);
 
@@ -180,7 +181,7 @@ impl Collector {
             let asked = newest_place(&client, &anchor, &owner.sender);
             match resumed {
                 // What they refuse is said when it is tried.
-                true => tokio::time::timeout(PLACE_PATIENCE, asked).await.ok()?.ok(),
+                true => tokio::time::timeout(PLACE_TIMEOUT, asked).await.ok()?.ok(),
                 false => None,
             }
         };
@@ -205,7 +206,7 @@ impl Collector {
         let mut settled = (!resumed).then_some(0);
         if let Some(SenderPlace { head, .. }) = place {
             if spool.compare(&head, spool.epoch(), true) == Verdict::Diverges {
-                let most = BatchLimits::new(&anchor.newest().limits, options.batch.max_events).event_bytes;
+                let most = BatchLimits::new(options.testing.batch.max_events).event_bytes;
                 let reason = Reason::of(&spool, &head, None, started_nano);
                 Renewal::after(head.clone(), reason).renew(
                     &mut spool,
@@ -251,7 +252,7 @@ impl Collector {
     /// # Errors
     /// What waiting cannot mend; the spool is kept.
     pub async fn run(self, stop: impl Future<Output = ()> + Send) -> Result<(), CollectorError> {
-        let (stats, file) = (self.stats.clone(), self.options.stats_file.clone());
+        let (stats, file) = (self.stats.clone(), self.options.testing.stats_file.clone());
         let writer = file
             .clone()
             .map(|file| tokio::spawn(write_stats(stats.clone(), file)));
@@ -273,7 +274,7 @@ impl Collector {
         let (event_sender, events) = mpsc::channel::<Given>(EVENTS);
         let (batch_sender, batches) = mpsc::unbounded_channel();
         let (progress_sender, progress) = mpsc::unbounded_channel();
-        let window = self.options.batch.window;
+        let window = self.options.testing.batch.window;
         let mut followers = self.followers;
         followers.spawn(follow_configuration(
             self.client.clone(),
@@ -314,7 +315,7 @@ impl Collector {
         };
         let watches_engine = !self.source.waits();
         let started = (Instant::now(), now_nano());
-        let limits = BatchLimits::new(&self.anchor.newest().limits, self.options.batch.max_events);
+        let limits = BatchLimits::new(self.options.testing.batch.max_events);
         let throttling = watches_engine.then(|| {
             let (quota, follow) = QuotaWatch::new(
                 self.client.clone(),
@@ -333,7 +334,6 @@ impl Collector {
                 .then(|| Heartbeats::new(self.options.heartbeat_every(), &name, started)),
             options: PipelineOptions {
                 limits,
-                max_events: self.options.batch.max_events,
                 window: window as u64,
                 repeats: self.source.repeats(),
                 waits: self.source.waits(),
@@ -350,8 +350,9 @@ impl Collector {
             settled: self.settled.unwrap_or(0),
             stats: self.stats.clone(),
             pace: Pace::new(
-                Duration::from_millis(self.options.batch.linger_ms),
+                Duration::from_millis(self.options.testing.batch.linger_ms),
                 self.options
+                    .testing
                     .batch
                     .gather(watches_engine || self.options.source == SourceSpec::Synthetic),
             ),
@@ -445,7 +446,7 @@ impl Running {
     async fn stop(mut self) -> Result<(), CollectorError> {
         tracing::info!("stopping");
         self.source.abort();
-        match tokio::time::timeout(STOP_PATIENCE, &mut self.pipeline).await {
+        match tokio::time::timeout(STOP_TIMEOUT, &mut self.pipeline).await {
             Ok(ended) => {
                 ended??;
                 self.submitter.await??;
@@ -527,9 +528,9 @@ fn peers_in_order(config: &NetworkConfig, named: &[String]) -> Vec<PeerAddress> 
 pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Box<dyn Source> {
     let engine = EngineOptions {
         reconcile_every: Some(options.reconcile_every()),
-        memory_max_bytes: options.memory_max_bytes,
+        memory_max_bytes: options.testing.memory_max_bytes,
         tasks: options.tasks(),
-        gather: options.batch.gather_read(),
+        gather: options.testing.batch.gather_read(),
         record_probes: options.record_probes,
         ..EngineOptions::default()
     };
@@ -547,7 +548,10 @@ pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Bo
         }
         SourceSpec::Replay(path) => Box::new(ReplaySource::new(path, options.replay_pace)),
         SourceSpec::Sample(first_day) => Box::new(SampleSource::new(*first_day)),
-        SourceSpec::Synthetic => Box::new(SyntheticSource::new(options.synthetic.clone(), stats.clone())),
+        SourceSpec::Synthetic => Box::new(SyntheticSource::new(
+            options.testing.synthetic.clone(),
+            stats.clone(),
+        )),
     }
 }
 

@@ -5,7 +5,8 @@
 
 use crate::{Collector, CollectorOptions};
 use anyhow::Result;
-use e2l_client::{asked_to_stop, raise_open_file_limit, say_ready};
+use e2l_daemon::{asked_to_stop, say_ready};
+use e2l_transport::raise_open_file_limit;
 use std::time::Duration;
 
 /// Threads that run tasks: several would wake each other for every event. What may keep one of them

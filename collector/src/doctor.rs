@@ -6,7 +6,7 @@ use crate::options::CollectorOptions;
 use crate::privileges::become_user;
 use crate::stats::SharedStats;
 use anyhow::{Result, ensure};
-use e2l_client::{Checkup, act_as_owner};
+use e2l_daemon::{Checkup, act_as_owner};
 use e2l_identity::{Identity, read_genesis};
 use std::fs::File;
 use std::path::Path;

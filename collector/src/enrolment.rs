@@ -4,13 +4,15 @@
 
 use crate::options::CollectorOptions;
 use crate::source::{Source, SourceError};
-use e2l_client::{AdministrationClient, ClientError, LedgerClient, Target, Unwritable, check_writable, wire};
+use e2l_client::{AdministrationClient, LedgerClient};
+use e2l_daemon::{Unwritable, check_writable};
 use e2l_identity::{
     CurrentIdentity, IdentityError, InvalidToken, Token, certificate_pem, create_signing_key,
     introduction_config, read_genesis, read_signing_key, replace_file, unix_now,
 };
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Certificate, GenesisFile, Member, Signer};
+use e2l_transport::{ClientError, Target, wire};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -27,7 +29,7 @@ const RENEW_CHECK: Duration = Duration::from_secs(600);
 pub enum EnrolmentError {
     /// It has neither a certificate nor a token.
     #[error(
-        "there is neither the certificate {certificate} nor a token in {token}: write one there with `e2l token create`"
+        "there is neither the certificate {certificate} nor a token in {token}: write one there with `e2l network token create`"
     )]
     NoToken {
         /// Where the certificate would be.
@@ -43,7 +45,7 @@ pub enum EnrolmentError {
     Invalid(PathBuf, InvalidToken),
     /// The peer does not know the token.
     #[error(
-        "the peer at {0} refuses the token, which is wrong, expired or withdrawn: make another with `e2l token create`"
+        "the peer at {0} refuses the token, which is wrong, expired or withdrawn: make another with `e2l network token create`"
     )]
     Refused(String),
     /// The peer knows the token, and refuses this collector.
@@ -51,7 +53,7 @@ pub enum EnrolmentError {
     Denied(String),
     /// The answer does not match the token's pin.
     #[error(
-        "the peer at {0} answers for another network or authority than the token's: make another with `e2l token create`"
+        "the peer at {0} answers for another network or authority than the token's: make another with `e2l network token create`"
     )]
     OtherNetwork(String),
     /// The host's name is unknown.

@@ -13,7 +13,7 @@ pub enum CollectorError {
     Enrolment(#[from] crate::enrolment::EnrolmentError),
     /// Its directory is not writable.
     #[error(transparent)]
-    Unwritable(#[from] e2l_client::Unwritable),
+    Unwritable(#[from] e2l_daemon::Unwritable),
     /// Only a collector that reads a container engine states its selector on the ledger.
     #[error(
         "`containers` needs a container engine as the `source`: remove the setting, and filter the recording instead"
@@ -32,7 +32,7 @@ pub enum CollectorError {
     Identity(#[from] e2l_identity::IdentityError),
     /// Peers cannot be used.
     #[error(transparent)]
-    Client(#[from] e2l_client::ClientError),
+    Client(#[from] e2l_transport::ClientError),
     /// The spool cannot be used.
     #[error(transparent)]
     Spool(#[from] SpoolError),
@@ -55,7 +55,7 @@ pub enum CollectorError {
     },
     /// Metrics cannot be served.
     #[error(transparent)]
-    Metrics(#[from] e2l_client::MetricsError),
+    Metrics(#[from] e2l_daemon::MetricsError),
     /// A task of the collector died.
     #[error("a task of the collector died: {0}; this is a defect, report it with the log")]
     Task(#[from] tokio::task::JoinError),

@@ -181,7 +181,7 @@ impl LabelFilter {
         }
     }
 
-    /// Makes an event fit into `event_bytes`, which the actors may have lowered. If fewer labels do not help, it becomes a gap.
+    /// Makes an event fit into `event_bytes`. If fewer labels do not help, it becomes a gap.
     pub fn fit(&self, event: &mut Event, event_bytes: usize) {
         if event.encoded_len() > event_bytes {
             self.apply(event, event_bytes);

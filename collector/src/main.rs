@@ -2,11 +2,11 @@
 
 use anyhow::Result;
 use clap::Parser;
-use e2l_client::{ask_health, exit_code, start_log};
 use e2l_collector::privileges::{become_user, is_root};
 use e2l_collector::recording::compile_into;
 use e2l_collector::source::{ReplayPace, SourceSpec};
 use e2l_collector::{CollectorOptions, collect, doctor};
+use e2l_daemon::{ask_health, exit_code, start_log};
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -28,7 +28,7 @@ struct Arguments {
     /// synthetic [default: as configured].
     #[arg(long, value_name = "SOURCE")]
     source: Option<SourceSpec>,
-    /// How fast a recording is replayed [default: as configured].
+    /// How fast a recording is replayed [default: instant].
     #[arg(long, value_enum)]
     replay_pace: Option<ReplayPace>,
     /// End once the source has ended and everything is final.

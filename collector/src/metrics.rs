@@ -2,7 +2,7 @@
 
 use crate::clock::now_nano;
 use crate::stats::{SharedStats, Stats};
-use e2l_client::{Metrics, Monitored, Series};
+use e2l_daemon::{Metrics, Monitored, Series};
 use std::collections::BTreeMap;
 
 /// A collector as monitoring sees it.

@@ -2,7 +2,7 @@
 
 use crate::selector::Selector;
 use crate::source::{ContainerdOptions, ReplayPace, SourceSpec, SyntheticOptions, TaskOptions};
-use e2l_client::{MetricsOptions, SettingsError, load_settings};
+use e2l_daemon::{MetricsOptions, SettingsError, load_settings};
 use e2l_identity::{IdentityOrigin, WorkloadOptions};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -30,20 +30,9 @@ pub struct CollectorOptions {
     pub spool_dir: PathBuf,
     /// Bytes at which the spool takes no more. A source that can wait waits; an engine cannot: a gap is recorded.
     pub spool_max_bytes: u64,
-    /// Bytes of memory for an engine's events that wait for the spool. Beyond, they are lost and a gap says how many; the
-    /// reading never waits.
-    pub memory_max_bytes: usize,
-    /// Seconds between two comparisons of the engine's state with what was recorded, at most a day; 0: a day.
-    pub reconcile_every_s: u64,
     /// Seconds between two heartbeats on the ledger, which tell the actors that this collector still watches its engine; 0:
     /// only one at the start, which promises no other. Sources that are no engine have none.
     pub heartbeat_every_s: u64,
-    /// Seconds between two inventories on the ledger, each right after a comparison: which containers ran. At most what the
-    /// actors have agreed on (`inventory_interval_ms`), which 0 is, too.
-    pub inventory_every_s: u64,
-    /// Seconds between two looks at a Swarm's tasks, where the engine manages one: new ones are put on the ledger, so that what
-    /// labels claim can be compared; 0: none.
-    pub tasks_every_s: u64,
     /// Where events come from: `docker`, `podman`, `containerd` or `kubernetes`, each also with `:PATH` of a socket, `replay:FILE` or
     /// `synthetic`.
     pub source: SourceSpec,
@@ -51,27 +40,25 @@ pub struct CollectorOptions {
     pub containers: Selector,
     /// Whether each health probe is recorded. Otherwise probes are counted, and only changes of health are recorded.
     pub record_probes: bool,
-    /// How fast a recording is replayed.
+    /// `--replay-pace`: how fast a recording is replayed.
+    #[serde(skip)]
     pub replay_pace: ReplayPace,
     /// Actors whose peers are asked first, in this order; its own if none is named. The others follow.
     pub peers: Vec<String>,
     /// Addresses of peers, as `host:port`, besides those in the genesis. A new collector needs one if the peers have moved since.
     pub contacts: Vec<String>,
-    /// File for measurements, written every second and at the end.
-    pub stats_file: Option<PathBuf>,
-    /// Whether to end once the source has ended and everything is final. A `synthetic` source with an end does
+    /// `--exit-when-done`: whether to end once the source has ended and everything is final. A `synthetic` source with an end does
     /// that in any case.
+    #[serde(skip)]
     pub exit_when_done: bool,
     /// Metrics and health for monitoring.
     pub metrics: MetricsOptions,
     /// Log filter, as `RUST_LOG` has it.
     pub log: String,
-    /// Bounds of batches.
-    pub batch: BatchOptions,
     /// What of a containerd is read.
     pub containerd: ContainerdOptions,
-    /// What the source `synthetic` invents.
-    pub synthetic: SyntheticOptions,
+    /// What only tests and benchmarks change.
+    pub testing: TestingOptions,
 }
 
 impl Default for CollectorOptions {
@@ -86,23 +73,54 @@ impl Default for CollectorOptions {
             user: None,
             spool_dir: "spool".into(),
             spool_max_bytes: 4 << 30,
-            memory_max_bytes: 32 << 20,
-            reconcile_every_s: 60,
             heartbeat_every_s: 600,
-            inventory_every_s: 0,
-            tasks_every_s: 10,
             source: SourceSpec::default(),
             containers: Selector::default(),
             record_probes: false,
             replay_pace: ReplayPace::default(),
             peers: Vec::new(),
             contacts: Vec::new(),
-            stats_file: None,
             exit_when_done: false,
             metrics: MetricsOptions::default(),
             log: "info".to_owned(),
-            batch: BatchOptions::default(),
             containerd: ContainerdOptions::default(),
+            testing: TestingOptions::default(),
+        }
+    }
+}
+
+/// The section `[testing]`. It is not for operators, and may change in any release.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct TestingOptions {
+    /// Bytes of memory for an engine's events that wait for the spool. Beyond, they are lost and a gap says how many; the
+    /// reading never waits.
+    pub memory_max_bytes: usize,
+    /// Seconds between two comparisons of the engine's state with what was recorded, at most a day; 0: a day.
+    pub reconcile_every_s: u64,
+    /// Seconds between two inventories on the ledger, each right after a comparison: which containers ran. At most what the
+    /// actors have agreed on (`inventory_interval_ms`), which 0 is, too.
+    pub inventory_every_s: u64,
+    /// Seconds between two looks at a Swarm's tasks, where the engine manages one: new ones are put on the ledger, so that what
+    /// labels claim can be compared; 0: none.
+    pub tasks_every_s: u64,
+    /// File for measurements, written every second and at the end.
+    pub stats_file: Option<PathBuf>,
+    /// Bounds of batches.
+    pub batch: BatchOptions,
+    /// What the source `synthetic` invents.
+    pub synthetic: SyntheticOptions,
+}
+
+impl Default for TestingOptions {
+    fn default() -> Self {
+        Self {
+            memory_max_bytes: 32 << 20,
+            reconcile_every_s: 60,
+            inventory_every_s: 0,
+            tasks_every_s: 10,
+            stats_file: None,
+            batch: BatchOptions::default(),
             synthetic: SyntheticOptions::default(),
         }
     }
@@ -187,7 +205,7 @@ impl CollectorOptions {
             &mut options.token_file,
             &mut options.spool_dir,
         ];
-        for path in paths.into_iter().chain(&mut options.stats_file) {
+        for path in paths.into_iter().chain(&mut options.testing.stats_file) {
             *path = base.join(&path);
         }
         options.source = options.source.within(&base);
@@ -202,7 +220,7 @@ impl CollectorOptions {
     /// Between two comparisons of the engine's state with what was recorded. Statements rely on one each day.
     pub fn reconcile_every(&self) -> Duration {
         Duration::from_secs(
-            Some(self.reconcile_every_s)
+            Some(self.testing.reconcile_every_s)
                 .filter(|seconds| (1..86_400).contains(seconds))
                 .unwrap_or(86_400),
         )
@@ -215,20 +233,20 @@ impl CollectorOptions {
 
     /// Between two inventories on the ledger, as this collector wants it; `None`: as the actors have agreed.
     pub fn inventory_every(&self) -> Option<Duration> {
-        (self.inventory_every_s > 0).then(|| Duration::from_secs(self.inventory_every_s))
+        (self.testing.inventory_every_s > 0).then(|| Duration::from_secs(self.testing.inventory_every_s))
     }
 
     /// How a Swarm's manager is asked for its tasks; `None`: it is not.
     pub fn tasks(&self) -> Option<TaskOptions> {
-        (self.tasks_every_s > 0 && !self.containers.is_limited()).then(|| TaskOptions {
-            every: Duration::from_secs(self.tasks_every_s),
+        (self.testing.tasks_every_s > 0 && !self.containers.is_limited()).then(|| TaskOptions {
+            every: Duration::from_secs(self.testing.tasks_every_s),
             restate_every: self.inventory_every().unwrap_or(RESTATE_TASKS),
         })
     }
 
     /// Whether to end with the source.
     pub fn ends(&self) -> bool {
-        let bounded = self.synthetic.events.is_some() || self.synthetic.duration_s.is_some();
+        let bounded = self.testing.synthetic.events.is_some() || self.testing.synthetic.duration_s.is_some();
         self.exit_when_done || (self.source == SourceSpec::Synthetic && bounded)
     }
 
@@ -240,13 +258,18 @@ impl CollectorOptions {
         {
             return Err("`name` has 1 to 63 lower-case letters, digits and hyphens");
         }
-        if self.batch.max_events == 0 || self.batch.window == 0 {
+        if self.testing.batch.max_events == 0 || self.testing.batch.window == 0 {
             return Err("`batch.max_events` and `batch.window` must be at least 1");
         }
-        if self.batch.window > MAX_WINDOW {
+        if self.testing.batch.window > MAX_WINDOW {
             return Err("`batch.window` is at most 32");
         }
-        if self.batch.gather_ms.is_some_and(|gather| gather > MAX_GATHER_MS) {
+        if self
+            .testing
+            .batch
+            .gather_ms
+            .is_some_and(|gather| gather > MAX_GATHER_MS)
+        {
             return Err("`batch.gather_ms` is at most 10000");
         }
         let has_port = |address: &String| {
@@ -262,19 +285,20 @@ impl CollectorOptions {
         }
         if self
             .heartbeat_every_s
-            .max(self.inventory_every_s)
-            .max(self.reconcile_every_s)
-            .max(self.tasks_every_s)
+            .max(self.testing.inventory_every_s)
+            .max(self.testing.reconcile_every_s)
+            .max(self.testing.tasks_every_s)
             > MAX_EVERY_S
         {
             return Err(
                 "`heartbeat_every_s`, `inventory_every_s`, `reconcile_every_s` and `tasks_every_s` are at most 31536000, a year",
             );
         }
-        if self.memory_max_bytes < MIN_MEMORY_BYTES {
+        if self.testing.memory_max_bytes < MIN_MEMORY_BYTES {
             return Err("`memory_max_bytes` must be at least 1048576 (1 MiB)");
         }
         if !self
+            .testing
             .synthetic
             .rate
             .is_none_or(|rate| rate.is_finite() && rate >= 0.0)

@@ -78,8 +78,6 @@ pub enum Signing {
 pub struct PipelineOptions {
     /// Bounds of a batch, as the actors have agreed on them by now.
     pub limits: BatchLimits,
-    /// The collector's own bound on its events.
-    pub max_events: usize,
     /// Batches handed on and not final.
     pub window: u64,
     /// Name of the source.

@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 /// Pause between two questions.
 const ASK_EVERY: Duration = Duration::from_secs(5);
 /// Longest wait for one peer.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The use of the quota, as a final block proves it.
 #[derive(Debug, Clone, Copy)]
@@ -91,7 +91,7 @@ async fn follow(
 
 /// `None` if the peer proves nothing in time.
 async fn read(peer: &Verifier, key: &StateKey) -> Option<Reading> {
-    let answer = timeout(PATIENCE, peer.state_value(key)).await.ok()?;
+    let answer = timeout(TIMEOUT, peer.state_value(key)).await.ok()?;
     let (value, block) = answer
         .inspect_err(|error| tracing::debug!(%error, "a peer does not prove the use of the quota"))
         .ok()?;

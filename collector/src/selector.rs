@@ -1,7 +1,7 @@
 //! Limits a collector to some containers, so that one host can serve several networks.
 
 use crate::labels::Labels;
-use e2l_reader::{Filter, Key};
+use e2l_usage::{Filter, Key};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Reads an engine that is asked for its state, and whether it is there, all the time.
 fn read(engine: &FakeEngine) -> (SharedStats, mpsc::Receiver<Given>) {
@@ -38,14 +38,14 @@ async fn troubles(stats: &SharedStats, wanted: impl Fn(&str) -> bool) -> String 
             sleep(Duration::from_millis(5)).await;
         }
     };
-    let found = timeout(PATIENCE, found).await;
+    let found = timeout(TIMEOUT, found).await;
     found.unwrap_or_else(|_| panic!("the troubles are {:?}", stats.get().sentences()))
 }
 
 /// The next event of a container.
 async fn next(events: &mut mpsc::Receiver<Given>) -> Event {
     loop {
-        let given = timeout(PATIENCE, events.recv()).await;
+        let given = timeout(TIMEOUT, events.recv()).await;
         if let Given::Event(sourced) = given.unwrap().unwrap()
             && sourced.number > 0
         {
@@ -148,10 +148,10 @@ async fn comparisons_do_not_read_old_events_again() {
     };
     let now = engine.now_nano();
     engine.emit(now - 200..now);
-    timeout(PATIENCE, replays(1)).await.unwrap();
+    timeout(TIMEOUT, replays(1)).await.unwrap();
     // After a step of the clock, only a whole reading shows that nothing was missed.
     engine.emit([now - 1000].into_iter());
-    timeout(PATIENCE, replays(201)).await.unwrap();
+    timeout(TIMEOUT, replays(201)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -165,7 +165,7 @@ async fn thousands_of_padded_containers_stop_no_comparison() {
     engine.list(&Vec::from_iter(ids.iter().map(container)));
     let (_stats, mut events) = read(&engine);
     loop {
-        if let Given::Inventory(asked) = timeout(PATIENCE, events.recv()).await.unwrap().unwrap()
+        if let Given::Inventory(asked) = timeout(TIMEOUT, events.recv()).await.unwrap().unwrap()
             && let Some(listed) = asked.inventory.listed
         {
             return assert_eq!(listed, ids);

@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 /// Longest wait for an event that must come.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 struct Reading {
     events: mpsc::Receiver<Given>,
@@ -36,7 +36,7 @@ impl Reading {
     /// The next event; what the engine says of its state is passed over.
     async fn next(&mut self, awaited: &str) -> Sourced {
         loop {
-            let next = timeout(PATIENCE, self.events.recv()).await;
+            let next = timeout(TIMEOUT, self.events.recv()).await;
             match next.unwrap_or_else(|_| panic!("{awaited} did not come")).unwrap() {
                 Given::Event(sourced) => return sourced,
                 Given::Inventory(_) | Given::LeftOut(_) => {}
@@ -197,5 +197,5 @@ async fn an_address_that_makes_no_sense_is_refused() {
     );
     let running = tokio::spawn(Box::new(source).run(Resume::default(), sender));
     drop(_events);
-    timeout(PATIENCE, running).await.unwrap().unwrap().unwrap();
+    timeout(TIMEOUT, running).await.unwrap().unwrap().unwrap();
 }

@@ -3,7 +3,7 @@
 use crate::support::{Collector, event};
 use e2l_collector::spool::{BatchLimits, Prepared, Reopening, Rewound, Spool, Verdict};
 use e2l_ledger::event::Event;
-use e2l_ledger::{Canonical, Envelope, Limits, PackedEnvelope, SenderHead};
+use e2l_ledger::{Canonical, Envelope, PackedEnvelope, SenderHead};
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
@@ -14,7 +14,7 @@ const LARGE: usize = 250_000;
 
 /// Signs one batch for each waiting event.
 fn cut_all(spool: &mut Spool, collector: &Collector) -> Vec<Prepared> {
-    let limits = BatchLimits::new(&Limits::default(), 1);
+    let limits = BatchLimits::new(1);
     let cut = std::iter::from_fn(|| spool.cut(&limits, &collector.signer, 10).unwrap()).collect();
     spool.commit().unwrap();
     cut
@@ -67,7 +67,7 @@ fn sent(spool: &mut Spool, collector: &Collector) -> Vec<String> {
     cut_all(spool, collector);
     let id = |prepared: Prepared| {
         let packed = PackedEnvelope::decode(&prepared.packed).unwrap();
-        let Envelope::Batch(batch) = packed.unpack(&Limits::default()).unwrap() else {
+        let Envelope::Batch(batch) = packed.unpack().unwrap() else {
             panic!("no batch");
         };
         Event::decode(&batch.calls[0].argument).unwrap().actor_id

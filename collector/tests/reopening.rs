@@ -3,13 +3,13 @@
 use crate::support::{Collector, event};
 use e2l_collector::spool::{BatchLimits, Reopening, Spool};
 use e2l_ledger::event::Event;
-use e2l_ledger::{BatchHeader, Digest, Envelope, Limits, PackedEnvelope, SenderHead};
+use e2l_ledger::{BatchHeader, Digest, Envelope, PackedEnvelope, SenderHead};
 use std::path::Path;
 
 const NEW: Option<Digest> = Some(Digest([9; 32]));
 
 fn limits(events: usize) -> BatchLimits {
-    BatchLimits::new(&Limits::default(), events)
+    BatchLimits::new(events)
 }
 
 fn take(spool: &mut Spool, names: &[&str]) {
@@ -27,7 +27,7 @@ fn all(spool: &mut Spool, collector: &Collector) -> Vec<(BatchHeader, Vec<Event>
     let batches = spool.unfinal_batches(&collector.signer).unwrap();
     let read = batches.iter().map(|prepared| {
         let packed: PackedEnvelope = e2l_ledger::Canonical::decode(&prepared.packed).unwrap();
-        let Envelope::Batch(batch) = packed.unpack(&Limits::default()).unwrap() else {
+        let Envelope::Batch(batch) = packed.unpack().unwrap() else {
             panic!("no batch");
         };
         let events = batch

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const NOWHERE: &str = "/nonexistent/engine.sock";
 
 fn engines(stats: &SharedStats) -> Vec<Box<dyn Source>> {
@@ -58,12 +58,12 @@ async fn an_engine_that_is_not_there_is_waited_for_and_said_to_be_missing() {
                 tokio::task::yield_now().await;
             }
         };
-        timeout(PATIENCE, troubled)
+        timeout(TIMEOUT, troubled)
             .await
             .expect("it says that events are not read");
         assert!(!running.is_finished(), "{name} waits");
         drop(events);
-        let ended = timeout(PATIENCE, &mut running).await;
+        let ended = timeout(TIMEOUT, &mut running).await;
         ended
             .unwrap_or_else(|_| panic!("{name} ends when nobody listens"))
             .unwrap()
@@ -80,7 +80,7 @@ async fn a_source_without_an_engine_waits_gives_no_state_and_ends_when_nobody_li
         let (sender, mut events) = mpsc::channel(1);
         let running = tokio::spawn(source.run(Resume::default(), sender));
         for _ in 0..5 {
-            let given = timeout(PATIENCE, events.recv()).await.unwrap();
+            let given = timeout(TIMEOUT, events.recv()).await.unwrap();
             let Some(Given::Event(sourced)) = given else {
                 panic!("{name} gave {given:?}");
             };
@@ -89,7 +89,7 @@ async fn a_source_without_an_engine_waits_gives_no_state_and_ends_when_nobody_li
             assert_eq!(sourced.event.observation, Observation::Observed, "{name}");
         }
         drop(events);
-        let ended = timeout(PATIENCE, running).await;
+        let ended = timeout(TIMEOUT, running).await;
         ended.unwrap_or_else(|_| panic!("{name} ends")).unwrap().unwrap();
     }
 }

@@ -3,7 +3,8 @@
 use crate::support::{Collector, event};
 use e2l_collector::spool::{BatchLimits, Directory, Position, Spool, SpoolError};
 use e2l_ledger::event::{Event, EventKind, Observation};
-use e2l_ledger::{Canonical, Digest, Envelope, Limits, PackedEnvelope, Signer};
+use e2l_ledger::limits::BATCH_MAX_BYTES;
+use e2l_ledger::{Canonical, Digest, Envelope, PackedEnvelope, Signer};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use std::fs::OpenOptions;
@@ -11,7 +12,7 @@ use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 fn limits() -> BatchLimits {
-    BatchLimits::new(&Limits::default(), 3)
+    BatchLimits::new(3)
 }
 
 fn take(spool: &mut Spool, count: usize, name: &str) {
@@ -34,10 +35,7 @@ fn segments(path: &Path) -> Vec<PathBuf> {
 }
 
 fn unpacked(packed: &[u8]) -> Envelope {
-    PackedEnvelope::decode(packed)
-        .unwrap()
-        .unpack(&Limits::default())
-        .unwrap()
+    PackedEnvelope::decode(packed).unwrap().unpack().unwrap()
 }
 
 fn events_of(packed: &[u8]) -> Vec<Event> {
@@ -177,7 +175,7 @@ fn final_segments_are_set_aside_and_the_chain_goes_on() {
     let collector = Collector::new();
     let mut spool = collector.begin();
     let first = segments(collector.spool_dir());
-    let limits = BatchLimits::new(&Limits::default(), 500);
+    let limits = BatchLimits::new(500);
     let mut last = Digest::ZERO;
     let big = "x".repeat(20_000);
     for round in 0..6 {
@@ -353,9 +351,9 @@ fn events_beyond_memory_are_read_from_disk() {
         spool.commit().unwrap();
     }
     let mut sequence = 0;
-    let limits = BatchLimits::new(&Limits::default(), 500);
+    let limits = BatchLimits::new(500);
     while let Some(batch) = spool.cut(&limits, &collector.signer, 1).unwrap() {
-        assert!(unpacked(&batch.packed).encode().len() as u64 <= Limits::default().batch_max_bytes);
+        assert!(unpacked(&batch.packed).encode().len() as u64 <= BATCH_MAX_BYTES);
         for event in events_of(&batch.packed) {
             sequence += 1;
             assert_eq!(

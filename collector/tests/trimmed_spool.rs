@@ -3,7 +3,7 @@
 use e2l_collector::spool::{BatchLimits, Directory, Opening, Owner, Spool};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::event::{Event, EventKind, Observation};
-use e2l_ledger::{Domain, Limits, Member, Role, SenderHead, Signer};
+use e2l_ledger::{Domain, Member, Role, SenderHead, Signer};
 use std::collections::BTreeMap;
 use std::path::Path;
 use time::OffsetDateTime;
@@ -76,7 +76,7 @@ fn events_that_were_unbatched_when_a_segment_began_are_not_missed_once_it_is_the
     };
     let directory = Directory::lock(&path).unwrap();
     let mut spool = Spool::begin(directory, &owner, &opening).unwrap();
-    let limits = BatchLimits::new(&Limits::default(), 10);
+    let limits = BatchLimits::new(10);
 
     // The second segment begins while every event of the first is in no batch yet.
     take(&mut spool, 0..450);

@@ -10,7 +10,7 @@ collector:
   enabled: true
   # The namespaces that are recorded, and the only ones that the collector may read. Empty: all.
   namespaces: []
-  # A Secret whose key `token` has the output of `e2l token create`.
+  # A Secret whose key `token` has the output of `e2l network token create`.
   tokenSecret: e2l-token
   # k3s and RKE2: /run/k3s/containerd/containerd.sock
   containerdSocket: /run/containerd/containerd.sock
@@ -30,7 +30,7 @@ peer:
   enabled: false
   # Has `sh` and `tar`. It receives the peer's files, once.
   setupImage: busybox:1.37
-  # `e2l storage plan` says what to provide.
+  # `e2l network plan` says what to provide.
   storage: 20Gi
   # Empty: the cluster's default.
   storageClassName: ""

@@ -18,7 +18,7 @@ tests:
         eval_time: 29m
         exp_alerts:
           - exp_labels: { severity: critical }
-            exp_annotations: { summary: "The peer cannot bring events to the ledger. Run e2l peer status." }
+            exp_annotations: { summary: "The peer cannot bring events to the ledger. Run e2l status peer." }
   - interval: 1m
     input_series: [{ series: 'e2l_peer_standstill_seconds', values: 30x9 90+60x20 }]
     alert_rule_test:
@@ -27,7 +27,7 @@ tests:
         eval_time: 29m
         exp_alerts:
           - exp_labels: { severity: critical }
-            exp_annotations: { summary: "Events wait, and no block becomes final. Run e2l peer status --all." }
+            exp_annotations: { summary: "Events wait, and no block becomes final. Run e2l status peers." }
   - interval: 1m
     input_series: [{ series: 'e2l_peer_alarms{code="storage",severity="critical"}', values: 0x9 1x20 }]
     alert_rule_test:
@@ -45,7 +45,7 @@ tests:
         eval_time: 29m
         exp_alerts:
           - exp_labels: { severity: warning }
-            exp_annotations: { summary: "The peer has found damage, and has not repaired it. Run e2l incidents." }
+            exp_annotations: { summary: "The peer has found damage, and has not repaired it. Run e2l status incidents." }
   - interval: 1m
     input_series: [{ series: 'e2l_collector_healthy', values: 1x9 0x20 }]
     alert_rule_test:
@@ -72,7 +72,7 @@ tests:
         eval_time: 29m
         exp_alerts:
           - exp_labels: { severity: warning }
-            exp_annotations: { summary: "Events may be missing, so usage is a range. Run e2l collectors." }
+            exp_annotations: { summary: "Events may be missing, so usage is a range. Run e2l status collectors." }
   - interval: 1m
     input_series: [{ series: 'e2l_collector_quota_used_ratio', values: 0.4x9 0.45x20 }]
     alert_rule_test:

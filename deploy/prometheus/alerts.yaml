@@ -12,13 +12,13 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "The peer cannot bring events to the ledger. Run e2l peer status."
+          summary: "The peer cannot bring events to the ledger. Run e2l status peer."
       - alert: E2lLedgerStandsStill
         expr: e2l_peer_standstill_seconds > 30
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Events wait, and no block becomes final. Run e2l peer status --all."
+          summary: "Events wait, and no block becomes final. Run e2l status peers."
       - alert: E2lPeerAlarm
         expr: e2l_peer_alarms > 0
         for: 2m
@@ -29,7 +29,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The peer has found damage, and has not repaired it. Run e2l incidents."
+          summary: "The peer has found damage, and has not repaired it. Run e2l status incidents."
       - alert: E2lCollectorUnhealthy
         expr: e2l_collector_healthy == 0
         for: 5m
@@ -46,7 +46,7 @@ groups:
         expr: increase(e2l_collector_gaps_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "Events may be missing, so usage is a range. Run e2l collectors."
+          summary: "Events may be missing, so usage is a range. Run e2l status collectors."
       - alert: E2lQuotaRunsOut
         expr: e2l_collector_quota_used_ratio > 0.4
         for: 15m

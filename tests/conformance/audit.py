@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Audits a whole ledger that `e2l audit --export DIR` wrote, from docs/spec alone: nothing of the Rust code is used.
+"""Audits a whole ledger that `e2l peer audit --export DIR` wrote, from docs/spec alone: nothing of the Rust code is used.
 
     audit.py DIR
 
@@ -121,7 +121,7 @@ class Audit:
 
     @property
     def limits(self):
-        return self.config["limits"]
+        return governance.formats.bounds(self.config)
 
     def block(self, encoding, proof):
         """Checks the next block; raises Failure."""
@@ -719,7 +719,7 @@ def audit(directory):
 
 def main():
     if len(sys.argv) != 2 or not (pathlib.Path(sys.argv[1]) / "genesis.json").exists():
-        print("usage: audit.py DIR, a directory that `e2l audit --export DIR` wrote", file=sys.stderr)
+        print("usage: audit.py DIR, a directory that `e2l peer audit --export DIR` wrote", file=sys.stderr)
         return 2
     if not formats.fast_signatures or not formats.fast_blake3:
         print("audit.py needs PyPI's blake3 and cryptography: scripts/python.sh has them", file=sys.stderr)

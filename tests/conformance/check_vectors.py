@@ -906,7 +906,14 @@ class Anchor:
 
 LIMITS = [(name, int(low.replace(",", "")), int(high.replace(",", ""))) for name, low, high in re.findall(
     r"^\| (\w+) \| [\d,]+ \| ([\d,]+) \| ([\d,]+) \|$", (SPEC / "README.md").read_text(), re.M)]
-assert len(LIMITS) == 24
+assert len(LIMITS) == 9
+FIXED = {name: int(value.replace(",", "")) for name, value in re.findall(r"^\| ([a-z_]+) \| ([\d,]+) \|$", (SPEC / "README.md").read_text(), re.M)}
+
+
+def bounds(config):
+    """The agreed limits, with the fixed and the derived bounds."""
+    writes = config["limits"]["migration_writes"]
+    return dict(FIXED, **config["limits"], migration_write_bytes=256 * writes, preparation_steps=max(writes // 10, 100))
 
 
 def follows(header, below):

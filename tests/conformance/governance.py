@@ -20,9 +20,8 @@ PHASES = ("clear", "prepare", "undo")
 KEYS_PER_CLEARING, MAX_VERSION = 256, 64
 MAX_CHANGES, MAX_NOTE, MAX_OPEN, MAX_OPEN_OF_ACTOR, KEPT_CLOSED, MAX_BYTES = 64, 1024, 64, 8, 64, 65_536
 CALLS_PER_BLOCK, MAX_CONTRACTS = 8, 4
-LEAST_LIFETIME = 1_000_000
+PROPOSAL_LIFETIME = 1_000_000
 MAX_OWN_CHANGES, OWN_CHANGES_NANO, MAX_ENGINES = 8, 24 * 3600 * 10 ** 9, 8
-NEVER_LOWERED = ("batch_max_transactions", "batch_max_bytes", "argument_max_bytes")
 
 
 class Refused(Exception):
@@ -67,7 +66,6 @@ def remove_chaincode(config, change):
 
 
 def set_limits(config, change):
-    require(all(change[name] >= config["limits"][name] for name in NEVER_LOWERED), BAD_CONFIGURATION)
     config["limits"] = change
 
 
@@ -326,7 +324,7 @@ class Resume:
     def check_approval(self, request, certificate, argument, before):
         """Returns the digest of its envelope."""
         (statement, encoded), call, (signature, signature_bytes) = request
-        (base, _), limits, signed = self.base, before.config["limits"], digest("request", b"\1" + encoded)
+        (base, _), limits, signed = self.base, formats.bounds(before.config), digest("request", b"\1" + encoded)
         assert call == (NAME, "resume", argument) and statement["call"] == formats.call_digest(call)
         assert len(argument) <= max(limits["argument_max_bytes"], limits["component_max_bytes"] + MAX_BYTES)
         assert (statement["network"], statement["epoch"]) == (base["network"], before.config["epoch"])
@@ -565,7 +563,7 @@ class Governance:
             raise Refused(BAD_PAYLOAD) from error
         proposal.check_form()
         require(proposal.expires >= caller.height, PROPOSAL_EXPIRED)
-        longest = max(in_force.config["limits"]["request_lifetime_blocks"], LEAST_LIFETIME)
+        longest = PROPOSAL_LIFETIME
         require(proposal.expires <= caller.height + longest, BAD_PAYLOAD)
         self.check_own_authorities(proposal, caller, self.apply(proposal, in_force.config, caller.height + 1))
         require(proposal.id not in self.records, DUPLICATE)
@@ -626,7 +624,7 @@ class Governance:
         earlier = record.votes.get(caller.actor)
         if approves and record.is_open(caller.height) and earlier and not earlier[1]:
             (rejected_at,) = struct.unpack("<Q", earlier[0][-8:])
-            require(caller.expires >= rejected_at + in_force.config["limits"]["request_lifetime_blocks"] // 2, REJECTED)
+            require(caller.expires >= rejected_at + formats.FIXED["request_lifetime_blocks"] // 2, REJECTED)
         verdict = record.vote(caller, approves, in_force, self.may_decide_alone(record.proposal, caller))
         if approves:
             self.check_own_authorities(record.proposal, caller, self.apply(record.proposal, in_force.config, caller.height + 1))

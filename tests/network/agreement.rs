@@ -5,7 +5,7 @@ use bytes::Bytes;
 use e2l_identity::{SIGNING_KEY_FILE, create_signing_key};
 use e2l_ledger::proof::WINDOW;
 use e2l_tests::{
-    Members, Network, Newcomer, PATIENCE, TestCollector, binary, copy_dir, event, eventually, free_addresses,
+    Members, Network, Newcomer, TIMEOUT, TestCollector, binary, copy_dir, event, eventually, free_addresses,
     record, wait_until,
 };
 use futures::FutureExt;
@@ -36,7 +36,7 @@ async fn until_executed(members: &Members, height: u64) {
             anyhow::ensure!(status.applied_height >= height, "{status:?}");
             Ok(())
         };
-        eventually("the block is executed", PATIENCE, has_it)
+        eventually("the block is executed", TIMEOUT, has_it)
             .await
             .unwrap();
     }
@@ -64,7 +64,7 @@ async fn waits_for_the_third(network: &mut Network, collector: &mut TestCollecto
     network.start_peer(AWAY);
     assert_eq!(collector.client.submit(batch).await.unwrap().height, height + 1);
     members.settled(&Network::actors(), height + 1).await.unwrap();
-    network.run(AWAY, &["audit"]);
+    network.run(AWAY, &["peer", "audit"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -105,7 +105,7 @@ async fn no_peer_executes_a_block_above_a_change_that_is_not_final() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_peer_that_has_missed_changes_of_the_voters_and_more_than_a_window_catches_up() {
-    let mut network = Network::start_with(1, "[raft]\npurge_after = 20\nkeep = 5");
+    let mut network = Network::start_with(1, "[testing.raft]\npurge_after = 20\nkeep = 5");
     let members = Members::of(&network).unwrap();
     let mut collector = members.collector(1, "provider").unwrap();
     network.stop_peer(AWAY);
@@ -114,7 +114,7 @@ async fn a_peer_that_has_missed_changes_of_the_voters_and_more_than_a_window_cat
     let id = network.run("provider", &["peer", "join", &fourth.file()]);
     network.approve(&["developer"], &id);
     fourth.start_peer();
-    wait_until("the newcomer has its vote", PATIENCE, || {
+    wait_until("the newcomer has its vote", TIMEOUT, || {
         other(&network, "provider", "fourth")
     });
     // Each of these blocks needs the signature of a key that the absent peer does not know.
@@ -128,7 +128,7 @@ async fn a_peer_that_has_missed_changes_of_the_voters_and_more_than_a_window_cat
     network.kill_peer("developer");
     let answer = collector.submit(vec![event("web", "die")]).await.unwrap();
     assert_eq!(answer.endorsed_by, ["fourth", "provider", AWAY]);
-    network.run(AWAY, &["audit", "--of", AWAY]);
+    network.run(AWAY, &["peer", "audit", "--of", AWAY]);
 }
 
 /// Stops the user's peer, and replaces it where all must sign. The developer's peer signs that change, and stops too. Returns its height.
@@ -152,7 +152,7 @@ async fn leave_a_replacement_unfinal(network: &mut Network, members: &Members, a
         );
         Ok(())
     };
-    eventually("the developer has signed", PATIENCE, has_signed)
+    eventually("the developer has signed", TIMEOUT, has_signed)
         .await
         .unwrap();
     replacing.kill().unwrap();
@@ -171,9 +171,7 @@ async fn until_final(members: &Members, actor: &str, height: u64) {
         );
         Ok(())
     };
-    eventually("the block is final", PATIENCE, is_final)
-        .await
-        .unwrap();
+    eventually("the block is final", TIMEOUT, is_final).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

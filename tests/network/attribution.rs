@@ -7,7 +7,7 @@ mod recordings;
 mod selectors;
 
 use crate::billing::TARIFF;
-use e2l_tests::{Network, PATIENCE, said, wait_until};
+use e2l_tests::{Network, TIMEOUT, said, wait_until};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 fn wait_for(network: &Network, action: &str, count: usize) -> Vec<Value> {
     wait_until(
         &format!("{count} events `{action}` are recorded"),
-        PATIENCE,
+        TIMEOUT,
         || {
             let mut events = network.events("user");
             events.retain(|event| event["action"] == action);

@@ -7,7 +7,7 @@ use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Canonical, Digest, Header, ValidationCode, transactions_root};
 use e2l_store::{Intruder, RawRecord};
 use e2l_tests::{
-    Lie, LyingPeer, Members, Network, PATIENCE, component, copy_dir, event, next_component, run_python, said,
+    Lie, LyingPeer, Members, Network, TIMEOUT, component, copy_dir, event, next_component, run_python, said,
     wait_until,
 };
 use std::path::{Path, PathBuf};
@@ -16,9 +16,9 @@ use std::sync::{Arc, Mutex};
 /// Actors that sign what no honest peer has computed.
 const COLLUDING: [&str; 2] = ["developer", "provider"];
 
-/// Runs `e2l audit`; its exit code and all it said.
+/// Runs `e2l peer audit`; its exit code and all it said.
 fn audit(network: &Network, arguments: &[&str]) -> (Option<i32>, String) {
-    let output = network.e2l("user", &[&["audit"], arguments].concat());
+    let output = network.e2l("user", &[&["peer", "audit"], arguments].concat());
     let said = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8(said).unwrap())
 }
@@ -229,7 +229,7 @@ fn govern(network: &Network, record: &mut dyn FnMut(&str, Event)) -> u64 {
         "proposal",
         "create",
         "limits",
-        "output_max_bytes=70000",
+        "collector_grace_ms=70000",
         "--expires-in",
         "1",
     ];
@@ -256,7 +256,7 @@ fn govern(network: &Network, record: &mut dyn FnMut(&str, Event)) -> u64 {
     let next = next_component().to_str().unwrap();
     let upgrade = run(developer, &["chaincode", "propose", next]);
     decided(&upgrade, &[provider, user]);
-    wait_until("the new version is prepared", PATIENCE, || {
+    wait_until("the new version is prepared", TIMEOUT, || {
         let shown = network.json(user, &["proposal", "show", &upgrade]);
         (shown["outcome"]["status"] == "active").then_some(())
     });
@@ -515,7 +515,7 @@ fn a_proof_that_runs_past_a_change_or_skips_a_height_is_false() {
             *bytes = proof.encode();
         };
         let _liar = LyingPeer::start(&members, "user", "provider", Arc::new(extend)).unwrap();
-        let audited = network.e2l("provider", &["audit", "--of", "user"]);
+        let audited = network.e2l("provider", &["peer", "audit", "--of", "user"]);
         assert!(
             audited.status.code() == Some(1) && said(&audited).contains("FALSE"),
             "{}",
@@ -537,7 +537,14 @@ fn the_second_implementation_closes_a_revived_proposal_too() {
     let export = network.root().join("export");
     network.run(
         "user",
-        &["audit", "--of", "user", "--export", export.to_str().unwrap()],
+        &[
+            "peer",
+            "audit",
+            "--of",
+            "user",
+            "--export",
+            export.to_str().unwrap(),
+        ],
     );
     let assert_exit = |expected| {
         let (code, said) = audit_in_python(&export);

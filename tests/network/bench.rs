@@ -154,7 +154,7 @@ fn the_plan_of_a_disk_is_within_a_quarter_of_what_is_measured() {
         let report = json(bench(&Vec::from_iter(load.split(' ')), directory.path()));
         let measured = report["compacted_bytes_per_event"].as_f64().unwrap() * f64::from(rate * 86_400);
         let plan = format!(
-            "storage plan -o json --hosts {hosts} --runs-per-day {}",
+            "network plan -o json --hosts {hosts} --runs-per-day {}",
             rate * 86_400 / EVENTS_PER_RUN
         );
         let plan = json(

@@ -1,10 +1,11 @@
 //! An intruder edits what no checksum protects from him. Nothing looks for damage in the background here: each lie must
 //! be found by the read that would have told it, be refused, repaired and recorded.
 
-use e2l_client::{ClientError, LedgerClient, wire};
+use e2l_client::LedgerClient;
 use e2l_ledger::{Digest, SignedBatch, StateKey};
 use e2l_store::{Intruder, RawRecord};
-use e2l_tests::{Members, Network, PATIENCE, TestCollector, event, eventually, log_of, made_up_id};
+use e2l_tests::{Members, Network, TIMEOUT, TestCollector, event, eventually, log_of, made_up_id};
+use e2l_transport::{ClientError, wire};
 use std::collections::BTreeSet;
 
 const ALTERED: u64 = 2;
@@ -166,7 +167,7 @@ fn what_no_checksum_protects_is_checked_by_the_read_that_needs_it() {
             format!("log {}", String::from_utf8(log_of("pair")).unwrap()),
         ]
         .into();
-        eventually("everything is repaired", PATIENCE, || async {
+        eventually("everything is repaired", TIMEOUT, || async {
             let found = user.incidents(wire::IncidentsRequest::default()).await?.incidents;
             let repaired = found.iter().filter(|incident| !incident.repaired_from.is_empty());
             let what: BTreeSet<String> = repaired.map(|incident| incident.what.clone()).collect();
@@ -259,14 +260,14 @@ fn it_is_said_soon_that_a_transaction_is_not_there_and_never_of_one_that_is() {
 
     runtime.block_on(async {
         let user = members.reader("user").unwrap();
-        eventually("the index has all transactions again", PATIENCE, || async {
+        eventually("the index has all transactions again", TIMEOUT, || async {
             let found = user.receipt(&hidden).await;
             assert!(!matches!(found, Err(ClientError::NotFound { .. })), "{found:?}");
             Ok(found.map(|_| ())?)
         })
         .await
         .unwrap();
-        eventually("a transaction is not there", PATIENCE, || async {
+        eventually("a transaction is not there", TIMEOUT, || async {
             let found = user.receipt(&Digest([7; 32])).await;
             anyhow::ensure!(matches!(found, Err(ClientError::NotFound { .. })), "{found:?}");
             Ok(())

@@ -64,7 +64,7 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
     };
     let (code, said) = reader.with(&["events"]);
     assert_eq!(code, Some(2), "there is none yet: {said}");
-    let (code, said) = reader.with(&["audit"]);
+    let (code, said) = reader.with(&["peer", "audit"]);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(height_of(&path), 5);
     let genesis = network.root().join("genesis.json");
@@ -80,7 +80,7 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
         &["events"],
         &["events", "-n", "2"],
         &["history", "web"],
-        &["receipt", &id],
+        &["history", "--transaction", &id],
     ];
     for reading in readings {
         let (code, said) = reader.with(reading);
@@ -92,7 +92,7 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
     overview_says(&network, &checkpoint, "verified · block 8");
     let (code, said) = reader.with(&["history", "nobody"]);
     assert!(code == Some(1) && said.contains(" proven: "), "{said}");
-    let (code, said) = reader.with(&["audit"]);
+    let (code, said) = reader.with(&["peer", "audit"]);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(height_of(&path), 8);
 
@@ -111,7 +111,7 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
         assert_eq!(code, Some(3), "{reading:?}: {said}");
         assert!(said.contains("your checkpoint is at height 8"), "{said}");
     }
-    let (code, said) = reader.with(&["audit"]);
+    let (code, said) = reader.with(&["peer", "audit"]);
     assert_eq!(code, Some(1), "{said}");
 
     begin_anew(&mut network);
@@ -127,8 +127,8 @@ fn nothing_older_and_no_other_chain_than_the_checkpoint_is_believed() {
     for reading in [
         &["events"][..],
         &["history", "web"],
-        &["receipt", &id],
-        &["audit"],
+        &["history", "--transaction", &id],
+        &["peer", "audit"],
     ] {
         let (code, said) = reader.with(reading);
         assert_eq!(code, Some(1), "{reading:?}: {said}");

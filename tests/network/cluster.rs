@@ -3,7 +3,7 @@
 mod clocks;
 mod lines;
 
-use e2l_tests::{Network, PATIENCE, free_addresses, wait_until};
+use e2l_tests::{Network, TIMEOUT, free_addresses, wait_until};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -104,7 +104,7 @@ fn a_new_network_starts_although_its_first_peer_never_runs() {
     let mut network = Network::laid_out(&free_addresses(), 1, &[]);
     let running = ["provider", "user"];
     running.iter().for_each(|actor| network.start_peer(actor));
-    wait_until("one of the two leads", 3 * PATIENCE, || {
+    wait_until("one of the two leads", 3 * TIMEOUT, || {
         let mut views = running.iter().filter_map(|actor| network.view(actor));
         views.find(|view| view.role == "leader")
     });

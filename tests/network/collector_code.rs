@@ -3,12 +3,12 @@
 mod refused;
 mod stage;
 
-use e2l_client::ClientError;
-use e2l_client::wire::refusal::Reason;
 use e2l_tests::{
-    Network, PATIENCE, SmallDisk, collector_component, event, failing_collector_component, free_addresses,
+    Network, SmallDisk, TIMEOUT, collector_component, event, failing_collector_component,
     strict_collector_component, wait_until,
 };
+use e2l_transport::ClientError;
+use e2l_transport::wire::refusal::Reason;
 use serde_json::Value;
 use stage::Stage;
 
@@ -46,7 +46,7 @@ fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow()
     stage.wait_for_log(&format!("from now on component={plain}"));
     stage.wait_for_more_events(200);
     let taken = stage.spooled_so_far();
-    let events = wait_until("these events are final", PATIENCE, || {
+    let events = wait_until("these events are final", TIMEOUT, || {
         Some(stage.events())
             .filter(|events| events.len() as u64 >= taken && !events.last().is_some_and(hides))
     });
@@ -84,7 +84,7 @@ fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow()
 
     // All of it holds for whoever has only the genesis.
     let scratch = tempfile::tempdir().unwrap();
-    let mut audit = stage.network.e2l_command("user", &["audit", "--replay"]);
+    let mut audit = stage.network.e2l_command("user", &["peer", "audit", "--replay"]);
     let output = audit.env("TMPDIR", scratch.path()).output().unwrap();
     assert_eq!(scratch.path().read_dir().unwrap().count(), 0, "files are left");
     assert!(output.status.success(), "{}", e2l_tests::said(&output));
@@ -138,12 +138,12 @@ fn what_was_signed_before_and_arrives_after_the_grace_is_recorded_anew_and_nothi
     let mut stage = Stage::set(1);
     stage.set_limit("collector_grace_ms=0");
     let mut collector = stage.invents(300.0, 1_000_000);
-    wait_until("the first events", PATIENCE, || {
+    wait_until("the first events", TIMEOUT, || {
         (stage.spooled_so_far() > 300).then_some(())
     });
     // Nobody takes anything any more, and the collector goes on.
     stage.stop_peers();
-    wait_until("a full backlog", PATIENCE, || {
+    wait_until("a full backlog", TIMEOUT, || {
         (stage.stats()["spooled"].as_u64().unwrap_or_default() > 900).then_some(())
     });
     stage.terminate(&mut collector);
@@ -199,7 +199,7 @@ fn what_was_signed_before_and_arrives_after_the_grace_is_recorded_anew_and_nothi
             .into_iter()
             .all(|event| !event.attributes.contains_key(HIDDEN) && event.action != "kill")
     );
-    let output = stage.network.e2l("user", &["audit", "--replay"]);
+    let output = stage.network.e2l("user", &["peer", "audit", "--replay"]);
     assert!(output.status.success(), "{}", e2l_tests::said(&output));
 }
 
@@ -327,7 +327,7 @@ fn one_peer_that_knows_no_change_does_not_bring_the_built_in_rules_back() {
 
     std::fs::remove_file(stage.network.collector_home(1).join("stats.json")).unwrap();
     let mut collector = stage.invents(0.0, 7);
-    wait_until("it has chosen its component", PATIENCE, || {
+    wait_until("it has chosen its component", TIMEOUT, || {
         (stage.spooled_so_far() > 0).then_some(())
     });
     for actor in ["developer", "user"] {
@@ -362,7 +362,7 @@ fn a_collector_waits_for_room_to_record_its_events_anew() {
         .network
         .decide(&["proposal", "create", "executables", &"1".repeat(64)]);
     let mut collector = stage.invents(0.0, 3000);
-    wait_until("a backlog", PATIENCE, || {
+    wait_until("a backlog", TIMEOUT, || {
         (stage.stats()["spooled"] == 3000).then_some(())
     });
     stage.terminate(&mut collector);
@@ -377,7 +377,7 @@ fn a_collector_waits_for_room_to_record_its_events_anew() {
     let mut collector = stage.invents(0.0, 1);
     stage.wait_for_log("no room");
     file.set_len(0).unwrap();
-    let ended = wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    let ended = wait_until("everything is final", TIMEOUT, || collector.try_wait().unwrap());
     assert!(ended.success(), "{}", stage.network.collector_log(1));
     assert_eq!(
         stage
@@ -387,30 +387,4 @@ fn a_collector_waits_for_room_to_record_its_events_anew() {
             .count(),
         3001
     );
-}
-
-#[test]
-fn labels_that_grow_in_json_do_not_hide_a_container_under_low_limits() {
-    let mut network = Network::laid_out(&free_addresses(), 1, &["--limit", "argument_max_bytes=65536"]);
-    network.start_peers();
-    let stage = Stage::on(network);
-    stage.deploy(collector_component());
-    let now = e2l_tests::now_nano();
-    let attributes =
-        serde_json::json!({ "name": "web", "image": "nginx", "padding": "\u{1}".repeat(15_000) });
-    let event = serde_json::json!({
-        "Type": "container", "Action": "create", "Actor": { "ID": "c".repeat(64), "Attributes": attributes },
-        "scope": "local", "time": now / 1_000_000_000, "timeNano": now,
-    });
-    let file = stage.network.root().join("events.jsonl");
-    std::fs::write(&file, format!("{event}\n")).unwrap();
-    let _collector =
-        e2l_tests::CollectorProcess::of_source(&stage.network, 1, &format!("replay:{}", file.display()));
-    let recorded = wait_until("the event is recorded", PATIENCE, || {
-        stage
-            .events()
-            .into_iter()
-            .find(|event| event["type"] == "container")
-    });
-    assert_eq!(recorded["attributes"]["name"], "web");
 }

@@ -6,13 +6,13 @@ use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const NAMES: [&str; 2] = ["provider/collector/collector-1", "provider/collector/collector-2"];
 
 /// State of each collector, as an actor's peer has it.
 fn states(network: &Network, actor: &str) -> Vec<(String, String)> {
     let text = |one: &Value, field: &str| one[field].as_str().unwrap().to_owned();
-    let found = network.json(actor, &["collectors"]);
+    let found = network.json(actor, &["status", "collectors"]);
     let found = found.as_array().unwrap().iter();
     found
         .map(|one| (text(one, "collector"), text(one, "state")))
@@ -26,7 +26,7 @@ fn wait_for(network: &Network, expected: [&str; 2]) {
         .map(|(name, state)| ((*name).to_owned(), state.to_owned()))
         .collect();
     for actor in Network::actors() {
-        wait_until(&format!("{actor} sees {expected:?}"), PATIENCE, || {
+        wait_until(&format!("{actor} sees {expected:?}"), TIMEOUT, || {
             (states(network, actor) == expected).then_some(())
         });
     }
@@ -34,7 +34,7 @@ fn wait_for(network: &Network, expected: [&str; 2]) {
 
 /// The alarms of an actor's peer about the second collector.
 fn alarms(network: &Network, actor: &str) -> Vec<String> {
-    let status = network.json(actor, &["peer", "status"]);
+    let status = network.json(actor, &["status", "peer"]);
     let status = status.get(0).unwrap_or(&status);
     let alarms = status["alarms"].as_array().unwrap().iter();
     let alarms = alarms.map(|alarm| alarm["message"].as_str().unwrap().to_owned());
@@ -43,7 +43,7 @@ fn alarms(network: &Network, actor: &str) -> Vec<String> {
 
 /// The ledger's events, once a container's removal is among them.
 fn wait_for_removal(network: &Network, id: &str) -> Vec<Value> {
-    wait_until("its events are on the ledger", PATIENCE, || {
+    wait_until("its events are on the ledger", TIMEOUT, || {
         let events = network.events("user");
         let removal = |event: &Value| event["actor_id"] == id && event["action"] == "destroy";
         events.iter().any(removal).then_some(events)
@@ -66,7 +66,7 @@ fn a_collector_that_falls_silent_is_noticed_by_every_actor() {
     }
     let (_first, second) = (start(1), start(2));
     wait_for(&network, ["heard", "heard"]);
-    let found = &network.json("user", &["collectors"])[0];
+    let found = &network.json("user", &["status", "collectors"])[0];
     assert_eq!(
         (&found["every_s"], &found["gaps"]),
         (&2.into(), &0.into()),
@@ -83,7 +83,7 @@ fn a_collector_that_falls_silent_is_noticed_by_every_actor() {
     second.kill();
     wait_for(&network, ["heard", "silent"]);
     for actor in Network::actors() {
-        let alarms = wait_until(&format!("{actor}'s peer raises an alarm"), PATIENCE, || {
+        let alarms = wait_until(&format!("{actor}'s peer raises an alarm"), TIMEOUT, || {
             Some(alarms(&network, actor)).filter(|alarms| !alarms.is_empty())
         });
         assert_eq!(alarms.len(), 1, "{alarms:?}");
@@ -96,7 +96,7 @@ fn a_collector_that_falls_silent_is_noticed_by_every_actor() {
     let _second = start(2);
     wait_for(&network, ["heard", "heard"]);
     for actor in Network::actors() {
-        wait_until(&format!("{actor}'s peer ends its alarm"), PATIENCE, || {
+        wait_until(&format!("{actor}'s peer ends its alarm"), TIMEOUT, || {
             alarms(&network, actor).is_empty().then_some(())
         });
     }
@@ -113,8 +113,8 @@ fn a_collector_that_does_not_see_its_engine_says_so_on_the_ledger() {
     // Only a collector that has worked before waits for its engine.
     CollectorProcess::synthetic(&network, 1).stop(&network);
     let collector = CollectorProcess::of_engine(&network, 1, Path::new("/nonexistent/docker.sock"));
-    let found = wait_until("the ledger has its trouble", PATIENCE, || {
-        let found = network.json("user", &["collectors"])[0].clone();
+    let found = wait_until("the ledger has its trouble", TIMEOUT, || {
+        let found = network.json("user", &["status", "collectors"])[0].clone();
         (found["state"] == "in trouble").then_some(found)
     });
     assert_eq!(found["troubles"], "the engine's events are not read", "{found}");
@@ -128,7 +128,7 @@ fn what_runs_at_a_moment_is_attested() {
     };
     let network = Network::start(1);
     network.configure_collector(1, |text| {
-        format!("inventory_every_s = 1\nreconcile_every_s = 1\n{text}")
+        format!("testing.inventory_every_s = 1\ntesting.reconcile_every_s = 1\n{text}")
     });
     let collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
     let newest = || {
@@ -139,7 +139,7 @@ fn what_runs_at_a_moment_is_attested() {
         events.rfind(|event| event["action"] == "inventory").cloned()
     };
     let wait_for = |what: &str, containers: &str| {
-        wait_until(what, PATIENCE, || {
+        wait_until(what, TIMEOUT, || {
             newest()
                 .filter(|found| found["attributes"]["containers"].as_str().unwrap_or_default() == containers)
         })
@@ -254,11 +254,11 @@ fn what_waits_for_its_batch_is_in_the_spool_long_before() {
     let network = Network::start(1);
     network.configure_synthetic(1, 50.0, 1_000_000);
     network.configure_collector(1, |text| {
-        format!("stats_file = \"stats.json\"\n{text}\n[batch]\ngather_ms = 10000\n")
+        format!("testing.stats_file = \"stats.json\"\n{text}\n[testing.batch]\ngather_ms = 10000\n")
     });
     let mut collector = network.collector(1, &["--source", "synthetic"]);
     let file = network.collector_home(1).join("stats.json");
-    let (taken, last) = wait_until("it takes what it makes no batch of", PATIENCE, || {
+    let (taken, last) = wait_until("it takes what it makes no batch of", TIMEOUT, || {
         let stats: Value = serde_json::from_slice(&std::fs::read(&file).ok()?).ok()?;
         let taken = stats["taken"]
             .as_u64()
@@ -272,7 +272,7 @@ fn what_waits_for_its_batch_is_in_the_spool_long_before() {
     collector.wait().unwrap();
     std::fs::remove_file(&file).unwrap();
     let mut collector = network.collector(1, &["--source", "replay:/dev/null"]);
-    wait_until("what was taken is there", PATIENCE, || {
+    wait_until("what was taken is there", TIMEOUT, || {
         let stats: Value = serde_json::from_slice(&std::fs::read(&file).ok()?).ok()?;
         let found = stats["spooled"].as_u64()? + stats["events"].as_u64()? + last;
         (found >= taken).then_some(())

@@ -10,7 +10,7 @@ mod ledger;
 mod neighbours;
 mod scene;
 
-use e2l_tests::{ContainerdEngine, PATIENCE, PodmanEngine, PrivateEngine, TestEngine, wait_until};
+use e2l_tests::{ContainerdEngine, PodmanEngine, PrivateEngine, TIMEOUT, TestEngine, wait_until};
 use scene::Scene;
 
 /// Labels that claim what only the engine and the collector may say.
@@ -147,7 +147,7 @@ fn tells_containers_with_one_id_apart(scene: &mut Scene<'_>, engine: &Containerd
     replace("customer=c");
     scene.start_collector();
     wait_for_start(scene, 2);
-    wait_until("each customer has its usage", PATIENCE, || {
+    wait_until("each customer has its usage", TIMEOUT, || {
         let usage = scene
             .network
             .json("user", &["usage", "--since", "1h", "--by", "label:customer"]);

@@ -5,7 +5,7 @@ use e2l_event::Event;
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::LogPageProof;
 use e2l_tests::{
-    CollectorProcess, Lie, LyingPeer, Members, Network, PATIENCE, PrivateEngine, made_up_id, run_python,
+    CollectorProcess, Lie, LyingPeer, Members, Network, PrivateEngine, TIMEOUT, made_up_id, run_python,
     wait_until,
 };
 use nix::sys::signal::{Signal, kill};
@@ -214,7 +214,7 @@ fn ends_while_a_page_listens(mut console: Console) {
     let mut heard = BufReader::new(page.stdout.take().unwrap()).lines();
     assert_eq!(heard.next().unwrap().unwrap(), "event: height");
     kill(Pid::from_raw(console.process.id().cast_signed()), Signal::SIGINT).unwrap();
-    wait_until("Ctrl-C ends the console", PATIENCE, || {
+    wait_until("Ctrl-C ends the console", TIMEOUT, || {
         console.process.try_wait().unwrap()
     });
     page.wait().unwrap();

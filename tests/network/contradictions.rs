@@ -1,18 +1,18 @@
 //! Who signs two stories is found out, by name, with proof that anybody can check; nobody else is.
 
 use bytes::Bytes;
-use e2l_client::wire::peering_client::PeeringClient;
-use e2l_client::{Channel, Target, connect, wire};
 use e2l_identity::Identity;
 use e2l_ledger::{Canonical, Digest, Envelope, Role, SignedVote, Signer, Vote};
 use e2l_store::Intruder;
-use e2l_tests::{Members, Network, PATIENCE, TestCollector, announce, copy_dir, event, said, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, TestCollector, announce, copy_dir, event, said, wait_until};
+use e2l_transport::wire::peering_client::PeeringClient;
+use e2l_transport::{Channel, Target, connect, wire};
 use serde_json::Value;
 
 /// Waits until every one of these peers has found this, and nothing else: peers pass evidence on.
 fn all_find(network: &Network, actors: &[&str], guilty: &[(String, String)]) {
     for actor in actors {
-        wait_until(&format!("{actor} has the evidence"), PATIENCE, || {
+        wait_until(&format!("{actor} has the evidence"), TIMEOUT, || {
             let found = found(network, actor);
             assert!(
                 found.iter().all(|piece| guilty.contains(piece)),
@@ -31,7 +31,7 @@ async fn speak_as(members: &Members, identity: &Identity, target: &str) -> Peeri
 
 /// What an actor's peer has found: guilty and what.
 fn found(network: &Network, actor: &str) -> Vec<(String, String)> {
-    let list = network.json(actor, &["evidence"]);
+    let list = network.json(actor, &["status", "evidence"]);
     let text = |piece: &Value, field: &str| piece[field].as_str().unwrap().to_owned();
     let pieces = list.as_array().unwrap().iter();
     pieces
@@ -42,7 +42,10 @@ fn found(network: &Network, actor: &str) -> Vec<(String, String)> {
 /// Writes what an actor's peer has found, and checks it with no peer.
 fn verify_offline(network: &Network, actor: &str) {
     let directory = network.root().join("evidence");
-    let written = network.e2l(actor, &["evidence", "--out", directory.to_str().unwrap()]);
+    let written = network.e2l(
+        actor,
+        &["status", "evidence", "--out", directory.to_str().unwrap()],
+    );
     assert!(written.status.success());
     let output = std::process::Command::new(e2l_tests::binary("e2l"))
         .arg("verify")
@@ -134,7 +137,7 @@ async fn a_peer_that_endorses_two_headers_is_convicted_and_stops_nobody() {
     drop(stub);
     let receipt = collector.submit(vec![event("web", "die")]).await.unwrap();
     assert!(!receipt.endorsed_by.contains(&liar.to_owned()), "{receipt:?}");
-    wait_until("both go on", PATIENCE, || {
+    wait_until("both go on", TIMEOUT, || {
         let others = Network::actors().into_iter().filter(|actor| *actor != liar);
         let heights: Vec<u64> = others
             .map(|actor| network.view(actor).map_or(0, |view| view.final_height))
@@ -224,7 +227,7 @@ fn a_collector_that_was_restored_while_its_last_batch_waits_does_not_contradict_
     let start = |arguments: &[&str]| network.collector(1, &[&["--source", "synthetic"], arguments].concat());
     let finish = |mut collector: std::process::Child| {
         let ended = || collector.try_wait().expect("its state");
-        let ended = wait_until("the collector ends", PATIENCE, ended);
+        let ended = wait_until("the collector ends", TIMEOUT, ended);
         assert!(ended.success(), "{ended}\n{}", network.collector_log(1));
     };
     finish(start(&["--exit-when-done"]));
@@ -236,8 +239,8 @@ fn a_collector_that_was_restored_while_its_last_batch_waits_does_not_contradict_
     // Long enough for what follows to happen before the next block.
     network.decide(&["proposal", "create", "limits", "block_timeout_ms=15000"]);
     let mut killed = start(&[]);
-    wait_until("its batch waits", PATIENCE, || {
-        let status = network.json("provider", &["peer", "status"]);
+    wait_until("its batch waits", TIMEOUT, || {
+        let status = network.json("provider", &["status", "peer"]);
         let waiting = status.get(0).unwrap_or(&status)["pool_envelopes"].as_u64();
         (waiting > Some(0)).then_some(())
     });
@@ -260,7 +263,7 @@ fn a_collector_that_was_restored_from_an_older_copy_does_not_contradict_itself()
     let start = |network: &Network| network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
     let finish = |network: &Network, mut collector: std::process::Child| {
         let ended = || collector.try_wait().expect("its state");
-        let ended = wait_until("the collector ends", PATIENCE, ended);
+        let ended = wait_until("the collector ends", TIMEOUT, ended);
         assert!(ended.success(), "{ended}\n{}", network.collector_log(1));
     };
     let (spool, older) = (

@@ -2,7 +2,7 @@
 //! the others, and says what happened.
 
 use e2l_store::{Intruder, RawRecord};
-use e2l_tests::{Members, Network, PATIENCE, event, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, event, wait_until};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -67,7 +67,7 @@ fn tamper(intruder: &Intruder) -> Vec<u64> {
 #[test]
 fn what_an_intruder_edited_is_not_shown_and_is_repaired() {
     // The background check is everywhere again soon.
-    let mut network = Network::start_with(1, "[scrub]\ncpu_percent = 20\nrest_seconds = 1");
+    let mut network = Network::start_with(1, "[scrub]\ncpu_percent = 50");
     let members = Members::of(&network).unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();
     runtime.block_on(async {
@@ -101,8 +101,12 @@ fn what_an_intruder_edited_is_not_shown_and_is_repaired() {
             );
         }
     }
-    let (heights, incidents) = wait_until("every damaged block is repaired", PATIENCE, || {
-        let incidents = network.json("user", &["incidents"]).as_array().unwrap().clone();
+    let (heights, incidents) = wait_until("every damaged block is repaired", TIMEOUT, || {
+        let incidents = network
+            .json("user", &["status", "incidents"])
+            .as_array()
+            .unwrap()
+            .clone();
         let number = |incident: &Value, field: &str| incident[field].as_u64().unwrap();
         let repaired = incidents
             .iter()
@@ -122,7 +126,7 @@ fn what_an_intruder_edited_is_not_shown_and_is_repaired() {
         assert!(incident["quarantined"].as_u64().unwrap() > 0, "{incident}");
         assert_ne!(incident["repaired_from"], "user");
     }
-    let newest = network.json("user", &["incidents", "--limit", "1"]);
+    let newest = network.json("user", &["status", "incidents", "--limit", "1"]);
     assert_eq!(
         newest.as_array().unwrap().as_slice(),
         &incidents[incidents.len() - 1..],
@@ -138,18 +142,21 @@ fn what_an_intruder_edited_is_not_shown_and_is_repaired() {
     let status = network.view("user").unwrap();
     assert_eq!(status.transactions, BLOCKS);
     // How far the background check is, and that it came to the end without a finding.
-    wait_until("a full pass without a finding", PATIENCE, || {
-        let status = network.json("user", &["peer", "status"]);
+    wait_until("a full pass without a finding", TIMEOUT, || {
+        let status = network.json("user", &["status", "peer"]);
         let status = status.get(0).unwrap_or(&status);
         assert!(status["scrubbed_height"].is_u64(), "{status}");
         status["scrub_pass_nano"].as_i64().filter(|nano| *nano > 0)
     });
-    let shown = network.e2l("user", &["peer", "status"]);
+    let shown = network.e2l("user", &["status", "peer"]);
     let shown = String::from_utf8(shown.stdout).unwrap();
     assert!(shown.contains("all of it, without a finding, at "), "{shown}");
     // Nobody else had anything to repair: no false alarm.
     for actor in ["provider", "developer"] {
-        assert_eq!(network.json(actor, &["incidents"]), Value::Array(Vec::new()));
+        assert_eq!(
+            network.json(actor, &["status", "incidents"]),
+            Value::Array(Vec::new())
+        );
         let status = runtime.block_on(async { members.reader(actor).unwrap().status().await.unwrap() });
         assert!(status.alarms.is_empty(), "{:?}", status.alarms);
     }

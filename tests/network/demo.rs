@@ -1,7 +1,7 @@
 //! `e2l demo` with its tampering, as a newcomer runs it.
 
 use crate::console::{screenshots, use_browser};
-use e2l_tests::{Docker, PATIENCE, binary, component, said, skip, wait_until};
+use e2l_tests::{Docker, TIMEOUT, binary, component, said, skip, wait_until};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::fs::File;
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
 /// Two demos start side by side, and each of their peers compiles two contracts.
-const STARTS_WITHIN: std::time::Duration = PATIENCE.saturating_mul(4);
+const STARTS_WITHIN: std::time::Duration = TIMEOUT.saturating_mul(4);
 
 /// A running demo; dropping it ends it with all it started.
 struct Demo {
@@ -121,7 +121,7 @@ fn an_edited_database_is_found_out_and_mended_while_the_demo_runs() {
     ] {
         assert!(told.contains(step), "{step} is not in:\n{told}");
     }
-    let incidents = demo.e2l(&["incidents", "--actor", victim, "-o", "json"]);
+    let incidents = demo.e2l(&["status", "incidents", "--actor", victim, "-o", "json"]);
     let incidents: serde_json::Value = serde_json::from_slice(&incidents.stdout).unwrap();
     assert_eq!(incidents.as_array().unwrap().len(), 1, "{incidents}");
 

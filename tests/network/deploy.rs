@@ -126,7 +126,7 @@ fn remove_images() {
 /// Runs containers until each screen has shown an event of one. A screen may begin to follow only after the first.
 fn wait_for_first_event(screens: &mut [e2l_tests::Background], run_container: impl Fn(&str)) {
     screens.iter_mut().for_each(|screen| screen.wait_for(FOLLOWING));
-    e2l_tests::wait_until("every screen shows an event", 3 * e2l_tests::PATIENCE, || {
+    e2l_tests::wait_until("every screen shows an event", 3 * e2l_tests::TIMEOUT, || {
         run_container("first");
         std::thread::sleep(std::time::Duration::from_secs(1));
         let shows = |output: String| {

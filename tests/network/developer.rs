@@ -12,7 +12,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 /// A first build compiles all that a contract depends on.
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The crate of a contract `counter`, whose dependencies are compiled once for all test programs.
 struct Contract {
@@ -100,7 +100,7 @@ impl Loop {
 
     /// The next round, which must end like this.
     fn round(&self, number: u64, result: &str) -> Value {
-        let line = self.rounds.recv_timeout(PATIENCE);
+        let line = self.rounds.recv_timeout(TIMEOUT);
         let line = line.unwrap_or_else(|_| panic!("round {number} does not end:\n{}", self.said()));
         let round: Value = serde_json::from_str(&line).unwrap();
         assert_eq!(
@@ -116,7 +116,7 @@ impl Loop {
         let pid = Pid::from_raw(self.process.id().cast_signed());
         // A shell ignores SIGINT in background jobs, and the loop would inherit that. So this sends SIGTERM.
         kill(pid, Signal::SIGTERM).unwrap();
-        let status = wait_until("the loop ends", PATIENCE, || self.process.try_wait().unwrap());
+        let status = wait_until("the loop ends", TIMEOUT, || self.process.try_wait().unwrap());
         assert!(status.success(), "{status}\n{}", self.said());
     }
 }
@@ -219,7 +219,7 @@ fn what_is_saved_is_built_tested_and_deployed() {
 
 /// Two files were saved one after the other: between them the loop may have seen one of them.
 fn next_deployed(dev: &Loop) -> Value {
-    let line = dev.rounds.recv_timeout(PATIENCE).unwrap();
+    let line = dev.rounds.recv_timeout(TIMEOUT).unwrap();
     let round: Value = serde_json::from_str(&line).unwrap();
     match round["result"].as_str() {
         Some("tests failed") => dev.round(7, "deployed"),
@@ -237,7 +237,7 @@ fn without_a_network_one_is_started_and_kept_and_ends_with_the_loop() {
     let round: Value = serde_json::from_slice(&first.stdout).unwrap();
     assert_eq!(round["result"], "deployed");
     let status = Command::new(binary("e2l"))
-        .args(["peer", "status", "--all", "--timeout", "1s", "--network"])
+        .args(["status", "peers", "--timeout", "1s", "--network"])
         .arg(&own)
         .output()
         .unwrap();

@@ -9,7 +9,7 @@ mod engine {
     pub use e2l_tests::now_nano;
 }
 
-use e2l_tests::{CollectorProcess, Network, PATIENCE, component, strict_collector_component, wait_until};
+use e2l_tests::{CollectorProcess, Network, TIMEOUT, component, strict_collector_component, wait_until};
 use fake_engine::FakeEngine;
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ const EVENTS: usize = 10_000;
 
 /// Emits them, and checks that each is on the ledger once, in their order.
 async fn all_are_on_the_ledger(network: &Network) {
-    network.configure_collector(1, |text| format!("stats_file = \"stats.json\"\n{text}"));
+    network.configure_collector(1, |text| format!("testing.stats_file = \"stats.json\"\n{text}"));
     let engine = FakeEngine::start(0);
     let source = format!("docker:{}", engine.socket().display());
     let _collector = CollectorProcess::of_source(network, 1, &source);
@@ -25,12 +25,12 @@ async fn all_are_on_the_ledger(network: &Network) {
     let now = engine.now_nano();
     engine.emit((0..EVENTS as i64).map(|number| now + number));
     let stats = network.collector_home(1).join("stats.json");
-    wait_until("all of them are final", PATIENCE * 2, || {
+    wait_until("all of them are final", TIMEOUT * 2, || {
         let stats: Value = serde_json::from_slice(&std::fs::read(&stats).ok()?).ok()?;
         (stats["events"].as_u64()? >= EVENTS as u64).then_some(())
     });
     // On a busy machine the collector may also record a doubt. That counts as an event above, so the last one may be still to come.
-    let numbers = wait_until("the last one is final", PATIENCE, || {
+    let numbers = wait_until("the last one is final", TIMEOUT, || {
         let events = network.events("user");
         let numbers = events
             .iter()

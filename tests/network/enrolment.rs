@@ -2,7 +2,7 @@
 
 use e2l_identity::{Authority, Identity, Token, Validity, certificate_pem, read_certificate};
 use e2l_ledger::{Certificate, Role, Signer};
-use e2l_tests::{Background, Members, Network, PATIENCE, binary, said, wait_until};
+use e2l_tests::{Background, Members, Network, TIMEOUT, binary, said, wait_until};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use time::{Duration, OffsetDateTime};
@@ -24,7 +24,7 @@ fn start(home: &Path, name: &str) -> Background {
 }
 
 fn create_token(network: &Network, arguments: &[&str]) -> String {
-    network.run("provider", &[&["token", "create"], arguments].concat())
+    network.run("provider", &[&["network", "token", "create"], arguments].concat())
 }
 
 fn certificate(home: &Path) -> Certificate {
@@ -41,7 +41,7 @@ fn wait_for_events(network: &Network, name: &str) {
             .count()
     };
     let before = count();
-    wait_until("its events are final", PATIENCE, || {
+    wait_until("its events are final", TIMEOUT, || {
         (count() > before).then_some(())
     });
 }
@@ -72,26 +72,27 @@ fn a_token_enrols_within_its_limits_and_no_secret_reaches_the_peer() {
     let mut wrong: Token = token.parse().unwrap();
     wrong.secret[0] ^= 1;
     let id = &wrong.id().unwrap().short();
-    assert!(said(&network.e2l("provider", &["token", "withdraw", id])).contains("0 tokens"));
+    assert!(said(&network.e2l("provider", &["network", "token", "withdraw", id])).contains("0 tokens"));
     assert!(refusal("other", &token[1..], "node-3").contains("not a token"));
     let withdrawn = create_token(&network, &[]);
     network.run(
         "provider",
         &[
+            "network",
             "token",
             "withdraw",
             &withdrawn.parse::<Token>().unwrap().id().unwrap().short(),
         ],
     );
-    let listed = wait_until("the short token has expired", PATIENCE, || {
-        Some(network.json("provider", &["token", "list"]))
+    let listed = wait_until("the short token has expired", TIMEOUT, || {
+        Some(network.json("provider", &["network", "token", "list"]))
             .filter(|listed| listed.as_array().unwrap().len() == 1)
     });
     assert_eq!(listed[0]["enrolled"], serde_json::json!(["node-1", "node-2"]));
     for token in [&wrong.to_string(), &short, &withdrawn] {
         let why = refusal("other", token, "node-3");
         assert!(
-            why.ends_with("wrong, expired or withdrawn: make another with `e2l token create`"),
+            why.ends_with("wrong, expired or withdrawn: make another with `e2l network token create`"),
             "{why}"
         );
     }
@@ -154,7 +155,14 @@ fn a_collector_renews_with_its_key_and_follows_a_new_authority() {
     let text = |path: &Path| path.to_str().unwrap().to_owned();
     network.run(
         "provider",
-        &["cert", "authority", "--enrolment", "--out", &text(&new)],
+        &[
+            "network",
+            "cert",
+            "authority",
+            "--enrolment",
+            "--out",
+            &text(&new),
+        ],
     );
     let propose = ["proposal", "create", "authorities", "provider"];
     network.decide(&[&propose[..], &[&text(&pem), &text(&new.join("enrolment.pem"))]].concat());
@@ -183,6 +191,7 @@ fn a_collector_enrols_again_when_its_peer_has_forgotten_it_and_its_authority_is_
     network.run(
         "provider",
         &[
+            "network",
             "cert",
             "authority",
             "--enrolment",
@@ -218,7 +227,7 @@ fn a_collector_is_revoked_by_its_name_and_its_host_enrols_again() {
     let home = host(&network, "host", &create_token(&network, &[]));
     let collector = start(&home, "web");
     wait_for_events(&network, "web");
-    network.decide(&["cert", "revoke", "provider/web"]);
+    network.decide(&["proposal", "create", "revoke", "provider/web"]);
     let mut doctor = Command::new(binary("e2l-collector"));
     let report = said(&doctor.arg("doctor").current_dir(&home).output().unwrap());
     assert!(

@@ -1,6 +1,6 @@
 //! Actors found a network, each in a directory that stands for its machine.
 
-use e2l_tests::{Background, PATIENCE, binary, free_addresses, repository, said, succeed, wait_until};
+use e2l_tests::{Background, TIMEOUT, binary, free_addresses, repository, said, succeed, wait_until};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -148,13 +148,13 @@ fn three_actors_found_a_network_that_bills_and_no_key_leaves_its_machine() {
         .map(|actor| start_peer(&machines.directory(actor).join("actors").join(actor).join("peer")));
 
     // An empty ledger can be read, with proof.
-    let checkpoint = ["audit", "--checkpoint", "checkpoint.json"];
+    let checkpoint = ["peer", "audit", "--checkpoint", "checkpoint.json"];
     for arguments in [
         &["tariff", "list"][..],
         &["statement", "list"],
         &["usage"],
         &["events"],
-        &["collectors"],
+        &["status", "collectors"],
         &checkpoint,
     ] {
         succeed(&mut machines.e2l("user", arguments));
@@ -163,14 +163,14 @@ fn three_actors_found_a_network_that_bills_and_no_key_leaves_its_machine() {
     let tariff = repository().join("docs/tutorials/tariffs/per-second.toml");
     succeed(machines.e2l("provider", &["tariff", "propose"]).arg(tariff));
     let name = "provider/shop";
-    wait_until("the customer sees the tariff", PATIENCE, || {
+    wait_until("the customer sees the tariff", TIMEOUT, || {
         succeed(&mut machines.e2l("user", &["tariff", "list"]))
             .contains(name)
             .then_some(())
     });
     for arguments in [
         &["tariff", "agree", name][..],
-        &["peer", "status", "--all"],
+        &["status", "peers"],
         &["doctor"],
         &checkpoint,
     ] {

@@ -1,6 +1,6 @@
 //! What a peer has acknowledged is final on every ledger, at that place, whatever dies meanwhile.
 
-use e2l_tests::{Load, Members, Network, PATIENCE, event, free_addresses, wait_until};
+use e2l_tests::{Load, Members, Network, TIMEOUT, event, free_addresses, wait_until};
 use std::fs::File;
 use std::process::{Command, Stdio};
 
@@ -89,14 +89,14 @@ fn what_cannot_be_logged_stops_nobody() {
     network.wait_for_leader();
     // For a peer that is away another one answers.
     let alarms = |network: &Network| {
-        let status = Network::actors().map(|actor| network.json(actor, &["peer", "status"]).to_string());
+        let status = Network::actors().map(|actor| network.json(actor, &["status", "peer"]).to_string());
         status.map(|status| status.contains("is away"))
     };
-    wait_until("the others see that it is away", PATIENCE, || {
+    wait_until("the others see that it is away", TIMEOUT, || {
         (alarms(&network) == [true; 3]).then_some(())
     });
     network.start_peer_logging_to(&leader, nowhere(&leader));
-    wait_until("all see that it is back", PATIENCE, || {
+    wait_until("all see that it is back", TIMEOUT, || {
         (alarms(&network) == [false; 3]).then_some(())
     });
     network.wait_for_agreement(100);
@@ -139,7 +139,7 @@ async fn every_peer_tells_the_same_history() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_that_was_away_for_long_comes_back_through_a_pointer() {
-    let mut network = Network::start_with(1, "[raft]\npurge_after = 40\nkeep = 10");
+    let mut network = Network::start_with(1, "[testing.raft]\npurge_after = 40\nkeep = 10");
     let members = Members::of(&network).unwrap();
     let leader = network.wait_for_leader();
     let away = Network::actors()

@@ -7,7 +7,7 @@ mod newcomers;
 mod replacement;
 
 use e2l_tests::{
-    Members, Network, Newcomer, PATIENCE, SteadyLoad, event, free_addresses, record, said, wait_until,
+    Members, Network, Newcomer, SteadyLoad, TIMEOUT, event, free_addresses, record, said, wait_until,
 };
 use serde_json::Value;
 use std::process::Output;
@@ -34,7 +34,7 @@ fn approved(network: &Network, actors: &[&str], id: &str) {
 
 /// What an actor's peer says of itself.
 fn status(network: &Network, actor: &str) -> Value {
-    let status = network.json(actor, &["peer", "status"]);
+    let status = network.json(actor, &["status", "peer"]);
     status.get(0).unwrap_or(&status).clone()
 }
 
@@ -47,11 +47,11 @@ pub fn other(network: &Network, actor: &str, named: &str) -> Option<Value> {
 /// Waits until `actor`'s peer has an endorsement from `named`'s peer. Events must be flowing.
 fn wait_until_it_votes(network: &Network, actor: &str, named: &str) {
     let endorsed = || other(network, actor, named)?["endorsed_height"].as_u64();
-    let listed_at = wait_until("the newcomer's peer has a vote", PATIENCE, || {
+    let listed_at = wait_until("the newcomer's peer has a vote", TIMEOUT, || {
         endorsed()?;
         Some(network.view(actor)?.final_height)
     });
-    wait_until("the newcomer's peer endorses", PATIENCE, || {
+    wait_until("the newcomer's peer endorses", TIMEOUT, || {
         (endorsed()? >= listed_at).then_some(())
     });
 }
@@ -75,7 +75,7 @@ async fn a_fourth_actor_joins_and_a_dead_one_is_removed_while_events_flow() {
     let mut load = SteadyLoad::start(&network, &members, "developer").unwrap();
     let mut auditor = Newcomer::of(&network, "auditor", &[]);
     auditor.start_peer();
-    wait_until("the newcomer waits", PATIENCE, || {
+    wait_until("the newcomer waits", TIMEOUT, || {
         auditor.log().contains("does not admit it yet").then_some(())
     });
 
@@ -96,7 +96,7 @@ async fn a_fourth_actor_joins_and_a_dead_one_is_removed_while_events_flow() {
     let last = auditor.e2l(&["proposal", "approve", &id]);
     assert_eq!(proposal(&last), id);
     assert!(said(&last).contains("active from height"), "{}", said(&last));
-    wait_until("the provider's peer counts three", PATIENCE, || {
+    wait_until("the provider's peer counts three", TIMEOUT, || {
         other(&network, "provider", "user").is_none().then_some(())
     });
     record(&network, 2, "eventdb", event("after-the-removal", "start"));
@@ -114,12 +114,12 @@ async fn a_fourth_actor_joins_and_a_dead_one_is_removed_while_events_flow() {
     is_complete(&events, "steady", steady);
     let three = serde_json::json!(["auditor", "developer", "provider"]);
     let after = ["events", "--container", "after-the-removal"];
-    wait_until("what came after is sealed by the three", PATIENCE, || {
+    wait_until("what came after is sealed by the three", TIMEOUT, || {
         let events = network.json("provider", &after);
         (events[0]["endorsed_by"] == three && events[0]["finality"] == "sealed").then_some(())
     });
-    wait_until("the newcomer's own peer has the same", PATIENCE, || {
-        let status = auditor.json(&["peer", "status"])?;
+    wait_until("the newcomer's own peer has the same", TIMEOUT, || {
+        let status = auditor.json(&["status", "peer"])?;
         let status = status.get(0).unwrap_or(&status).clone();
         let theirs = auditor.json(&after)?;
         let same = theirs[0]["tx_id"] == network.json("provider", &after)[0]["tx_id"];
@@ -127,7 +127,7 @@ async fn a_fourth_actor_joins_and_a_dead_one_is_removed_while_events_flow() {
     });
 
     // Who knows only the genesis follows all of it.
-    let audited = network.e2l("developer", &["audit", "--of", "provider"]);
+    let audited = network.e2l("developer", &["peer", "audit", "--of", "provider"]);
     assert!(audited.status.success(), "{}", said(&audited));
 }
 
@@ -149,7 +149,7 @@ async fn a_running_voter_is_removed(leads: bool) {
     let last = network.e2l(staying[1], &["proposal", "approve", &id]);
     assert_eq!(proposal(&last), id);
     assert!(said(&last).contains("active from height"), "{}", said(&last));
-    wait_until("one of those that stay leads", PATIENCE, || {
+    wait_until("one of those that stay leads", TIMEOUT, || {
         let leader = status(&network, followers[0])["leader"].clone();
         staying.iter().any(|actor| leader == *actor).then_some(())
     });
@@ -164,11 +164,11 @@ async fn a_running_voter_is_removed(leads: bool) {
     is_complete(&network.events(staying[1]), "steady", brought);
     // Sealed means signed by all that vote: its peer, which runs for some seconds more, is not one of them.
     let two = serde_json::json!(staying);
-    wait_until("the newest is sealed by those that stay", PATIENCE, || {
+    wait_until("the newest is sealed by those that stay", TIMEOUT, || {
         let newest = network.json(staying[0], &["events", "--limit", "1"]);
         (newest[0]["endorsed_by"] == two && newest[0]["finality"] == "sealed").then_some(())
     });
-    let audited = network.e2l(staying[0], &["audit", "--of", staying[1]]);
+    let audited = network.e2l(staying[0], &["peer", "audit", "--of", staying[1]]);
     assert!(audited.status.success(), "{}", said(&audited));
 }
 
@@ -198,8 +198,8 @@ fn an_auditor_sees_and_verifies_everything_and_decides_nothing() {
         network.collector_log(1)
     );
     let newest = network.json("provider", &["events", "--limit", "1"]);
-    wait_until("the auditor's own peer has all", PATIENCE, || {
-        let status = auditor.json(&["peer", "status"])?;
+    wait_until("the auditor's own peer has all", TIMEOUT, || {
+        let status = auditor.json(&["status", "peer"])?;
         let status = status.get(0).unwrap_or(&status).clone();
         let height = status["final_height"].as_u64()?;
         (status["actor"] == "auditor" && Some(height) >= newest[0]["height"].as_u64()).then_some(())
@@ -210,7 +210,7 @@ fn an_auditor_sees_and_verifies_everything_and_decides_nothing() {
         theirs[0]["endorsed_by"],
         serde_json::json!(["developer", "provider", "user"])
     );
-    let all = auditor.e2l(&["audit", "--of", "provider"]);
+    let all = auditor.e2l(&["peer", "audit", "--of", "provider"]);
     assert!(all.status.success(), "{}", said(&all));
 
     let to_all = ["proposal", "create", "policies", "--lifecycle", "majority"];
@@ -222,7 +222,7 @@ fn an_auditor_sees_and_verifies_everything_and_decides_nothing() {
     // From now on two of three are enough, and the auditor is not one of them: it is let go.
     let id = proposed(&network, "provider", &["peer", "remove", "auditor"]);
     approved(&network, &["user"], &id);
-    wait_until("the others have no more to do with it", PATIENCE, || {
+    wait_until("the others have no more to do with it", TIMEOUT, || {
         let log = network.peer_log("provider");
         log.contains("actor `auditor` is not a member of this network")
             .then_some(())
@@ -235,7 +235,7 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
     network.configure_synthetic(1, 500.0, 5000);
     network.configure_synthetic(2, 0.0, 100);
     let mut collector = network.collector(1, &["--source", "synthetic"]);
-    wait_until("events are final", PATIENCE, || {
+    wait_until("events are final", TIMEOUT, || {
         network.view("provider").filter(|view| view.final_height > 10)
     });
     network.kill_peer("developer");
@@ -258,7 +258,7 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
     network.decide(&["proposal", "create", "labels", "team"]);
     let height = network.view("provider").unwrap().final_height;
     network.start_peer("developer");
-    wait_until("the new peer seals the ledger", PATIENCE, || {
+    wait_until("the new peer seals the ledger", TIMEOUT, || {
         (status(&network, "provider")["sealed_height"].as_u64()? >= height).then_some(())
     });
     // It counts: without another one nothing is final that it does not endorse.
@@ -272,7 +272,7 @@ fn a_lost_peer_is_replaced_by_its_actor_alone() {
         events[0]["endorsed_by"],
         serde_json::json!(["developer", "provider"])
     );
-    let audited = network.e2l("provider", &["audit", "--of", "provider"]);
+    let audited = network.e2l("provider", &["peer", "audit", "--of", "provider"]);
     assert!(audited.status.success(), "{}", said(&audited));
 }
 
@@ -286,7 +286,7 @@ fn a_peer_is_restored_after_an_actor_has_lost_its_vote_and_got_it_back() {
         &["proposal", "create", "vote", "user", "yes"],
     );
     approved(&network, &["developer"], &id);
-    wait_until("three vote", PATIENCE, || other(&network, "developer", "user"));
+    wait_until("three vote", TIMEOUT, || other(&network, "developer", "user"));
     network.stop_peer("developer");
     network.set_ledger_aside("developer");
     network.start_peer("developer");
@@ -306,7 +306,7 @@ fn an_actor_loses_its_vote_while_one_of_four_is_down() {
     fourth.start_peer();
     let id = proposed(&network, "provider", &["peer", "join", &fourth.file()]);
     approved(&network, &["developer"], &id);
-    wait_until("the fourth peer votes", PATIENCE, || {
+    wait_until("the fourth peer votes", TIMEOUT, || {
         fourth
             .log()
             .contains("this peer votes in a Raft group")
@@ -334,7 +334,7 @@ fn a_new_voter_gets_its_seat_when_the_block_that_admits_it_is_final() {
     let applied = |network: &Network| status(network, "provider")["applied_height"].as_u64();
     let joined = applied(&network);
     fourth.start_peer();
-    wait_until("it has said that it is ready", PATIENCE, || {
+    wait_until("it has said that it is ready", TIMEOUT, || {
         (applied(&network) > joined).then_some(())
     });
     assert_eq!(other(&network, "provider", "fourth"), None);

@@ -2,7 +2,7 @@
 
 use e2l_store::{Intruder, RawRecord};
 use e2l_tests::{
-    Background, CollectorProcess, Members, Network, PATIENCE, PrivateEngine, event, free_ports, http_get,
+    Background, CollectorProcess, Members, Network, PrivateEngine, TIMEOUT, event, free_ports, http_get,
     metric, repository, succeed, wait_until,
 };
 use std::process::Command;
@@ -35,7 +35,7 @@ fn metrics_show_progress_and_damage() {
     configure(&format!("0.0.0.0:{port}"));
     network.start_peer("user");
 
-    let text = wait_until("the damage is found and mended", PATIENCE, || {
+    let text = wait_until("the damage is found and mended", TIMEOUT, || {
         let (status, text) = http_get(&address, "/metrics");
         assert_eq!(status, 200);
         let mended =
@@ -48,11 +48,11 @@ fn metrics_show_progress_and_damage() {
             .peer_log("user")
             .contains("not served until it is repaired")
     );
-    wait_until("the alarm ends with the repair", PATIENCE, || {
+    wait_until("the alarm ends with the repair", TIMEOUT, || {
         (metric(&http_get(&address, "/metrics").1, "e2l_peer_alarms") == 0.0).then_some(())
     });
     assert!(text.contains("e2l_peer_linked{actor=\"provider\"}"), "{text}");
-    wait_until("it is healthy", PATIENCE, || {
+    wait_until("it is healthy", TIMEOUT, || {
         (http_get(&address, "/healthz").0 == 200).then_some(())
     });
     assert_eq!(http_get(&address, "/nothing").0, 404);
@@ -76,10 +76,13 @@ fn metrics_show_progress_and_damage() {
     intruder.put_with_checksum(&forged).unwrap();
     drop(intruder);
     network.start_peer("user");
-    assert_eq!(network.json("user", &["evidence"]), serde_json::json!([]));
-    let text = wait_until("both are found", PATIENCE, || {
+    assert_eq!(
+        network.json("user", &["status", "evidence"]),
+        serde_json::json!([])
+    );
+    let text = wait_until("both are found", TIMEOUT, || {
         // Asked first: before damage is noted no incident is open either.
-        let noted = network.json("user", &["incidents"]).to_string();
+        let noted = network.json("user", &["status", "incidents"]).to_string();
         let both = noted.contains("and 1 more");
         let (status, text) = http_get(&address, "/metrics");
         assert_eq!(status, 200, "{text}");
@@ -90,7 +93,7 @@ fn metrics_show_progress_and_damage() {
         0.0,
         "what convicts nobody is no evidence"
     );
-    let noted = network.json("user", &["incidents"]);
+    let noted = network.json("user", &["status", "incidents"]);
     for incident in noted.as_array().unwrap() {
         assert!(
             incident["what"].as_str().unwrap().starts_with("record "),
@@ -114,14 +117,14 @@ fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
     });
     network.start_peers();
     let alarms = |network: &Network| {
-        let status = network.json("provider", &["peer", "status"]);
+        let status = network.json("provider", &["status", "peer"]);
         let alarms = status["alarms"].as_array().unwrap().iter();
         alarms
             .map(|alarm| alarm["message"].as_str().unwrap().to_owned())
             .collect::<Vec<_>>()
     };
     let health = |expected: u16| {
-        wait_until(&format!("its health is {expected}"), PATIENCE, || {
+        wait_until(&format!("its health is {expected}"), TIMEOUT, || {
             let (status, text) = http_get(&address, "/healthz");
             (status == expected).then_some(text)
         })
@@ -136,7 +139,7 @@ fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
     let text = health(503);
     assert!(text.contains("ledger: stands still"), "{text}");
     assert!(text.contains("away: developer, user"), "{text}");
-    let told = wait_until("the alarms are raised", PATIENCE, || {
+    let told = wait_until("the alarms are raised", TIMEOUT, || {
         Some(alarms(&network)).filter(|alarms| alarms.len() >= 3)
     });
     for told_of in ["developer is away", "user is away", "lead"] {
@@ -154,7 +157,7 @@ fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
     let text = health(200);
     assert!(text.contains("away: user"), "{text}");
     assert!(!text.contains("leader: none"), "{text}");
-    let told = wait_until("one cause is left, and one alarm", PATIENCE, || {
+    let told = wait_until("one cause is left, and one alarm", TIMEOUT, || {
         Some(alarms(&network)).filter(|alarms| alarms.len() < 2)
     });
     assert!(told[0].contains("user is away"), "{told:?}");
@@ -162,7 +165,7 @@ fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
     assert_eq!(metric(&text, "e2l_peer_alarms"), 1.0);
     let series = r#"e2l_peer_alarms{code="unreachable",severity="warning"} 1"#;
     assert!(text.contains(series), "{text}");
-    let shown = network.run("provider", &["peer", "status"]);
+    let shown = network.run("provider", &["status", "peer"]);
     for part in ["WARNING", "[unreachable]", "docs/how-to/alarms.md#unreachable"] {
         assert!(shown.contains(part), "{shown}");
     }
@@ -170,7 +173,7 @@ fn it_is_told_who_is_away_who_leads_and_that_the_ledger_stands_still() {
     assert!(text.contains("e2l_peer_linked{actor=\"user\"} 0"), "{text}");
 
     network.start_peer("user");
-    wait_until("nothing is left to tell", PATIENCE, || {
+    wait_until("nothing is left to tell", TIMEOUT, || {
         alarms(&network).is_empty().then_some(())
     });
 }
@@ -186,10 +189,10 @@ fn a_collectors_numbers_and_health_follow_its_engine() {
     network.configure_collector(1, |text| format!("{text}\n[metrics]\nlisten = \"{address}\"\n"));
     let collector = CollectorProcess::of_engine(&network, 1, &engine.socket());
     let healthy = || http_get(&address, "/healthz").0 == 200;
-    wait_until("it reads its engine", PATIENCE, || healthy().then_some(()));
+    wait_until("it reads its engine", TIMEOUT, || healthy().then_some(()));
     let id = engine.run(&["create", engine.image(), "/bin/sleep", "1"]);
     engine.run(&["rm", &id]);
-    let text = wait_until("its events are final", PATIENCE, || {
+    let text = wait_until("its events are final", TIMEOUT, || {
         let (status, text) = http_get(&address, "/metrics");
         assert_eq!(status, 200, "{text}");
         (metric(&text, "e2l_collector_final_events_total") >= 2.0).then_some(text)
@@ -198,12 +201,12 @@ fn a_collectors_numbers_and_health_follow_its_engine() {
     assert!(metric(&text, "e2l_collector_latency_p99_seconds") > 0.0, "{text}");
 
     engine.kill();
-    wait_until("it is not well without an engine", PATIENCE, || {
+    wait_until("it is not well without an engine", TIMEOUT, || {
         let (status, why) = http_get(&address, "/healthz");
         (status == 503).then(|| assert!(why.contains("the engine's events are not read"), "{why}"))
     });
     engine.restart();
-    wait_until("it is well again", PATIENCE, || healthy().then_some(()));
+    wait_until("it is well again", TIMEOUT, || healthy().then_some(()));
     collector.stop(&network);
 }
 
@@ -288,7 +291,7 @@ fn prometheus_accepts_the_metrics_and_answers_every_query_of_alerts_and_dashboar
         let expression = expression
             .replace("$__rate_interval", "1m")
             .replace("$__range", "1h");
-        wait_until(&expression, PATIENCE, || {
+        wait_until(&expression, TIMEOUT, || {
             (!query(&prometheus, &expression).is_empty()).then_some(())
         });
     }

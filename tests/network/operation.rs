@@ -1,7 +1,7 @@
 //! Operating the daemons: settings from the environment, errors at the first start, `doctor`, and backups.
 
 use e2l_tests::{
-    Background, CollectorProcess, HostClock, Network, PATIENCE, binary, copy_dir, free_addresses, said, skip,
+    Background, CollectorProcess, HostClock, Network, TIMEOUT, binary, copy_dir, free_addresses, said, skip,
     succeed, wait_until,
 };
 use std::os::unix::fs::{PermissionsExt, chown, symlink};
@@ -110,7 +110,7 @@ fn daemons_run_on_mounted_secrets_and_variables() {
             .env("E2L_COLLECTOR_SPOOL_DIR", &collector_home)
             .env("E2L_COLLECTOR_SOURCE", "synthetic");
         collector
-            .env("E2L_COLLECTOR_SYNTHETIC_RATE", "20")
+            .env("E2L_COLLECTOR_TESTING_SYNTHETIC", "{ rate = 20 }")
             .env("E2L_COLLECTOR_METRICS_LISTEN", &collector_metrics);
         collector
     };
@@ -131,7 +131,7 @@ fn daemons_run_on_mounted_secrets_and_variables() {
             .contains("it does not run")
     );
     let _collector = Background::start(&mut collector());
-    wait_until("events are final", PATIENCE, || {
+    wait_until("events are final", TIMEOUT, || {
         (!network.events("provider").is_empty()).then_some(())
     });
     assert_eq!(succeed(collector().arg("health")), "ok");
@@ -173,7 +173,7 @@ fn a_wrong_genesis_and_a_missing_socket_end_the_first_start_and_leave_nothing_be
     assert!(
         Background::start(&mut daemon("e2l-collector", &network.root()))
             .failure()
-            .contains("e2l token create")
+            .contains("e2l network token create")
     );
 
     network.start_peers();
@@ -247,13 +247,16 @@ fn the_doctor_finds_each_fault_and_says_what_to_do() {
     );
 
     let socket = ("E2L_COLLECTOR_SOURCE", "docker:/no/docker.sock".to_owned());
-    let report = doctor(&network, &[socket, ("E2L_PEER_RAFT_KEEP", "all".to_owned())]);
+    let report = doctor(
+        &network,
+        &[socket, ("E2L_PEER_CONNECTIONS_TOTAL", "all".to_owned())],
+    );
     assert_has(
         report,
         &[
             "FAIL engine",
             "mount its socket",
-            "FAIL settings correct the variable E2L_PEER_RAFT_KEEP",
+            "FAIL settings correct the variable E2L_PEER_CONNECTIONS_TOTAL",
         ],
     );
     let clock = HostClock::new();
@@ -277,15 +280,15 @@ fn backed_up_under_load() -> (Network, PathBuf, u64) {
     network.configure_synthetic(1, 200.0, 1_000_000);
     let collector = CollectorProcess::synthetic(&network, 1);
     let status = |network: &Network, name: &str| {
-        network.json("provider", &["peer", "status"])[name]
+        network.json("provider", &["status", "peer"])[name]
             .as_u64()
             .unwrap()
     };
-    wait_until("the ledger grows", PATIENCE, || {
+    wait_until("the ledger grows", TIMEOUT, || {
         (status(&network, "final_height") > 30).then_some(())
     });
     network.stop_peer("user");
-    wait_until("blocks wait for the user", PATIENCE, || {
+    wait_until("blocks wait for the user", TIMEOUT, || {
         (status(&network, "applied_height") > status(&network, "final_height") + 1).then_some(())
     });
     let backup = network.root().join("backups/monday");
@@ -302,7 +305,7 @@ fn backed_up_under_load() -> (Network, PathBuf, u64) {
         .status();
     assert_eq!(keys.unwrap().code(), Some(1));
     network.start_peer("user");
-    wait_until("the ledger grows on", PATIENCE, || {
+    wait_until("the ledger grows on", TIMEOUT, || {
         (status(&network, "final_height") > height + 20).then_some(())
     });
     collector.stop(&network);
@@ -350,6 +353,7 @@ fn a_peers_successor_fetches_only_what_is_newer_than_the_backup() {
     network.run(
         "provider",
         &[
+            "network",
             "cert",
             "issue",
             "--role",
@@ -387,5 +391,5 @@ fn a_peers_successor_fetches_only_what_is_newer_than_the_backup() {
     network.wait_for_agreement(network.view("user").unwrap().transactions);
     network.kill_peer("developer");
     network.run("provider", &["proposal", "create", "labels", "team"]);
-    network.run("provider", &["token", "create"]);
+    network.run("provider", &["network", "token", "create"]);
 }

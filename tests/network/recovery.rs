@@ -2,7 +2,7 @@
 //! no lie, is whole again, says what happened, and the others notice nothing.
 
 use e2l_store::{Intruder, RawRecord};
-use e2l_tests::{Members, Network, PATIENCE, TestCollector, copy_dir, event, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, TestCollector, copy_dir, event, wait_until};
 use serde_json::Value;
 use std::fs;
 use std::os::unix::fs::FileExt;
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 const VICTIM: &str = "user";
 /// The background check is everywhere again soon.
-const RESTLESS: &str = "[scrub]\ncpu_percent = 20\nrest_seconds = 1\n";
+const RESTLESS: &str = "[scrub]\ncpu_percent = 50\n";
 
 struct Stage {
     network: Network,
@@ -104,7 +104,7 @@ impl Stage {
     fn incidents(&self, since_nano: i64) -> Vec<Value> {
         let mut incidents = self
             .network
-            .json(VICTIM, &["incidents"])
+            .json(VICTIM, &["status", "incidents"])
             .as_array()
             .unwrap()
             .clone();
@@ -128,7 +128,7 @@ impl Stage {
         if let Some(incident) = incident {
             wait_until(
                 &format!("{what}: an incident about {incident}, mended"),
-                PATIENCE,
+                TIMEOUT,
                 || {
                     let incidents = self.incidents(since);
                     incidents
@@ -154,7 +154,7 @@ impl Stage {
         let shown = self.network.events(VICTIM);
         let truth = self.network.events("provider");
         assert!(shown.iter().map(content).eq(truth.iter().map(content)), "{what}");
-        let audit = self.network.e2l(VICTIM, &["audit", "--of", VICTIM]);
+        let audit = self.network.e2l(VICTIM, &["peer", "audit", "--of", VICTIM]);
         assert!(
             audit.status.success(),
             "{what}: {}",
@@ -167,7 +167,7 @@ impl Stage {
         let reader = Members::of(&self.network).unwrap().reader(VICTIM).unwrap();
         let ended = || self.runtime.block_on(reader.status()).unwrap().scrub_pass_nano;
         let before = ended();
-        wait_until("a pass of the background check", PATIENCE, || {
+        wait_until("a pass of the background check", TIMEOUT, || {
             (ended() > before).then_some(())
         });
     }
@@ -248,7 +248,7 @@ fn flip(dir: &Path, suffix: &str) {
 #[test]
 fn a_peer_whose_ledger_was_damaged_or_replaced_is_whole_again() {
     // Its database writes files early, as that of a large ledger does.
-    let mut stage = Stage::set("[store]\nwrite_buffer_bytes = 1\n");
+    let mut stage = Stage::set("[testing]\nwrite_buffer_bytes = 1\n");
     let newest = |intruder: &Intruder| intruder.records("headers").unwrap().pop().unwrap();
 
     for column in ["tx_index", "batches"] {
@@ -367,7 +367,7 @@ fn a_peer_whose_ledger_was_damaged_or_replaced_is_whole_again() {
     // Nobody else had anything to repair: no false alarm.
     for actor in ["provider", "developer"] {
         assert_eq!(
-            stage.network.json(actor, &["incidents"]),
+            stage.network.json(actor, &["status", "incidents"]),
             Value::Array(Vec::new()),
             "{actor}"
         );
@@ -376,7 +376,7 @@ fn a_peer_whose_ledger_was_damaged_or_replaced_is_whole_again() {
 
 #[test]
 fn a_peer_with_an_older_copy_of_one_database_goes_on() {
-    let mut stage = Stage::set("[raft]\npurge_after = 8\nkeep = 4\n");
+    let mut stage = Stage::set("[testing.raft]\npurge_after = 8\nkeep = 4\n");
     stage.network.stop_peer(VICTIM);
     let old = stage.network.root().join("old");
     copy_dir(&stage.data(), &old);
@@ -422,7 +422,7 @@ fn one_intact_peer_of_four_is_enough_for_a_restore() {
     let mut fourth = e2l_tests::Newcomer::of(&stage.network, "fourth", &[]);
     stage.network.decide(&["peer", "join", &fourth.file()]);
     fourth.start_peer();
-    wait_until("four vote", PATIENCE, || {
+    wait_until("four vote", TIMEOUT, || {
         crate::membership::other(&stage.network, "provider", "fourth")
     });
     stage.submit(1);

@@ -1,10 +1,10 @@
 //! Peers that refuse a collector: one alone, which may be wrong or lie, does not stop it; all together do, and it
 //! says who and why. A peer that calls final what it has told nobody is not believed.
 
-use e2l_client::wire::refusal::Reason;
 use e2l_tests::{
-    CollectorProcess, LyingPeer, Members, Network, PATIENCE, RefusingPeer, free_addresses, wait_until,
+    CollectorProcess, LyingPeer, Members, Network, RefusingPeer, TIMEOUT, free_addresses, wait_until,
 };
+use e2l_transport::wire::refusal::Reason;
 use serde_json::Value;
 use std::process::ExitStatus;
 use std::sync::Arc;
@@ -77,7 +77,7 @@ fn what_a_peer_only_calls_final_is_sent_to_another() {
 fn peers_that_refuse_together_stop_it_and_are_named() {
     let mut network = Network::start(1);
     let members = Members::of(&network).unwrap();
-    network.configure_collector(1, |text| format!("stats_file = \"stats.json\"\n{text}"));
+    network.configure_collector(1, |text| format!("testing.stats_file = \"stats.json\"\n{text}"));
     // A spool, so that the next start needs no peer to begin one.
     assert!(run(&network, 10).success(), "{}", network.collector_log(1));
     // Events wait in the spool before anybody refuses. A refused collector may end before it has taken one.
@@ -141,7 +141,7 @@ fn a_collector_without_a_spool_also_waits_for_the_third_peer() {
         .map(|actor| RefusingPeer::start(&members, actor, Reason::Forbidden).unwrap());
     network.configure_synthetic(1, 0.0, 10);
     let mut collector = network.starting_collector(1, &["--source", "synthetic", "--exit-when-done"]);
-    wait_until("it waits", PATIENCE, || {
+    wait_until("it waits", TIMEOUT, || {
         let log = network.collector_log(1);
         assert_eq!(collector.try_wait().unwrap(), None, "{log}");
         log.contains("waiting for the others").then_some(())
@@ -149,7 +149,7 @@ fn a_collector_without_a_spool_also_waits_for_the_third_peer() {
     drop(refusing);
     network.start_peers();
     network.wait_for_agreement(10);
-    wait_until("it ends", PATIENCE, || collector.try_wait().unwrap());
+    wait_until("it ends", TIMEOUT, || collector.try_wait().unwrap());
 }
 
 fn waits_while_refused(actors: &[&str], reason: Reason) {
@@ -165,7 +165,7 @@ fn waits_while_refused(actors: &[&str], reason: Reason) {
             .map(|actor| RefusingPeer::start(&members, actor, reason).unwrap()),
     );
     let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
-    wait_until("it asks them again", PATIENCE, || {
+    wait_until("it asks them again", TIMEOUT, || {
         let log = network.collector_log(1);
         assert_eq!(collector.try_wait().unwrap(), None, "{log}");
         (log.matches(reason.as_str_name()).count() > 4 * actors.len()).then_some(())
@@ -174,7 +174,7 @@ fn waits_while_refused(actors: &[&str], reason: Reason) {
     for actor in Network::actors() {
         network.start_peer(actor);
     }
-    let ended = wait_until("it ends", 2 * PATIENCE, || collector.try_wait().unwrap());
+    let ended = wait_until("it ends", 2 * TIMEOUT, || collector.try_wait().unwrap());
     assert!(ended.success(), "{}", network.collector_log(1));
     network.wait_for_agreement(20);
 }
@@ -191,43 +191,4 @@ fn a_peer_that_is_always_busy_keeps_no_collector_from_the_others() {
     assert!(ended.success(), "{ended}\n{}", network.collector_log(1));
     assert!(liar.refused() > 0, "it was not asked");
     network.wait_for_agreement(100);
-}
-
-#[test]
-#[ignore = "long"]
-fn a_liar_and_a_peer_with_outdated_limits_stop_no_collector() {
-    let mut network = Network::laid_out(&free_addresses(), 1, &["--limit", "batch_max_transactions=5"]);
-    for actor in Network::actors() {
-        network.start_peer(actor);
-    }
-    network.wait_for_leader();
-    let members = Members::of(&network).unwrap();
-    let id = network.run(
-        "user",
-        &["proposal", "create", "limits", "batch_max_transactions=500"],
-    );
-    network.stop_peer("user");
-    network.wait_for_leader();
-    for actor in ["provider", "developer"] {
-        network.run(actor, &["proposal", "approve", &id]);
-    }
-    network.configure_synthetic(1, 500.0, 15_000);
-    let mut collector = network.collector(1, &["--source", "synthetic"]);
-    wait_until("it submits", PATIENCE, || {
-        network.view("provider").filter(|view| view.transactions > 1000)
-    });
-    for actor in ["provider", "developer"] {
-        network.stop_peer(actor);
-    }
-    let _liar = RefusingPeer::start(&members, "provider", Reason::Malformed).unwrap();
-    network.start_peer("user");
-    wait_until("it tries the lagging peer again", 2 * PATIENCE, || {
-        let log = network.collector_log(1);
-        assert_eq!(collector.try_wait().unwrap(), None, "{log}");
-        // The collector notices the lag by that peer's outdated proof, or else by its refusal.
-        let tries = log.matches("is final already").count() + log.matches("may have other limits").count();
-        (tries > 1).then_some(())
-    });
-    collector.kill().unwrap();
-    collector.wait().unwrap();
 }

@@ -9,7 +9,7 @@ mod signing;
 
 use e2l_ledger::proof::Anchor;
 use e2l_reader::learn_changes;
-use e2l_tests::{Members, Network, PATIENCE, event, record, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, event, record, wait_until};
 use serde_json::{Value, json};
 
 /// Records an event of a container as the first collector, and waits until all running peers have it.
@@ -26,7 +26,7 @@ fn containers<'a>(events: impl IntoIterator<Item = &'a Value>) -> Vec<&'a str> {
 
 /// Waits until exactly these actors have endorsed the newest event, as the first one's peer knows.
 fn wait_for_endorsers(network: &Network, actors: &[&str]) {
-    wait_until(&format!("{actors:?} endorse the newest event"), PATIENCE, || {
+    wait_until(&format!("{actors:?} endorse the newest event"), TIMEOUT, || {
         let newest = network.json(actors[0], &["events", "--limit", "1"]);
         (newest[0]["endorsed_by"] == json!(actors)).then_some(())
     });

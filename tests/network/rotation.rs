@@ -5,8 +5,8 @@ use e2l_client::{Introduction, LedgerClient, PeerAddress};
 use e2l_identity::{ExpectedPeer, Identity, client_config, introduction_config, read_certificate};
 use e2l_ledger::{Block, Canonical, Certificate, Digest, Envelope};
 use e2l_tests::{
-    AgentAuthority, CollectorProcess, Members, Network, PATIENCE, SteadyLoad, WorkloadAgent, eventually,
-    said, wait_until,
+    AgentAuthority, CollectorProcess, Members, Network, SteadyLoad, TIMEOUT, WorkloadAgent, eventually, said,
+    wait_until,
 };
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -64,14 +64,14 @@ fn renew(network: &Network, actor: &str, authority: Option<&Path>) -> Vec<PathBu
     }
     let taken = |log: String| log.matches(TAKEN).count();
     let before = (taken(network.peer_log(actor)), taken(network.collector_log(1)));
-    let mut command = vec!["cert", "renew"];
+    let mut command = vec!["network", "cert", "renew"];
     command.extend(files.iter().map(|file| text(file)));
     if let Some(authority) = authority {
         command.extend(["--authority", text(authority)]);
     }
     network.run(actor, &command);
     let collects = files.len() > 3;
-    wait_until("the daemons use their new certificates", PATIENCE, || {
+    wait_until("the daemons use their new certificates", TIMEOUT, || {
         let peer = taken(network.peer_log(actor)) > before.0;
         let collector = !collects || taken(network.collector_log(1)) > before.1;
         (peer && collector).then_some(())
@@ -89,7 +89,7 @@ async fn all_in_use(members: &Members, asked: &str, mut wanted: BTreeSet<Digest>
     let reader = members.reader(asked).unwrap();
     let mut height = reader.status().await.unwrap().final_height.max(1);
     while !wanted.is_empty() {
-        let block = eventually("the next block", PATIENCE, || {
+        let block = eventually("the next block", TIMEOUT, || {
             let reader = reader.clone();
             async move { Ok(reader.block(height).await?) }
         })
@@ -154,7 +154,7 @@ async fn finish(network: &Network, members: &Members, collector: CollectorProces
     assert!(!log.contains("before everything was final"), "{log}");
     members.settled(&Network::actors(), 1).await.unwrap();
     is_complete(&network.events("user"), "collector-1");
-    let audit = network.e2l("user", &["audit", "--replay"]);
+    let audit = network.e2l("user", &["peer", "audit", "--replay"]);
     assert!(audit.status.success(), "{}", said(&audit));
     for actor in Network::actors() {
         let status = members.reader(actor).unwrap().status().await.unwrap();
@@ -165,7 +165,7 @@ async fn finish(network: &Network, members: &Members, collector: CollectorProces
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_certificate_of_an_actor_and_of_the_leader_is_replaced_under_load_and_the_old_ones_revoked() {
     // A pause of a busy machine must not cause an election.
-    let network = Network::start_with(1, "[raft]\nelection_max_ms = 3000");
+    let network = Network::start_with(1, "[testing.raft]\nelection_max_ms = 3000");
     let members = Members::of(&network).unwrap();
     let leader = network.wait_for_leader();
     let others = Network::actors().into_iter().rev();
@@ -190,7 +190,7 @@ async fn every_certificate_of_an_actor_and_of_the_leader_is_replaced_under_load_
     all_in_use(&members, steady, signers.map(|path| digest_of(&path)).into()).await;
 
     // Nothing rests on the old ones any more.
-    let mut revoke = vec!["cert", "revoke", "--note", "replaced"];
+    let mut revoke = vec!["proposal", "create", "revoke", "--note", "replaced"];
     revoke.extend(old.iter().map(|path| text(path)));
     decide(&network, "developer", &revoke);
     load.progress(20).await.unwrap();
@@ -215,7 +215,7 @@ fn replace_authority(network: &Network, actor: &str) {
 fn replace_authority_with(network: &Network, actor: &str, renew: impl FnOnce(&Path)) {
     let home = network.root().join("actors").join(actor);
     let (old, new) = (home.join("ca/ca.pem"), home.join("ca-2"));
-    network.run(actor, &["cert", "authority", "--out", text(&new)]);
+    network.run(actor, &["network", "cert", "authority", "--out", text(&new)]);
     let certificate = new.join("ca.pem");
     let authorities = ["proposal", "create", "authorities", actor];
     let both = [&authorities[..], &[text(&old), text(&certificate)]].concat();
@@ -248,7 +248,7 @@ async fn authorities_are_replaced_under_load_and_newcomers_with_the_genesis_alon
     // Now nobody is left whom the genesis trusts.
     replace_authority(&network, "user");
     // A command knows the genesis alone, and asks this very peer.
-    let views = Network::actors().map(|actor| network.json(actor, &["peer", "status"]));
+    let views = Network::actors().map(|actor| network.json(actor, &["status", "peer"]));
     let answering = views
         .iter()
         .map(|view| view.get(0).unwrap_or(view)["actor"].clone());
@@ -258,7 +258,7 @@ async fn authorities_are_replaced_under_load_and_newcomers_with_the_genesis_alon
     collector.kill();
     collector = start_collector(&network, 1);
     let before = reader.status().await.unwrap().transactions;
-    eventually("the collector goes on", PATIENCE, || async {
+    eventually("the collector goes on", TIMEOUT, || async {
         let now = reader.status().await?.transactions;
         anyhow::ensure!(now > before + 500, "{now}");
         Ok(())
@@ -295,10 +295,10 @@ async fn a_peer_that_was_away_while_the_others_replaced_their_authorities_comes_
     is_complete(&network.events("provider"), "collector-1");
     // It also proves the blocks that it has missed.
     wait_until("its ledger can be audited", PROVEN, || {
-        let audit = network.e2l("user", &["audit", "--of", "user"]);
+        let audit = network.e2l("user", &["peer", "audit", "--of", "user"]);
         audit.status.success().then_some(())
     });
-    let incidents = network.e2l("user", &["incidents"]);
+    let incidents = network.e2l("user", &["status", "incidents"]);
     assert!(!said(&incidents).contains("endorsements"), "{}", said(&incidents));
 }
 
@@ -314,7 +314,11 @@ async fn a_revoked_collector_is_cut_off_within_seconds_and_goes_on_when_it_has_a
     let stolen = members
         .identity("provider", e2l_ledger::Role::Collector, "collector-1")
         .unwrap();
-    decide(&network, "developer", &["cert", "revoke", text(&certificate)]);
+    decide(
+        &network,
+        "developer",
+        &["proposal", "create", "revoke", text(&certificate)],
+    );
     wait_until("its connections are closed", CUT_OFF, || {
         let logs = Network::actors().map(|actor| network.peer_log(actor));
         let closed = |line: &str| line.contains("a connection is closed") && line.contains("collector-1");
@@ -339,12 +343,12 @@ async fn a_revoked_collector_is_cut_off_within_seconds_and_goes_on_when_it_has_a
     // What it signed before stays proven, for those who have the genesis alone.
     let receipt = network.root().join("receipt.json");
     let id = before.last().unwrap()["tx_id"].as_str().unwrap();
-    network.run("user", &["receipt", id, "--out", text(&receipt)]);
+    network.run("user", &["history", "--transaction", id, "--out", text(&receipt)]);
     let genesis = network.root().join("genesis.json");
     network.run("user", &["verify", text(&receipt), "--genesis", text(&genesis)]);
 
-    network.run("provider", &["cert", "renew", text(&certificate)]);
-    wait_until("it goes on where it was", PATIENCE, || {
+    network.run("provider", &["network", "cert", "renew", text(&certificate)]);
+    wait_until("it goes on where it was", TIMEOUT, || {
         (brought(&network).len() > before.len() + 200).then_some(())
     });
     load.stop().await.unwrap();
@@ -397,7 +401,7 @@ async fn a_collector_gets_its_identity_and_each_successor_from_a_spiffe_agent() 
     let spire = AgentAuthority::p256("spire").unwrap();
     let third = spire.issue(&id).unwrap();
     agent.give(vec![third.clone()]);
-    wait_until("it is refused", PATIENCE, || {
+    wait_until("it is refused", TIMEOUT, || {
         let log = network.collector_log(1);
         log.contains("the new certificate is not used").then_some(())
     });
@@ -451,12 +455,15 @@ fn a_peer_takes_a_new_certificate_while_it_restores_its_ledger() {
         .spawn()
         .unwrap();
     let logs = |words| {
-        wait_until(words, PATIENCE, || {
+        wait_until(words, TIMEOUT, || {
             network.peer_log("user").contains(words).then_some(())
         })
     };
     logs("is restored from the other peers");
-    network.run("user", &["cert", "renew", &certificate, "--days", "30"]);
+    network.run(
+        "user",
+        &["network", "cert", "renew", &certificate, "--days", "30"],
+    );
     logs("listening");
     peer.kill().unwrap();
     peer.wait().unwrap();
@@ -474,7 +481,14 @@ fn running_daemons_that_have_missed_their_new_authority_need_no_restart() {
     let renew = |network: &Network, file: &Path, authority: &Path| {
         network.run(
             "provider",
-            &["cert", "renew", text(file), "--authority", text(authority)],
+            &[
+                "network",
+                "cert",
+                "renew",
+                text(file),
+                "--authority",
+                text(authority),
+            ],
         );
     };
     let mut authority = PathBuf::new();
@@ -484,12 +498,12 @@ fn running_daemons_that_have_missed_their_new_authority_need_no_restart() {
     });
     // Only the other actors' peers run, and they refuse the old certificates.
     collector.go_on();
-    wait_until("the collector has its new certificate", PATIENCE, || {
+    wait_until("the collector has its new certificate", TIMEOUT, || {
         network.collector_log(1).contains(TAKEN).then_some(())
     });
     network.start_peer("provider");
     renew(&network, peer, &authority);
-    wait_until("the peer has its new certificate", PATIENCE, || {
+    wait_until("the peer has its new certificate", TIMEOUT, || {
         network.peer_log("provider").contains(TAKEN).then_some(())
     });
     network.wait_until_final(network.view("user").unwrap().final_height + 3);
@@ -501,14 +515,18 @@ fn running_daemons_that_have_missed_their_new_authority_need_no_restart() {
 fn a_new_collector_takes_a_new_certificate_while_it_waits_for_the_peers() {
     let network = Network::start(1);
     let certificate = network.collector_home(1).join("collector.pem");
-    decide(&network, "developer", &["cert", "revoke", text(&certificate)]);
+    decide(
+        &network,
+        "developer",
+        &["proposal", "create", "revoke", text(&certificate)],
+    );
     network.configure_synthetic(1, RATE, 10);
     let mut collector = network.starting_collector(1, &["--source", "synthetic", "--exit-when-done"]);
-    wait_until("it is refused", PATIENCE, || {
+    wait_until("it is refused", TIMEOUT, || {
         network.collector_log(1).contains("most peers").then_some(())
     });
-    network.run("provider", &["cert", "renew", text(&certificate)]);
-    let ended = wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    network.run("provider", &["network", "cert", "renew", text(&certificate)]);
+    let ended = wait_until("everything is final", TIMEOUT, || collector.try_wait().unwrap());
     assert!(ended.success(), "{}", network.collector_log(1));
 }
 
@@ -520,13 +538,16 @@ fn a_peer_learns_that_its_new_authority_is_approved_while_another_peer_is_down()
     let home = network.root().join("actors/developer");
     let files = ["ca/ca.pem", "ca-2", "ca-2/ca.pem", "peer/peer.pem"].map(|name| home.join(name));
     let [old, authority, new, peer] = files.each_ref().map(|path| text(path));
-    network.run("developer", &["cert", "authority", "--out", authority]);
+    network.run("developer", &["network", "cert", "authority", "--out", authority]);
     decide(
         &network,
         "developer",
         &["proposal", "create", "authorities", "developer", old, new],
     );
-    network.run("developer", &["cert", "renew", peer, "--authority", authority]);
+    network.run(
+        "developer",
+        &["network", "cert", "renew", peer, "--authority", authority],
+    );
     network.stop_peer("user");
     network.start_peer("developer");
     network.run("provider", &["proposal", "create", "labels", "after"]);

@@ -3,7 +3,7 @@
 //!
 //! `E2L_SEED` sets which edits.
 
-use e2l_tests::{Members, Network, PATIENCE, TestCollector, copy_dir, event, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, TestCollector, copy_dir, event, wait_until};
 use fastrand::Rng;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ struct Stage {
 impl Stage {
     fn set() -> Self {
         // The background check is everywhere again soon.
-        let network = Network::start_with(1, "[scrub]\ncpu_percent = 20\nrest_seconds = 1");
+        let network = Network::start_with(1, "[scrub]\ncpu_percent = 50");
         let collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
         let mut stage = Self {
             network,
@@ -91,14 +91,14 @@ impl Stage {
     /// Waits until the background check has been everywhere once more, or the peer has ended because it must.
     fn is_checked(&mut self) {
         let before = self.last_pass();
-        wait_until("a pass of the background check, or an end", PATIENCE, || {
+        wait_until("a pass of the background check, or an end", TIMEOUT, || {
             (self.last_pass() > before || !self.network.is_running(VICTIM)).then_some(())
         });
     }
 
     /// When the victim's background check last came to the end. Another peer answers if the victim is down.
     fn last_pass(&self) -> Option<i64> {
-        let shown = self.network.e2l(VICTIM, &["peer", "status", "-o", "json"]);
+        let shown = self.network.e2l(VICTIM, &["status", "peer", "-o", "json"]);
         let status: Value = serde_json::from_slice(&shown.stdout).ok()?;
         let status = status.get(0).unwrap_or(&status);
         status["scrub_pass_nano"]
@@ -127,7 +127,7 @@ impl Stage {
         self.network.wait_for_agreement(self.events);
         let (shown, truth) = (self.network.events(VICTIM), self.network.events("provider"));
         assert!(shown.iter().map(content).eq(truth.iter().map(content)));
-        let audit = self.network.e2l(VICTIM, &["audit", "--of", VICTIM]);
+        let audit = self.network.e2l(VICTIM, &["peer", "audit", "--of", VICTIM]);
         assert!(
             audit.status.success(),
             "{}",
@@ -234,7 +234,7 @@ fn files_that_are_edited_under_a_running_peer_make_it_serve_no_lie() {
     assert!(made >= 30, "{:?}", stage.made);
     // Nobody else had anything to repair: no false alarm.
     for actor in ["provider", "developer"] {
-        let incidents = stage.network.json(actor, &["incidents"]);
+        let incidents = stage.network.json(actor, &["status", "incidents"]);
         assert_eq!(incidents, Value::Array(Vec::new()), "{actor}");
     }
 }

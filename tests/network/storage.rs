@@ -1,7 +1,7 @@
-//! A peer's disk: what `e2l storage` and the metrics say of it, and a state that is too large to check at a start.
+//! A peer's disk: what `e2l status storage` and the metrics say of it, and a state that is too large to check at a start.
 
 use e2l_store::Intruder;
-use e2l_tests::{Network, PATIENCE, SmallDisk, free_addresses, free_ports, http_get, metric, wait_until};
+use e2l_tests::{Network, SmallDisk, TIMEOUT, free_addresses, free_ports, http_get, metric, wait_until};
 use serde_json::Value;
 
 /// Has the provider's collector record one event for each of so many containers.
@@ -20,7 +20,7 @@ fn record_containers(network: &Network, count: u64) {
 }
 
 fn has_capacity_alarm(network: &Network, actor: &str) -> bool {
-    let status = network.e2l(actor, &["peer", "status", "-o", "json"]);
+    let status = network.e2l(actor, &["status", "peer", "-o", "json"]);
     let status: Value = serde_json::from_slice(&status.stdout).unwrap();
     let mut alarms = status["alarms"].as_array().unwrap().iter();
     alarms.any(|alarm| alarm["code"] == "capacity" && alarm["severity"] == "warning")
@@ -44,8 +44,8 @@ fn the_disks_use_is_shown_and_a_small_disk_raises_an_alarm() {
     assert!(!has_capacity_alarm(&network, "user"));
 
     record_containers(&network, 1000);
-    let storage = wait_until("the events are measured", PATIENCE, || {
-        let storage = network.json("user", &["storage"]);
+    let storage = wait_until("the events are measured", TIMEOUT, || {
+        let storage = network.json("user", &["status", "storage"]);
         (storage["kinds"]["transactions"].as_u64() > Some(100_000)).then_some(storage)
     });
     let number = |path: &str| storage.pointer(path).and_then(Value::as_u64).unwrap();
@@ -61,7 +61,7 @@ fn the_disks_use_is_shown_and_a_small_disk_raises_an_alarm() {
     );
     assert!(has_capacity_alarm(&network, "user") && !has_capacity_alarm(&network, "provider"));
 
-    let text = network.run("user", &["storage"]);
+    let text = network.run("user", &["status", "storage"]);
     assert!(text.contains("the disk is full within 30 days"), "{text}");
     assert!(text.lines().all(|line| line.len() <= 80), "{text}");
     let (_, metrics) = http_get(&address, "/metrics");
@@ -96,7 +96,7 @@ fn an_altered_value_of_a_large_state_is_not_served() {
 
     let refused = e2l_tests::said(&network.e2l("user", &["history", &container]));
     assert!(refused.contains("this peer's database is damaged"), "{refused}");
-    wait_until("the peer stops", PATIENCE, || {
+    wait_until("the peer stops", TIMEOUT, || {
         (!network.is_running("user")).then_some(())
     });
     assert!(network.peer_log("user").contains("the state root commits to"));

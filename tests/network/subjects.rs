@@ -368,7 +368,7 @@ fn an_event_that_the_contract_rejects_is_named_by_a_gap() {
     let mut collector = scene
         .network
         .collector(2, &["--source", &format!("replay:{}", file.display())]);
-    let deadline = Instant::now() + e2l_tests::PATIENCE;
+    let deadline = Instant::now() + e2l_tests::TIMEOUT;
     while !scene.history(&[service]).status.success() && Instant::now() < deadline {
         std::thread::sleep(Duration::from_millis(200));
     }

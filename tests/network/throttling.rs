@@ -1,14 +1,14 @@
 //! One customer's container floods a real engine with events, while quota or spool run short.
 
 use e2l_tests::{
-    CollectorProcess, Members, Network, PATIENCE, PrivateEngine, event, free_addresses, wait_until,
+    CollectorProcess, Members, Network, PrivateEngine, TIMEOUT, event, free_addresses, wait_until,
 };
 use serde_json::Value;
 
 const THROTTLED: &str = "event2ledger.throttled";
 
 fn start_collector(network: &Network, engine: &PrivateEngine) -> CollectorProcess {
-    let settings = "stats_file = \"stats.json\"\nspool_max_bytes = 33554432";
+    let settings = "testing.stats_file = \"stats.json\"\nspool_max_bytes = 33554432";
     network.configure_collector(1, |text| format!("{settings}\n{text}"));
     CollectorProcess::of_engine(network, 1, &engine.socket())
 }
@@ -16,7 +16,7 @@ fn start_collector(network: &Network, engine: &PrivateEngine) -> CollectorProces
 /// Waits until a number in the collector's stats is at least `least`.
 fn wait_for_stat(network: &Network, name: &str, least: u64) {
     let file = network.collector_home(1).join("stats.json");
-    wait_until(&format!("`{name}` reaches {least}"), PATIENCE, || {
+    wait_until(&format!("`{name}` reaches {least}"), TIMEOUT, || {
         let stats: Value = serde_json::from_slice(&std::fs::read(&file).ok()?).ok()?;
         (stats[name].as_u64()? >= least).then_some(())
     });
@@ -39,7 +39,7 @@ fn run_quiet(engine: &PrivateEngine) -> String {
 
 /// The events of a container, once its removal is on the ledger.
 fn history(network: &Network, id: &str) -> Vec<Value> {
-    wait_until("the container's removal is on the ledger", PATIENCE, || {
+    wait_until("the container's removal is on the ledger", TIMEOUT, || {
         let output = network.e2l(
             "user",
             &["events", "--container", id, "-n", "10000", "-o", "json"],

@@ -1,11 +1,11 @@
 //! What the command line shows is proven against the genesis alone: a peer that lies is refused, and proofs hold
 //! where there is neither peer nor network.
 
-use e2l_client::wire;
 use e2l_event::logs::Index;
 use e2l_ledger::proof::{LogPageProof, Receipt};
 use e2l_ledger::{Block, Canonical, Envelope};
 use e2l_tests::{Lie, LyingPeer, Members, Network, event, log_of, made_up_id, run_python};
+use e2l_transport::wire;
 use std::path::Path;
 use std::process::Output;
 use std::sync::Arc;
@@ -64,7 +64,16 @@ fn proofs_hold_without_any_peer_and_no_altered_one_does() {
     assert!(shown.status.success(), "{}", text(&shown));
     let events = network.json("user", &["history", "web"]);
     let id = events[2]["tx_id"].as_str().unwrap().to_owned();
-    let shown = network.e2l("developer", &["receipt", &id, "--out", receipt.to_str().unwrap()]);
+    let shown = network.e2l(
+        "developer",
+        &[
+            "history",
+            "--transaction",
+            &id,
+            "--out",
+            receipt.to_str().unwrap(),
+        ],
+    );
     assert!(shown.status.success(), "{}", text(&shown));
     let (web, nobody) = (made_up_id("web"), made_up_id("nobody"));
     let shown = network.e2l(
@@ -204,7 +213,12 @@ fn a_peer_that_lies_is_refused() {
             false,
         ),
         ("a bit of a block", &garble, &["events"], false),
-        ("a bit of a receipt", &garble, &["receipt", &id], false),
+        (
+            "a bit of a receipt",
+            &garble,
+            &["history", "--transaction", &id],
+            false,
+        ),
     ];
     for (what, lie, command, accepted) in cases {
         let liar = LyingPeer::start(&members, "user", "provider", lie.clone()).unwrap();

@@ -30,7 +30,7 @@ const transaction = (one) => [
     ["Signed by", sender(one)],
     ["Block", [blockLink(one.height), `, ${stamp(one.time, 23)} ${zone()}`]],
   ]),
-  command(`e2l receipt ${one.id} --out receipt.json`),
+  command(`e2l history --transaction ${one.id} --out receipt.json`),
 ];
 
 function block({ blocks: [one], newest }, height) {
@@ -86,7 +86,7 @@ const evidence = (all) => [
     ["Member", (one) => h("span", { class: "bad" }, name(one.guilty))],
     ["Contradiction", (one) => quote(one.what), "wraps"],
   ], all, "The peer knows of no member that has contradicted itself."),
-  all.length > 0 && command("e2l evidence --out evidence"),
+  all.length > 0 && command("e2l status evidence --out evidence"),
 ];
 
 // Each piece of evidence is proven. That there is no piece is only the peer's word, and gets no mark.

@@ -12,7 +12,7 @@ export const lastHeard = (collector) => `${span(Date.now() - collector.last_time
 const alarm = (who, { severity, code, message, help }) =>
   h("p", { class: severity === "warning" ? "warn" : "bad" }, name(who), ": ", quote(`${severity} [${code}] ${message}. See ${help}`));
 
-// What is wrong with a peer, compared with the others as `e2l peer status --all` does; null if nothing is.
+// What is wrong with a peer, compared with the others as `e2l status peers` does; null if nothing is.
 function fault(peer, all) {
   if (peer.error) return h("span", { class: "bad" }, "does not answer");
   const isSettled = (one) => one.applied_height === peer.final_height && one.final_height === peer.final_height;
@@ -42,4 +42,4 @@ export const collectors = (all) => (all.length ? table([
   ["Collector", collectorLink],
   ["State", (one) => h("span", { class: isTroubled(one) && "bad" }, quote([one.state, one.troubles].filter(Boolean).join(": "))), "wraps"],
   ["Heard", lastHeard, "right minor"],
-], all) : note("No collector has recorded anything yet. Add a host with ", h("code", {}, "e2l token create"), "."));
+], all) : note("No collector has recorded anything yet. Add a host with ", h("code", {}, "e2l network token create"), "."));

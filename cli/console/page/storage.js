@@ -1,4 +1,4 @@
-// What the ledger takes on the peers' disks, as `e2l storage` shows it. The page cannot verify that.
+// What the ledger takes on the peers' disks, as `e2l status storage` shows it. The page cannot verify that.
 import { count, h, name, note, share, table } from "./draw.js";
 
 const HORIZON_DAYS = 3650;

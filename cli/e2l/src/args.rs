@@ -1,43 +1,53 @@
 //! The command line as a whole.
 
-use crate::commands::audit::AuditArgs;
 use crate::commands::bench::BenchArgs;
-use crate::commands::cert::CertCommand;
 use crate::commands::chaincode::ChaincodeCommand;
 use crate::commands::console::ConsoleArgs;
 use crate::commands::doctor::DoctorArgs;
 use crate::commands::events::EventsArgs;
-use crate::commands::evidence::EvidenceArgs;
 use crate::commands::export::ExportArgs;
 use crate::commands::history::HistoryArgs;
-use crate::commands::incidents::IncidentsArgs;
 use crate::commands::network::NetworkCommand;
 use crate::commands::peer::PeerCommand;
 use crate::commands::proposal::ProposalCommand;
-use crate::commands::receipt::ReceiptArgs;
 use crate::commands::statement::{ReconcileArgs, StatementCommand};
-use crate::commands::storage::StorageArgs;
+use crate::commands::status::StatusArgs;
 use crate::commands::tariff::TariffCommand;
-use crate::commands::token::TokenCommand;
 use crate::commands::usage::UsageArgs;
 use crate::commands::verify::VerifyArgs;
 use crate::demo::DemoArgs;
 use crate::settings::Global;
+use clap::CommandFactory;
 use std::path::PathBuf;
+
+/// The commands by who uses them, in the order of `--help`.
+const GROUPS: [(&str, &[&str]); 5] = [
+    (
+        "Everyone",
+        &[
+            "demo", "console", "events", "history", "usage", "export", "verify",
+        ],
+    ),
+    ("Providers and customers", &["tariff", "statement", "reconcile"]),
+    ("Administrators", &["network", "proposal"]),
+    ("Operators and auditors", &["status", "doctor", "peer", "bench"]),
+    ("Developers", &["chaincode"]),
+];
 
 const AFTER_HELP: &str = "\
 Exit codes:
   0  done
   1  refused, not found, or the answer is no
   2  wrong usage or configuration, or nobody could be reached
-  3  not proven: the answer is well-formed and lacks what is needed to decide
+  3  not proven: the answer lacks what is needed to decide
 
-Settings are taken from flags, then E2L_* environment variables, then the profile (--profile).
+Flags override E2L_* environment variables, which override the profile.
 Data goes to standard output, messages go to standard error.
+`e2l completions SHELL` writes a completion script.
 
 Begin with `e2l demo`.";
 
-/// Container and service events on a ledger that several organisations keep together
+/// A ledger of containers and bills that several organisations keep together
 #[derive(Debug, Clone, clap::Parser)]
 #[command(name = "e2l", version, after_help = AFTER_HELP, max_term_width = 100, arg_required_else_help = true)]
 #[command(disable_help_subcommand = true, infer_subcommands = false)]
@@ -50,66 +60,74 @@ pub struct Cli {
     pub command: Command,
 }
 
-/// Commands, each a noun.
+impl Cli {
+    /// The parser, with its commands in groups. Clap has headings only for options.
+    pub(crate) fn grouped() -> clap::Command {
+        let parser = Self::command();
+        let styles = parser.get_styles();
+        let (heading, literal) = (styles.get_header(), styles.get_literal());
+        let mut template = "{about}\n\n{usage-heading} {usage}\n".to_owned();
+        for (title, names) in GROUPS {
+            template += &format!("\n{heading}{title}:{heading:#}\n");
+            for command in names.iter().filter_map(|name| parser.find_subcommand(name)) {
+                let (name, about) = (command.get_name(), command.get_about().unwrap_or_default());
+                template += &format!("  {literal}{name:<11}{literal:#}{about}\n");
+            }
+        }
+        template += &format!("\n{heading}Options:{heading:#}\n{{options}}{{after-help}}");
+        parser.help_template(template)
+    }
+}
+
+/// The commands. Each summary fits one line of `--help` at 80 columns.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum Command {
-    /// Start three actors' peers and a collector on this machine, and show what they record
+    /// Run three actors' peers and a collector on this machine
     Demo(DemoArgs),
-    /// Found a network, join one, or resume its ledger
-    #[command(subcommand)]
-    Network(NetworkCommand),
     /// See what ran, in a browser that verifies it itself
     Console(ConsoleArgs),
     /// Read the ledger as a stream of events
     Events(EventsArgs),
-    /// Read one container's or service's whole life
+    /// Prove a container's or service's whole life, or one transaction
     History(HistoryArgs),
     /// See how long containers ran, and what they might use
     Usage(UsageArgs),
+    /// Write events, runs or usage as Parquet, CSV or JSON lines
+    Export(ExportArgs),
+    /// Check a bill, a proof or an export offline
+    Verify(VerifyArgs),
     /// Agree on what containers cost
     #[command(subcommand)]
     Tariff(TariffCommand),
-    /// Bill what ran: compute, issue, accept or dispute statements
+    /// Compute, issue, accept or dispute bills
     #[command(subcommand)]
     Statement(StatementCommand),
-    /// Compare a bill of another system with what the ledger gives, run by run; exit code 1 if they differ
+    /// Compare another system's bill with the ledger
+    ///
+    /// It compares run by run. Exit code 1 if they differ.
     Reconcile(ReconcileArgs),
-    /// Write events, runs or usage as files for other tools: Parquet, CSV or JSON lines
-    Export(ExportArgs),
-    /// Get proof of one transaction
-    Receipt(ReceiptArgs),
-    /// Check a receipt, a history, a statement or evidence against a genesis, with no network and no peer
-    Verify(VerifyArgs),
-    /// Check whole ledgers: hashes, signatures, certificates, sequences, endorsements; and compare actors
-    Audit(AuditArgs),
-    /// See who signed statements that contradict each other
-    Evidence(EvidenceArgs),
-    /// See which collectors there are, when each was heard last, and how it is
-    Collectors,
-    /// See what the ledger takes on disk and when the disk is full, or plan a disk
-    Storage(StorageArgs),
-    /// See what damage a peer has found in its own database, and from whom it repaired it
-    Incidents(IncidentsArgs),
-    /// See how peers are, back one up, have actors join and leave
+    /// Found, join or resume a network; make tokens and certificates
     #[command(subcommand)]
-    Peer(PeerCommand),
-    /// Change the network together: propose, approve, see what is proposed
+    Network(NetworkCommand),
+    /// Change the network together: propose, approve, reject
     #[command(subcommand)]
     Proposal(ProposalCommand),
-    /// Write, test, build, deploy and call chaincode
+    /// See how peers, collectors and disks are
+    ///
+    /// Without a subcommand it shows all peers and collectors, and counts incidents and evidence.
+    Status(StatusArgs),
+    /// Check this machine's settings, certificates, ports and disks
+    Doctor(DoctorArgs),
+    /// Audit, back up, move or replace peers; add and remove actors
+    #[command(subcommand)]
+    Peer(PeerCommand),
+    /// Measure throughput, latency, CPU, memory and disk
+    Bench(BenchArgs),
+    /// Write, test, build, deploy and call contracts
     #[command(subcommand)]
     Chaincode(ChaincodeCommand),
-    /// Issue certificates
-    #[command(subcommand)]
-    Cert(CertCommand),
-    /// Let collectors enrol: create, list and withdraw tokens
-    #[command(subcommand)]
-    Token(TokenCommand),
-    /// Check settings, certificates, clocks, ports, disks and the container engine, and say what to do
-    Doctor(DoctorArgs),
-    /// Measure throughput, latency, CPU, memory and disk on a private network
-    Bench(BenchArgs),
     /// Write a completion script for a shell to standard output
+    #[command(hide = true)]
     Completions {
         /// The shell
         shell: clap_complete::Shell,
@@ -118,8 +136,69 @@ pub enum Command {
     #[command(hide = true)]
     VerifyPage,
     /// Write man pages into a directory
+    #[command(hide = true)]
     Man {
         /// The directory; made if it does not exist
         directory: PathBuf,
     },
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::overrides::Override;
+    use clap::ValueEnum;
+
+    #[test]
+    fn every_command_is_in_one_group() {
+        let parser = Cli::command();
+        let shown = parser.get_subcommands().filter(|command| !command.is_hide_set());
+        let grouped = GROUPS.iter().flat_map(|(_, names)| names.iter().copied());
+        assert_eq!(
+            Vec::from_iter(shown.map(clap::Command::get_name)),
+            Vec::from_iter(grouped)
+        );
+    }
+
+    /// A row for the command unless it only holds others, and the rows of those.
+    fn rows(parent: &str, command: &clap::Command) -> String {
+        let name = format!("{parent} {}", command.get_name());
+        let own = (!command.is_subcommand_required_set())
+            .then(|| format!("| `{name}` | {} |\n", command.get_about().unwrap()));
+        let inner = command.get_subcommands().filter(|inner| !inner.is_hide_set());
+        own.into_iter()
+            .chain(inner.map(|inner| rows(&name, inner)))
+            .collect()
+    }
+
+    /// `E2L_BLESS=1` writes the generated part anew.
+    #[test]
+    fn the_reference_is_generated_from_the_parser() {
+        let parser = Cli::command();
+        let mut generated = String::new();
+        for (title, names) in GROUPS {
+            generated += &format!("\n## {title}\n\n| Command | Purpose |\n|---|---|\n");
+            generated.extend(
+                names
+                    .iter()
+                    .map(|name| rows("e2l", parser.find_subcommand(name).unwrap())),
+            );
+        }
+        generated += "\n## Overriding a refusal\n\n| `--allow` | What it lets you do |\n|---|---|\n";
+        for value in Override::value_variants()
+            .iter()
+            .filter_map(ValueEnum::to_possible_value)
+        {
+            generated += &format!("| `{}` | {} |\n", value.get_name(), value.get_help().unwrap());
+        }
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");
+        let page = std::fs::read_to_string(path).unwrap();
+        let (before, rest) = page.split_once("<!-- generated -->\n").unwrap();
+        let (kept, after) = rest.split_once("\n<!-- /generated -->").unwrap();
+        if std::env::var_os("E2L_BLESS").is_some() {
+            let page = format!("{before}<!-- generated -->\n{generated}\n<!-- /generated -->{after}");
+            return std::fs::write(path, page).unwrap();
+        }
+        assert_eq!(kept, generated, "run this test with E2L_BLESS=1");
+    }
 }

@@ -21,7 +21,7 @@ pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     let no_checkpoint = |why: String| {
         CliError::usage(
             format!("{} is no checkpoint of this network: {why}", path.display()),
-            "name a file that `e2l audit --checkpoint FILE` has written",
+            "name a file that `e2l peer audit --checkpoint FILE` has written",
         )
     };
     let file: ProofFile = strict_json::read(&text).map_err(|error| no_checkpoint(quoted(error)))?;
@@ -57,7 +57,7 @@ pub fn require(path: &Path, anchor: &Anchor) -> CliResult<Checkpoint> {
     read(path, anchor)?.ok_or_else(|| {
         CliError::usage(
             format!("there is no checkpoint {}", path.display()),
-            "make one with `e2l audit --checkpoint FILE`",
+            "make one with `e2l peer audit --checkpoint FILE`",
         )
     })
 }

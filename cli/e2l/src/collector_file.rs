@@ -27,14 +27,18 @@ pub struct CollectorFile {
     contacts: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     heartbeat_every_s: Option<u64>,
-    /// Where it writes its measurements when its source ends.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    stats_file: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    batch: Option<BatchFile>,
     #[serde(skip_serializing_if = "Option::is_none")]
     metrics: Option<MetricsFile>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    testing: Option<TestingFile>,
+}
+
+/// What only the demo and the benchmark set. TOML leaves out what is `None`.
+#[derive(Debug, Clone, Default, Serialize)]
+struct TestingFile {
+    /// Where it writes its measurements when its source ends.
+    stats_file: Option<String>,
+    batch: Option<BatchFile>,
     synthetic: Option<SyntheticFile>,
 }
 
@@ -90,10 +94,8 @@ impl CollectorFile {
             peers: vec![actor.to_owned()],
             contacts: Vec::new(),
             heartbeat_every_s: None,
-            stats_file: None,
-            batch: None,
             metrics: None,
-            synthetic: None,
+            testing: None,
         }
     }
 
@@ -107,7 +109,10 @@ impl CollectorFile {
     pub fn of_demo(actor: &str) -> Self {
         Self {
             heartbeat_every_s: Some(HEARTBEAT),
-            synthetic: Some(SyntheticFile::new(Some(RATE), CONTAINERS, None, None)),
+            testing: Some(TestingFile {
+                synthetic: Some(SyntheticFile::new(Some(RATE), CONTAINERS, None, None)),
+                ..TestingFile::default()
+            }),
             ..Self::new(actor)
         }
     }
@@ -115,7 +120,10 @@ impl CollectorFile {
     /// For a collector of the benchmark that reads an engine.
     pub fn beside_engine(actor: &str, metrics: &str, gather_ms: Option<u64>) -> Self {
         Self {
-            batch: gather_ms.map(|gather_ms| BatchFile { gather_ms }),
+            testing: gather_ms.map(|gather_ms| TestingFile {
+                batch: Some(BatchFile { gather_ms }),
+                ..TestingFile::default()
+            }),
             metrics: Some(MetricsFile {
                 listen: metrics.to_owned(),
             }),
@@ -127,8 +135,11 @@ impl CollectorFile {
     pub fn measured(actor: &str, synthetic: SyntheticFile, stats_file: &str) -> Self {
         Self {
             source: "synthetic",
-            stats_file: Some(stats_file.to_owned()),
-            synthetic: Some(synthetic),
+            testing: Some(TestingFile {
+                stats_file: Some(stats_file.to_owned()),
+                batch: None,
+                synthetic: Some(synthetic),
+            }),
             ..Self::new(actor)
         }
     }
@@ -149,7 +160,10 @@ mod tests {
         let text = toml::to_string(&CollectorFile::measured("provider", limited, "s.json")).unwrap();
         let read: toml::Table = text.parse().unwrap();
         assert_eq!(read["source"].as_str(), Some("synthetic"));
-        assert_eq!(read["synthetic"]["events"].as_integer(), Some(7));
-        assert!(read["synthetic"].get("rate").is_none() && read["synthetic"].get("duration_s").is_none());
+        assert_eq!(read["testing"]["synthetic"]["events"].as_integer(), Some(7));
+        assert!(
+            read["testing"]["synthetic"].get("rate").is_none()
+                && read["testing"]["synthetic"].get("duration_s").is_none()
+        );
     }
 }

@@ -5,11 +5,11 @@ use crate::error::{CliError, CliResult};
 use crate::output::quoted;
 use crate::session::Session;
 use e2l_chaincode_builder::{Described, PackagedFunction};
-use e2l_ledger::{COLLECTOR, Digest, Domain, EngineProfile, Limits, RECORD, StateKey};
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_ledger::{COLLECTOR, Digest, Domain, EngineProfile, RECORD, StateKey};
 use e2l_runtime::{
     Description, FunctionDescription, REQUIRED_STACK_BYTES, Runtime, StaticLimits, engine_profile,
 };
+use e2l_usage::EVENTS_CONTRACT;
 
 /// A component that peers will run.
 pub struct Component {
@@ -33,8 +33,7 @@ impl Component {
     /// # Errors
     /// Peers would refuse it.
     pub fn admit(bytes: Vec<u8>, place: &str) -> CliResult<Self> {
-        // Each network decides how large it may be: see `Component::fits`.
-        Self::within(&StaticLimits::of_any_size(), bytes, place)
+        Self::within(&StaticLimits::default(), bytes, place)
     }
 
     /// Admits a component that is in force. It may be older than some limits.
@@ -62,21 +61,6 @@ impl Component {
             functions: description.functions,
             prepares,
         })
-    }
-
-    /// Whether it is small enough for a network with these limits.
-    ///
-    /// # Errors
-    /// Its peers would refuse it.
-    pub fn fits(&self, limits: &Limits) -> CliResult<()> {
-        let (bytes, most) = (self.bytes.len() as u64, limits.component_max_bytes);
-        if bytes <= most {
-            return Ok(());
-        }
-        Err(CliError::refused(
-            format!("{} has {bytes} bytes, and this network allows {most}", self.name),
-            "make it smaller, or raise the limit: `e2l proposal create limits component_max_bytes=...`",
-        ))
     }
 
     /// Checks that this contract may be deployed under `name`. Events would be lost if an unrelated contract replaced `eventdb` or `collector`.
@@ -186,19 +170,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn how_large_a_component_may_be_is_the_networks_to_say() {
-        let component = Component {
-            bytes: vec![0; 12 << 20],
-            digest: Digest::ZERO,
-            name: "large".to_owned(),
-            version: "1".to_owned(),
-            functions: Vec::new(),
-            prepares: false,
-        };
-        let mut limits = Limits::default();
-        let refused = component.fits(&limits).unwrap_err().to_string();
-        assert!(refused.contains("allows 4194304"), "{refused}");
-        limits.component_max_bytes = 16_000_000;
-        assert!(component.fits(&limits).is_ok());
+    fn the_engine_and_the_format_agree_on_a_components_size() {
+        assert_eq!(
+            StaticLimits::default().component_bytes,
+            e2l_ledger::limits::COMPONENT_MAX_BYTES
+        );
     }
 }

@@ -29,7 +29,7 @@ const PASSED_ON: [&str; 12] = [
     "TMPDIR",
 ];
 /// After this long a daemon that was asked to stop is killed.
-const STOP_PATIENCE: Duration = Duration::from_secs(20);
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Lines of a log that are shown when its daemon dies at once.
 const LOG_LINES: usize = 5;
 
@@ -143,7 +143,7 @@ impl Daemon {
     ///
     /// # Errors
     /// It ends before, or stays silent for too long.
-    pub async fn ready(&mut self, patience: Duration) -> CliResult<String> {
+    pub async fn ready(&mut self, max_wait: Duration) -> CliResult<String> {
         let mut ready = self.ready.clone();
         let said = async {
             match ready.wait_for(Option::is_some).await {
@@ -155,8 +155,8 @@ impl Daemon {
         tokio::select! {
             text = said => Ok(text),
             status = self.child.wait() => Err(self.ended_early(status)),
-            () = tokio::time::sleep(patience) => Err(CliError::usage(
-                format!("{} is not ready after {} s", self.spec.name, patience.as_secs()),
+            () = tokio::time::sleep(max_wait) => Err(CliError::usage(
+                format!("{} is not ready after {} s", self.spec.name, max_wait.as_secs()),
                 format!("see {}", self.spec.log.display()),
             )),
         }
@@ -204,7 +204,7 @@ impl Daemon {
     /// itself and well.
     pub async fn stop(mut self) -> bool {
         self.signal(Signal::SIGTERM);
-        match timeout(STOP_PATIENCE, self.child.wait()).await {
+        match timeout(STOP_TIMEOUT, self.child.wait()).await {
             Ok(status) => status.is_ok_and(|status| status.success()),
             Err(_) => {
                 // It is ours and not reaped yet, so the id cannot be another's.

@@ -58,7 +58,6 @@ impl TermsOptions {
     pub fn load(&self) -> CliResult<Terms> {
         let load = |file: &ContractFile| {
             let component = file.load()?;
-            component.fits(&self.limits)?;
             Ok(ChaincodePlan {
                 name: component.name,
                 version: component.version,

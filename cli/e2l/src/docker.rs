@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// An engine that does not answer within this time is none.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Where an engine answers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,8 +55,8 @@ fn ping_host(host: &str) -> Result<(), String> {
     let connect = || {
         let mut addresses = address.to_socket_addrs()?;
         let address = addresses.next().ok_or(std::io::ErrorKind::NotFound)?;
-        let stream = TcpStream::connect_timeout(&address, PATIENCE)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        let stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         Ok(stream)
     };
     ping(connect().map_err(|error: std::io::Error| error.to_string())?)
@@ -69,7 +69,7 @@ fn ping_host(host: &str) -> Result<(), String> {
 pub fn ping_socket(path: &Path) -> Result<(), String> {
     let connect = || {
         let stream = UnixStream::connect(path)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         Ok(stream)
     };
     ping(connect().map_err(|error: std::io::Error| match error.kind() {

@@ -1,7 +1,8 @@
 //! How a command ends when it does not succeed.
 
-use e2l_client::{ClientError, VerifyError};
+use e2l_client::VerifyError;
 use e2l_reader::Unproven;
+use e2l_transport::ClientError;
 use std::io;
 use std::path::Path;
 
@@ -132,7 +133,7 @@ impl From<Unproven> for CliError {
             ),
             error @ Unproven::Behind { .. } => Self::not_proven(
                 format!("the answer is out of date: {error}"),
-                "ask again a little later, or another actor's peer with --actor NAME. `e2l audit` says if a resume has abandoned the checkpoint",
+                "ask again a little later, or another actor's peer with --actor NAME. `e2l peer audit` says if a resume has abandoned the checkpoint",
             ),
             error @ (Unproven::Older { .. } | Unproven::Outdated { .. }) => Self::not_proven(
                 format!("the answer is not proven: {error}"),
@@ -145,11 +146,11 @@ impl From<Unproven> for CliError {
             error @ Unproven::NoEvent(_) => Self::usage(error, "name the events contract with --chaincode"),
             error @ Unproven::Unlinked(_) => Self::refused(
                 error,
-                "keep what you were shown, and compare the actors' ledgers: `e2l audit` names the height",
+                "keep what you were shown, and compare the actors' ledgers: `e2l peer audit` names the height",
             ),
             error @ Unproven::Fork { .. } => Self::refused(
                 error,
-                "keep the checkpoint, and compare it with the other actors': `e2l audit` names the height",
+                "keep the checkpoint, and compare it with the other actors': `e2l peer audit` names the height",
             ),
             error => Self::refused(error, NEXT),
         }
@@ -162,15 +163,15 @@ impl From<ClientError> for CliError {
             ClientError::Address { .. } => (Exit::Usage, "correct the address in the genesis or profile"),
             ClientError::Unreachable { .. } | ClientError::NoPeer { .. } => (
                 Exit::Usage,
-                "start the peers (the demo's with `e2l demo`); `e2l peer status --all` shows which ones answer",
+                "start the peers (the demo's with `e2l demo`); `e2l status peers` shows which ones answer",
             ),
             ClientError::CertificateRefused { .. } => (
                 Exit::Usage,
-                "run `e2l cert renew FILE`, with --authority DIR if your actor has changed its authority, or name another identity with --profile",
+                "run `e2l network cert renew FILE`, with --authority DIR if your actor has changed its authority, or name another identity with --profile",
             ),
             ClientError::Timeout { .. } | ClientError::Disconnected { .. } => (
                 Exit::Usage,
-                "run it again; `e2l peer status --all` shows whether the peers agree on a leader",
+                "run it again; `e2l status peers` shows whether the peers agree on a leader",
             ),
             ClientError::Refused { .. } if error.is_transient() => {
                 (Exit::Usage, "run it again a little later")
@@ -180,11 +181,11 @@ impl From<ClientError> for CliError {
             }
             ClientError::Denied { .. } => (
                 Exit::Refused,
-                "use an identity whose role may do it: `e2l cert issue` makes one, --profile names it",
+                "use an identity whose role may do it: `e2l network cert issue` makes one, --profile names it",
             ),
             ClientError::Damaged { .. } => (
                 Exit::Refused,
-                "ask another actor's peer with --actor NAME, or this one in a moment; `e2l incidents` lists what was found",
+                "ask another actor's peer with --actor NAME, or this one in a moment; `e2l status incidents` lists what was found",
             ),
             ClientError::NotFound { message, .. } if message.starts_with("no chaincode `billing`") => (
                 Exit::Refused,

@@ -3,7 +3,8 @@
 use crate::output::{Cell, Column, Style, Table, Terminal, clock, short_id, short_stamp, span, stamp};
 use e2l_ledger::ValidationCode;
 use e2l_ledger::attributes::{MISSING, OOM, PROBES, RESTART_COUNT, THROTTLED};
-use e2l_reader::{EventRecord, Host, Share};
+use e2l_reader::EventRecord;
+use e2l_usage::{Host, Share};
 use std::time::Duration;
 
 /// What is shown of a container whose facts say so, in the place of [`OOM`].

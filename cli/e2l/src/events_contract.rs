@@ -2,7 +2,7 @@
 
 use crate::error::{CliError, CliResult};
 use e2l_ledger::{COLLECTOR, ChaincodeDefinition};
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_usage::EVENTS_CONTRACT;
 
 /// That of the usual name, else the only one that is not known to be for something else.
 ///

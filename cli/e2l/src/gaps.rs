@@ -3,7 +3,8 @@
 use crate::output::{short_id, stamp};
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::report::Gap;
-use e2l_reader::{EventRecord, GAPS_OF_ACTOR};
+use e2l_reader::EventRecord;
+use e2l_usage::GAPS_OF_ACTOR;
 use std::collections::BTreeMap;
 
 /// If there are at most this many gaps, all are named. Otherwise only the newest of each actor is, so that no actor's gaps hide another's.

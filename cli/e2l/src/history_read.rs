@@ -8,7 +8,8 @@ use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::proof::{FinalHeader, LogPageProof};
-use e2l_reader::{EventRecord, Gatherer, LogRead, MemoryUse, Shelf, SwarmLog, decoded_size};
+use e2l_reader::{EventRecord, LogRead, MemoryUse, Shelf, decoded_size};
+use e2l_usage::{Gatherer, SwarmLog};
 use std::sync::Arc;
 
 /// Reads what one chaincode keeps.
@@ -177,10 +178,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// As for [`Reader::history`].
     pub async fn swarm_log(&self, log: &[u8]) -> CliResult<SwarmLog> {
-        Ok(self
-            .verifier()?
-            .swarm_log(&self.chaincode, log, self.shelf())
-            .await?)
+        Ok(SwarmLog::read(&self.verifier()?, &self.chaincode, log, self.shelf()).await?)
     }
 
     /// A log of events. All histories that one reader returns share the read limit.

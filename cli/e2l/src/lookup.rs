@@ -5,7 +5,8 @@ use crate::gaps::Gaps;
 use crate::history_read::Reader;
 use crate::output::{sanitise, stamp};
 use e2l_ledger::event::Event;
-use e2l_reader::{Endorsers, EventRecord, Lookup, Match, Meaning, Place, SHORT_ID, actor_of};
+use e2l_reader::{Endorsers, EventRecord, Place, actor_of};
+use e2l_usage::{Lookup, Match, Meaning, SHORT_ID};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Objects that are listed when a text stands for several.

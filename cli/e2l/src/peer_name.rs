@@ -18,7 +18,7 @@ pub(crate) fn check_peer_name(session: &Session, new: &Member) -> CliResult<()> 
     {
         return Err(CliError::usage(
             format!("{} already has or had a peer named `{}`", new.actor, new.name),
-            "a new peer needs a new name: e2l cert issue --role peer --name NAME",
+            "a new peer needs a new name: e2l network cert issue --role peer --name NAME",
         ));
     }
     Ok(())

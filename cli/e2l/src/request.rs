@@ -2,10 +2,12 @@
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::{ClientError, VerifyError};
+use e2l_client::VerifyError;
+use e2l_ledger::limits::request_expiry;
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, Canonical, Digest, Envelope, SignedRequest};
+use e2l_transport::ClientError;
+use e2l_transport::wire::refusal::Reason;
 use std::time::Duration;
 
 /// How often, and how far apart, a receipt is asked for.
@@ -27,7 +29,7 @@ pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransac
 pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> CliResult<VerifiedTransaction> {
     let config = session.current_config().await?;
     let height = session.status().await?.applied_height;
-    let expires_at = config.limits.request_expiry(height).saturating_add(blocks);
+    let expires_at = request_expiry(height).saturating_add(blocks);
     let nonce: [u8; 16] = rand::random();
     let request = SignedRequest::sign(
         session.network(),
@@ -49,7 +51,7 @@ pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> Cl
         }) => Err(CliError::not_proven(
             format!("transaction {tx_id} is in a block, and no peer has said in time that it is final"),
             format!(
-                "`e2l peer status --all` shows whom finality waits for; ask again with `e2l receipt {tx_id}`"
+                "`e2l status peers` shows whom finality waits for; ask again with `e2l history --transaction {tx_id}`"
             ),
         )),
         Err(error) => Err(error.into()),
@@ -68,6 +70,6 @@ async fn proven(session: &Session, tx_id: &Digest) -> CliResult<VerifiedTransact
     }
     Err(CliError::not_proven(
         format!("a peer calls transaction {tx_id} final, and none proves it"),
-        format!("ask again with `e2l receipt {tx_id}`"),
+        format!("ask again with `e2l history --transaction {tx_id}`"),
     ))
 }

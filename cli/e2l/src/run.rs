@@ -1,12 +1,11 @@
 //! From arguments to an exit code.
 
 use crate::args::{Cli, Command};
-use crate::commands::cert::CertCommand;
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::network::NetworkCommand;
 use crate::commands::{
-    audit, bench, cert, chaincode, collectors, console, doctor, events, evidence, export, history, incidents,
-    network, peer, proposal, receipt, shell, statement, storage, tariff, token, usage, verify,
+    bench, chaincode, console, doctor, events, export, history, network, peer, proposal, shell, statement,
+    status, tariff, usage, verify,
 };
 use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
@@ -14,7 +13,7 @@ use crate::output::{Format, INDENT, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::session::Session;
 use crate::settings::{Settings, Surroundings};
-use clap::Parser;
+use clap::FromArgMatches;
 use e2l_ledger::Role;
 use std::process::ExitCode;
 use tracing_subscriber::EnvFilter;
@@ -22,7 +21,7 @@ use tracing_subscriber::EnvFilter;
 /// Runs the command that the process was called with.
 pub fn main() -> ExitCode {
     e2l_runtime::serve_trials();
-    let cli = Cli::parse();
+    let cli = Cli::from_arg_matches(&Cli::grouped().get_matches()).unwrap_or_else(|error| error.exit());
     start_log(cli.global.verbose);
     exit_code(dispatch(&cli))
 }
@@ -109,8 +108,12 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         }
         Command::Network(NetworkCommand::Assemble(args)) => network::found::assemble(args),
         Command::Network(NetworkCommand::Finish(args)) => network::found::finish(args),
-        Command::Token(command) => {
-            with_session(settings()?, Role::Admin, async |s| token::run(s, command).await)
+        Command::Network(NetworkCommand::Plan(args)) => network::plan::run(args, cli.global.format(&around)?),
+        Command::Network(NetworkCommand::Cert(command)) => network::cert::run(command, &settings()?),
+        Command::Network(NetworkCommand::Token(command)) => {
+            with_session(settings()?, Role::Admin, async |s| {
+                network::token::run(s, command).await
+            })
         }
         Command::Doctor(args) => block_on(doctor::run(
             args,
@@ -123,16 +126,6 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
                 network::resume::run(s, args, &peer)
             })
         }
-        Command::Cert(CertCommand::Revoke(args)) => {
-            let create = proposal::ProposalCommand::Create(proposal::CreateCommand::Revoke {
-                certificates: args.certificates.clone(),
-                life: args.life.clone(),
-            });
-            with_session(settings()?, Role::Admin, async |s| {
-                proposal::run(s, &create).await
-            })
-        }
-        Command::Cert(command) => cert::run(command, &settings()?),
         Command::Chaincode(ChaincodeCommand::Developer(DeveloperCommand::Diff(DiffArgs {
             proposal: Some(proposal),
             ..
@@ -158,26 +151,10 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
             with_session(settings()?, Role::Client, async |s| export::run(s, args).await)
         }
         Command::Usage(args) => with_session(settings()?, Role::Client, async |s| usage::run(s, args).await),
-        Command::Receipt(args) => {
-            with_session(settings()?, Role::Client, async |s| receipt::run(s, args).await)
+        Command::Status(args) => {
+            with_session(settings()?, Role::Client, async |s| status::run(s, args).await)
         }
-        Command::Evidence(args) => {
-            with_session(settings()?, Role::Client, async |s| evidence::run(s, args).await)
-        }
-        Command::Collectors => with_session(settings()?, Role::Client, async |s| collectors::run(s).await),
-        Command::Storage(args) => match &args.command {
-            Some(storage::StorageCommand::Plan(plan)) => {
-                storage::plan::run(plan, cli.global.format(&around)?)
-            }
-            None => with_session(settings()?, Role::Client, async |s| storage::run(s).await),
-        },
-        Command::Incidents(args) => {
-            with_session(settings()?, Role::Client, async |s| incidents::run(s, args).await)
-        }
-        Command::Audit(args) => with_session(settings()?, Role::Client, async |s| audit::run(s, args).await),
-        Command::Verify(args) | Command::Statement(statement::StatementCommand::Verify(args)) => {
-            block_on(verify::run(args, &cli.global, &around))
-        }
+        Command::Verify(args) => block_on(verify::run(args, &cli.global, &around)),
         Command::Tariff(command) => {
             let role = command.role();
             with_session(settings()?, role, async |s| tariff::run(s, command).await)

@@ -4,17 +4,18 @@ use crate::checkpoint_file;
 use crate::error::{CliError, CliResult};
 use crate::network_dir::read_genesis;
 use crate::output::{Format, Style, Terminal, sanitise_message};
+use crate::overrides::Override;
 use crate::say;
 use crate::settings::{Place, Settings, network_flag};
 use e2l_client::{
     AdministrationClient, ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events,
-    wire,
 };
 use e2l_identity::{
     EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, read_certificate, unix_now,
 };
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Certificate, Digest, GenesisFile, Header, InForce, Role, Signer};
+use e2l_transport::wire;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeSet;
@@ -33,6 +34,7 @@ pub struct Session {
     chaincode_dir: Option<PathBuf>,
     checkpoint: Option<PathBuf>,
     read_limit: u64,
+    allowed: Vec<Override>,
     /// Actors whose peers are asked first.
     prefer: Vec<String>,
     timeout: Duration,
@@ -50,7 +52,7 @@ impl Session {
         let identity = Identity::load(&material.certificate, &material.key).map_err(|error| {
             CliError::usage(
                 error,
-                "name another actor or profile, or get a certificate with `e2l cert issue`",
+                "name another actor or profile, or get a certificate with `e2l network cert issue`",
             )
         })?;
         check_role(&identity, role)?;
@@ -70,7 +72,7 @@ impl Session {
         let options = ClientOptions {
             read_timeout: settings.timeout,
             submit_timeout: settings.timeout.max(Duration::from_secs(30)),
-            patience: settings.timeout.min(Duration::from_secs(3)),
+            failover_timeout: settings.timeout.min(Duration::from_secs(3)),
             ..ClientOptions::default()
         };
         let chaincode_dir = match (&settings.place, material.prefer.first()) {
@@ -91,6 +93,7 @@ impl Session {
             anchor,
             genesis: material.genesis,
             read_limit: settings.read_limit,
+            allowed: settings.allowed,
             identity: Arc::new(identity),
             format: settings.format,
             prefer: material.prefer,
@@ -104,6 +107,11 @@ impl Session {
     /// the other command may need another role.
     pub fn flags(&self) -> &str {
         &self.flags
+    }
+
+    /// Whether the caller overrides this refusal.
+    pub fn allows(&self, refusal: Override) -> bool {
+        self.allowed.contains(&refusal)
     }
 
     /// The same session with another client.
@@ -296,7 +304,7 @@ impl Session {
             .ok_or_else(|| {
                 CliError::usage(
                     format!("{actor} has no peer, so neither tokens nor a ledger to back up"),
-                    "give a collector its certificate with `e2l cert issue --role collector`",
+                    "give a collector its certificate with `e2l network cert issue --role collector`",
                 )
             })
     }
@@ -441,7 +449,7 @@ fn remind_of_expiry(certificate: &Certificate) {
             ends: expiry.ends,
             now,
         };
-        let note = format!("your certificate {when}: renew it with `e2l cert renew`");
+        let note = format!("your certificate {when}: renew it with `e2l network cert renew`");
         say!("{}", Terminal::stderr().paint(Style::Warn, &note));
     }
 }

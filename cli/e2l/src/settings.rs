@@ -5,6 +5,7 @@ use crate::error::{CliError, CliResult};
 use crate::limits::parse_size;
 use crate::network_dir::NetworkDir;
 use crate::output::{Format, parse_duration, shell_quote};
+use crate::overrides::Override;
 use crate::profile::Profile;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -39,6 +40,16 @@ pub struct Global {
     /// Most memory for one answer; a question that needs more fails [env: E2L_READ_LIMIT; default: 2GiB]
     #[arg(long, global = true, value_name = "SIZE", value_parser = parse_size)]
     pub read_limit: Option<u64>,
+    /// Override a refusal; the refusal names the value
+    #[arg(
+        long,
+        global = true,
+        value_enum,
+        value_name = "WHAT",
+        value_delimiter = ',',
+        hide_possible_values = true
+    )]
+    pub allow: Vec<Override>,
     /// Say on standard error what happens inside: -v, -vv
     #[arg(short, long, global = true, action = clap::ArgAction::Count)]
     pub verbose: u8,
@@ -96,6 +107,7 @@ impl Global {
             timeout,
             checkpoint: self.checkpoint(around, profile),
             read_limit: self.read_limit(around)?,
+            allowed: self.allow.clone(),
             place,
         })
     }
@@ -195,6 +207,8 @@ pub struct Settings {
     pub checkpoint: Option<PathBuf>,
     /// Bytes of memory that one answer may take.
     pub read_limit: u64,
+    /// The refusals that the caller overrides.
+    pub allowed: Vec<Override>,
 }
 
 /// ` --network DIR`, where it is not the default.

@@ -4,7 +4,8 @@ use crate::error::CliError;
 use crate::events_contract::events_contract;
 use crate::history_read::Reader;
 use crate::session::Session;
-use e2l_reader::{Histories, MemoryUse, SwarmCheck, SwarmLog};
+use e2l_reader::MemoryUse;
+use e2l_usage::{Histories, SwarmCheck, SwarmLog};
 use std::time::{Duration, Instant};
 
 /// Reads them from the caller's peers.

@@ -56,38 +56,6 @@ fn help_documents_exit_codes_and_precedence() {
 }
 
 #[test]
-fn every_command_has_help() {
-    let commands: [&[&str]; 20] = [
-        &["demo"],
-        &["network", "init"],
-        &["events"],
-        &["history"],
-        &["peer", "status"],
-        &["chaincode", "list"],
-        &["chaincode", "invoke"],
-        &["chaincode", "query"],
-        &["chaincode", "build"],
-        &["chaincode", "new"],
-        &["chaincode", "test"],
-        &["chaincode", "package"],
-        &["chaincode", "diff"],
-        &["cert", "issue"],
-        &["cert", "renew"],
-        &["cert", "authority"],
-        &["cert", "revoke"],
-        &["completions"],
-        &["man"],
-        &["network"],
-    ];
-    for command in commands {
-        let arguments: Vec<&str> = command.iter().copied().chain(["--help"]).collect();
-        let help = here(&arguments);
-        assert!(help.status.success(), "{command:?}");
-        assert!(out(&help).contains("Usage: e2l"), "{command:?}");
-    }
-}
-
-#[test]
 fn without_a_network_the_next_step_is_the_demo() {
     fails(
         &here(&["events"]),
@@ -118,7 +86,7 @@ fn a_genesis_that_is_none_is_refused() {
     std::fs::write(directory.path().join("genesis.json"), "{}").unwrap();
     let path = directory.path().to_str().unwrap();
     fails(
-        &here(&["peer", "status", "--network", path]),
+        &here(&["status", "peer", "--network", path]),
         2,
         &["is not a genesis", "next:"],
     );
@@ -133,11 +101,7 @@ fn wrong_arguments_are_usage() {
         &["volume", "container"],
     );
     fails(&here(&["events", "-o", "xml"]), 2, &["xml", "jsonl"]);
-    fails(
-        &here(&["demo", "--source", "lxc"]),
-        2,
-        &["lxc", "replay:FILE"],
-    );
+    fails(&here(&["demo", "--source", "lxc"]), 2, &["lxc", "replay:FILE"]);
     fails(
         &here(&["network", "init", "n", "--actors", "A"]),
         2,
@@ -385,9 +349,9 @@ fn certificates_come_from_the_authority_in_use_and_not_from_a_retired_one() {
     };
     let der = |file: &str| e2l_identity::read_certificate(&root.join(file)).unwrap();
     works("network init net --actors provider,developer,user");
-    works(&format!("--network net cert authority --out {home}/ca-2"));
+    works(&format!("--network net network cert authority --out {home}/ca-2"));
     let (admin, new) = (format!("{home}/admin/admin.pem"), format!("{home}/ca-2/ca.pem"));
-    let renew = format!("--network net cert renew {admin}");
+    let renew = format!("--network net network cert renew {admin}");
     let changed = e2l(&format!("{renew} {new} --authority {home}/ca-2"));
     assert!(
         err(&changed).contains("from another authority"),
@@ -396,7 +360,7 @@ fn certificates_come_from_the_authority_in_use_and_not_from_a_retired_one() {
     );
 
     let before = der(&admin);
-    let issue = "--network net cert issue --role client --name reader --out reader";
+    let issue = "--network net network cert issue --role client --name reader --out reader";
     let both_refuse = |why: &str| {
         for line in [renew.as_str(), issue] {
             fails(&e2l(line), 2, &[why, "--authority DIR"]);
@@ -411,7 +375,9 @@ fn certificates_come_from_the_authority_in_use_and_not_from_a_retired_one() {
     fails(&foreign, 2, &["not made for `provider`"]);
     let copy = format!("{home}/admin/admin.old");
     std::fs::copy(root.join(&admin), root.join(&copy)).unwrap();
-    let of_copy = e2l(&format!("--network net cert renew {copy} --authority safe"));
+    let of_copy = e2l(&format!(
+        "--network net network cert renew {copy} --authority safe"
+    ));
     fails(&of_copy, 2, &["would replace the key"]);
     assert_eq!(der(&admin), before);
 

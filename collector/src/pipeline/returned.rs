@@ -6,7 +6,7 @@
 use super::Pipeline;
 use crate::error::CollectorError;
 use crate::gap;
-use crate::spool::{BatchLimits, CHAINCODE, Returned};
+use crate::spool::{CHAINCODE, Returned};
 use crate::submit::{Failure, Proven};
 use e2l_ledger::ValidationCode;
 use e2l_ledger::attributes::{REFUSED, REFUSED_AT};
@@ -125,10 +125,9 @@ impl Pipeline {
         self.stats.trouble_because(NOT_EXECUTED, Some(why));
     }
 
-    /// Follows the limits, sends nothing that nobody would execute, and tries again at once what another configuration may execute.
+    /// Sends nothing that nobody would execute, and tries again at once what another configuration may execute.
     pub(super) fn watch_contract(&mut self) {
         let config = self.anchor.newest();
-        self.options.limits = BatchLimits::new(&config.limits, self.options.max_events);
         let lacks_contract = config.chaincode(CHAINCODE).is_none();
         if self.standstill.lacks_contract != lacks_contract {
             self.standstill.lacks_contract = lacks_contract;

@@ -65,7 +65,7 @@ impl Pipeline {
         if self.full_disk.is_none() {
             tracing::error!(
                 alarm = true, %error,
-                "the disk is full: events wait in memory, see `memory_max_bytes`; make room"
+                "the disk is full: events wait in memory; make room"
             );
         }
         self.stats.trouble(DISK_FULL, true);

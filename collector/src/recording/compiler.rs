@@ -12,7 +12,7 @@ use tokio::process::Command;
 /// Most bytes of a component, the most that a network can allow.
 const MOST_BYTES: u64 = 16_711_680;
 /// Longest compilation.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// Argument of the program that makes it a compiler.
 const ARGUMENT: &str = "--compile-into";
 
@@ -60,9 +60,9 @@ pub async fn compile(file: &Path, directory: &Path) -> Result<(), CodeError> {
         .stderr(Stdio::piped())
         .kill_on_drop(true)
         .output();
-    let ended = tokio::time::timeout(PATIENCE, child)
+    let ended = tokio::time::timeout(TIMEOUT, child)
         .await
-        .map_err(|_| CodeError::Compiler(format!("it took longer than {} s", PATIENCE.as_secs())))?;
+        .map_err(|_| CodeError::Compiler(format!("it took longer than {} s", TIMEOUT.as_secs())))?;
     let ended = ended.map_err(CodeError::io("start", Path::new("/proc/self/exe")))?;
     if ended.status.success() {
         return Ok(());

@@ -1,6 +1,7 @@
 //! The approved component, ready to be asked.
 
 use super::store::CodeError;
+use e2l_ledger::limits::ARGUMENT_MAX_BYTES;
 use e2l_ledger::{Digest, Limits, Member, RECORD};
 use e2l_runtime::{Admitted, CallContext, CallLimits, NoState, Outcome, Runtime, Session};
 
@@ -94,12 +95,10 @@ impl Component {
 
 /// A call's, without any write.
 fn call_limits(limits: &Limits) -> CallLimits {
-    let size = |limit: u64| usize::try_from(limit).unwrap_or(usize::MAX);
     CallLimits {
-        fuel: limits.fuel_per_call,
-        memory_bytes: size(limits.contract_memory_bytes),
-        output_bytes: size(limits.argument_max_bytes),
+        output_bytes: ARGUMENT_MAX_BYTES as usize,
         writes: 0,
         write_bytes: 0,
+        ..CallLimits::of_transaction(limits.fuel_per_call)
     }
 }

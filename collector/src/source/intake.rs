@@ -259,7 +259,7 @@ fn note_lost(state: &mut State, print: Fingerprint, (time_nano, received_nano): 
         tracing::error!(
             alarm = true,
             bytes = state.bytes,
-            "memory is full of events that wait for the spool: what the engine emits is lost; see `memory_max_bytes`"
+            "memory is full of events that wait for the spool: what the engine emits is lost"
         );
     }
     let lost = state.lost.get_or_insert(Lost {

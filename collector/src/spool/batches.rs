@@ -5,9 +5,8 @@ use super::error::SpoolError;
 use super::record::Record;
 use super::stored::{Prepared, StoredBatch, StoredEvent};
 use e2l_ledger::event::{Event, EventError};
-use e2l_ledger::{
-    BatchHeader, Call, Canonical, Digest, Envelope, Limits, PackedEnvelope, SignedBatch, Signer,
-};
+use e2l_ledger::limits::{ARGUMENT_MAX_BYTES, BATCH_MAX_BYTES, BATCH_MAX_TRANSACTIONS};
+use e2l_ledger::{BatchHeader, Call, Canonical, Digest, Envelope, PackedEnvelope, SignedBatch, Signer};
 
 /// Chaincode that takes events.
 pub const CHAINCODE: &str = "eventdb";
@@ -30,14 +29,12 @@ pub struct BatchLimits {
 }
 
 impl BatchLimits {
-    /// The network's, and the collector's own bound on events.
-    pub fn new(limits: &Limits, max_events: usize) -> Self {
-        let size = |limit: u64| usize::try_from(limit).unwrap_or(usize::MAX);
-        let bytes = size(limits.batch_max_bytes);
+    /// The format's bounds, with at most `max_events` in a batch.
+    pub fn new(max_events: usize) -> Self {
         Self {
-            events: max_events.min(size(limits.batch_max_transactions)).max(1),
-            bytes,
-            event_bytes: size(limits.argument_max_bytes).min(bytes.saturating_sub(BATCH_BYTES + CALL_BYTES)),
+            events: max_events.clamp(1, BATCH_MAX_TRANSACTIONS as usize),
+            bytes: BATCH_MAX_BYTES as usize,
+            event_bytes: ARGUMENT_MAX_BYTES as usize,
         }
     }
 }
@@ -203,13 +200,6 @@ impl Spool {
             component: batch.header.component,
             executable: batch.header.executable,
             certificate: batch.signature.certificate,
-            size: batch.size(),
-            longest: batch
-                .calls
-                .iter()
-                .map(|call| call.argument.len())
-                .max()
-                .unwrap_or_default(),
             packed: PackedEnvelope::pack(&Envelope::Batch(batch)).encode().into(),
             since_nano,
         }

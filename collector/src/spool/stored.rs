@@ -1,7 +1,7 @@
 //! What is in the spool and not final yet, as memory knows it.
 
 use bytes::Bytes;
-use e2l_ledger::{BatchHeader, Canonical, DecodeError, Digest, Limits, PackedEnvelope, Signature, Signer};
+use e2l_ledger::{BatchHeader, Canonical, DecodeError, Digest, PackedEnvelope, Signature, Signer};
 
 /// An event: where it lies, and its bytes while there is room for them.
 #[derive(Debug, Clone)]
@@ -52,10 +52,6 @@ pub struct Prepared {
     pub executable: Digest,
     /// Certificate of the key that signed it.
     pub certificate: Digest,
-    /// Bytes of the batch, as `SignedBatch::size` counts.
-    pub size: usize,
-    /// Bytes of its longest event.
-    pub longest: usize,
     /// Canonical bytes of the packed envelope.
     pub packed: Bytes,
     /// When each event's latency began, nanoseconds since the Unix epoch.
@@ -63,13 +59,6 @@ pub struct Prepared {
 }
 
 impl Prepared {
-    /// Whether peers take a batch like this by these limits.
-    pub fn is_within(&self, limits: &Limits) -> bool {
-        self.since_nano.len() as u64 <= limits.batch_max_transactions
-            && self.size as u64 <= limits.batch_max_bytes
-            && self.longest as u64 <= limits.argument_max_bytes
-    }
-
     /// Signs it with this key, unless it is: a peer takes what is signed with the key that the connection shows. It stays the
     /// same batch, for its digest leaves the signature out.
     ///

@@ -1,6 +1,6 @@
 //! Latencies in buckets whose width grows with the value.
 
-use e2l_client::latency_bucket;
+use e2l_daemon::latency_bucket;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -7,9 +7,9 @@ use super::{Ended, Progress, Submitter};
 use crate::clock::{Ahead, now_nano};
 use crate::spool::Prepared;
 use crate::stats::SharedStats;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::{refusal_remedy, wire};
 use e2l_ledger::ValidationCode;
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::{refusal_remedy, wire};
 use std::time::Duration;
 
 /// Longest pause that a peer can ask for. An honest peer asks for no more.
@@ -107,11 +107,7 @@ impl Submitter {
             Reason::Unauthentic if self.identity.has_changed().unwrap_or(false) => Ended::NewIdentity,
             Reason::Unauthentic | Reason::Forbidden | Reason::Malformed | Reason::WrongNetwork => {
                 let remedy = refusal_remedy(reason);
-                let refusal = Refusal::Other(format!("{why}; {remedy}"));
-                match reason {
-                    Reason::Malformed => Ended::Malformed(refusal),
-                    _ => Ended::Refused(refusal),
-                }
+                Ended::Refused(Refusal::Other(format!("{why}; {remedy}")))
             }
         })
     }

@@ -52,31 +52,6 @@ impl Submitter {
         }
     }
 
-    /// A peer does not take a batch for its form. The actors may have agreed on other limits since it was signed.
-    pub(super) async fn resolve_form(&mut self, peer: usize, refusal: Refusal) {
-        let status = self.peers.client(peer).status().await;
-        let _ = learn_changes(self.peers.client(peer), &self.anchor).await;
-        let config = self.anchor.newest();
-        let mut batches = self.unfinal.iter().map(|unfinal| &unfinal.batch);
-        if batches.all(|batch| batch.is_within(&config.limits)) {
-            // An honest peer may use different limits than this collector for a while.
-            // It may lag behind the newest change. Or it may have executed a change that is not final yet.
-            let may_differ = status.map_or_else(
-                |error| !is_final(&error),
-                |status| {
-                    status.applied_height.saturating_add(1) < self.anchor.newest_from()
-                        || status.applied_height > status.final_height
-                },
-            );
-            if may_differ {
-                tracing::warn!(peer = self.peers.actor(peer), %refusal, "it may have other limits for a while: trying again");
-                return self.peers.is_behind(peer);
-            }
-            return self.refused_by(peer, refusal);
-        }
-        self.resolve_code(peer, &refusal.to_string()).await;
-    }
-
     /// Nothing of this incarnation, or an earlier one, is submitted any more: the next follows this place on the ledger.
     pub(super) fn forget(&mut self, incarnation: u64, head: &SenderHead) {
         self.given_up = self.given_up.max(incarnation);
@@ -157,7 +132,5 @@ impl Submitter {
 
 /// Whether a block of this time and configuration may contain the batch.
 fn is_taken(batch: &Prepared, config: &InForce, time_nano: i64) -> bool {
-    config.takes_component(batch.component, time_nano)
-        && config.takes_executable(&batch.executable)
-        && batch.is_within(&config.limits)
+    config.takes_component(batch.component, time_nano) && config.takes_executable(&batch.executable)
 }

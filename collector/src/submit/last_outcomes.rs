@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// How long one peer may take for all batches together.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Submitter {
     /// Reports the batches up to `head` as proven, with their refused events. It asks each peer at most once, and none if nothing was refused.
@@ -31,10 +31,7 @@ impl Submitter {
             .iter_mut()
             .for_each(|batch| Self::sign(batch, &self.shown));
         for peer in 0..self.peers.count() {
-            let asked = timeout(
-                PATIENCE,
-                outcomes(self.peers.client(peer), &batches, &self.anchor),
-            );
+            let asked = timeout(TIMEOUT, outcomes(self.peers.client(peer), &batches, &self.anchor));
             if let Ok(Some(answers)) = asked.await
                 && let Some(proven) = self.proving.check(answers, head)
             {

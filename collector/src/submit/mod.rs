@@ -25,11 +25,12 @@ use crate::recording::CurrentCode;
 use crate::spool::Prepared;
 use crate::stats::SharedStats;
 use answers::Unfinal;
-use e2l_client::{ClientError, LedgerClient, Outcome, SubmitStream, VerifyError};
+use e2l_client::{LedgerClient, Outcome, SubmitStream, VerifyError};
 use e2l_identity::{CurrentIdentity, Identity};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{SenderHead, Signer};
 use e2l_reader::{SenderPlace, learn_changes};
+use e2l_transport::ClientError;
 use head::Fit;
 use peers::{Peers, is_final};
 use place::end_of_epoch;
@@ -102,8 +103,6 @@ enum Ended {
     OtherCode(String),
     /// This peer will never take it; the others may.
     Refused(Refusal),
-    /// The same, for its form: the limits may be others by now.
-    Malformed(Refusal),
     /// The ledger has batches that the spool never signed: what waits was given up.
     Renewed,
     /// It does not prove what it has called final.
@@ -221,7 +220,6 @@ impl Submitter {
                 Ended::Gap(why) => self.resolve_gap(peer, &why).await,
                 Ended::OtherCode(why) => self.resolve_code(peer, &why).await,
                 Ended::Refused(refusal) => self.refused_by(peer, refusal),
-                Ended::Malformed(refusal) => self.resolve_form(peer, refusal).await,
                 Ended::Unproven(why) => self.distrust(peer, &why),
                 Ended::Hides(unnamed, why) => self.note_hidden(peer, unnamed, &why),
                 Ended::Unknown(why) => {

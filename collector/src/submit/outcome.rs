@@ -1,9 +1,9 @@
 //! What a peer says became of a batch's events. That some were not executed it has to prove.
 
 use crate::spool::Prepared;
-use e2l_client::wire;
 use e2l_ledger::proof::{Anchor, OutcomeProof, ProofError};
 use e2l_ledger::{Canonical, DecodeError, ValidationCode};
+use e2l_transport::wire;
 
 /// Longest part of a contract's message that is kept, characters.
 const MAX_WHY: usize = 200;

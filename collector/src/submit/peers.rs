@@ -3,7 +3,8 @@
 use super::SILENCE;
 use super::standing::{Refusal, Standings};
 use crate::backoff::Backoff;
-use e2l_client::{ClientError, LedgerClient, PeerAddress};
+use e2l_client::{LedgerClient, PeerAddress};
+use e2l_transport::ClientError;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -191,7 +192,7 @@ impl Peers {
 
 /// Whether neither waiting nor asking this peer again would help.
 pub fn is_final(error: &ClientError) -> bool {
-    use e2l_client::wire::refusal::Reason;
+    use e2l_transport::wire::refusal::Reason;
     match error {
         ClientError::Denied { .. } => true,
         ClientError::Refused { reason, .. } => matches!(

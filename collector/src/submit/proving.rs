@@ -19,7 +19,7 @@ const EVERY: Duration = Duration::from_secs(1);
 /// Between two questions when the answer proves too little, or many batches wait.
 const AGAIN: Duration = Duration::from_millis(100);
 /// How long a peer may owe the proof of what it has called final.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why nothing is proven.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -195,7 +195,7 @@ impl Proving {
         let now = Instant::now();
         self.due = now + AGAIN;
         let since = *self.owed_since.get_or_insert(now);
-        if now < since + PATIENCE { Ok(()) } else { Err(why) }
+        if now < since + TIMEOUT { Ok(()) } else { Err(why) }
     }
 }
 
@@ -280,8 +280,6 @@ mod tests {
             component: None,
             executable: Digest::ZERO,
             certificate: Digest::ZERO,
-            size: 0,
-            longest: 0,
             packed: bytes::Bytes::new(),
             since_nano: vec![0; 2],
         };

@@ -1,7 +1,7 @@
 //! What the peers think of what is to be submitted.
 
-use e2l_client::ClientError;
-use e2l_client::wire::refusal::Reason;
+use e2l_transport::ClientError;
+use e2l_transport::wire::refusal::Reason;
 use std::fmt;
 
 /// Why a peer refuses for good.

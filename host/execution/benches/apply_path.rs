@@ -13,6 +13,7 @@ use common::members::Members;
 use common::peer::{Orderer, Peer};
 use common::{create_event, deep};
 use e2l_event::{Event, EventKind, Facts, Observation};
+use e2l_ledger::limits::BATCH_MAX_TRANSACTIONS;
 use e2l_ledger::{Canonical, Digest, Domain, Limits, PackedProposal, ValidationCode};
 use std::collections::BTreeMap;
 
@@ -28,24 +29,18 @@ fn main() {
     deep(|| run(blocks, events));
 }
 
-/// One batch fills a block.
-fn limits() -> Limits {
-    Limits {
-        batch_max_transactions: CONTAINERS,
-        ..Limits::default()
-    }
-}
-
 fn run(blocks: u64, events: u64) {
-    let members = Members::new(limits());
+    let members = Members::new(Limits::default());
     let mut peer = Peer::new(&members);
     let mut orderer = Orderer::new(&members);
     let mut number = 0;
     let mut propose = |peer: &Peer, events: u64| {
         let calls = (number..number + events).map(|number| create_event(&event(number)));
         number += events;
-        let batch = orderer.batch(calls.collect());
-        PackedProposal::pack(&orderer.propose(peer, vec![batch])).encode()
+        let calls = Vec::from_iter(calls);
+        let batches = calls.chunks(BATCH_MAX_TRANSACTIONS as usize);
+        let batches = Vec::from_iter(batches.map(|calls| orderer.batch(calls.to_vec())));
+        PackedProposal::pack(&orderer.propose(peer, batches)).encode()
     };
     // Not counted: every container's first event, which no cache knows, and the compilation of the contract.
     let first = propose(&peer, CONTAINERS);
@@ -64,7 +59,7 @@ fn counted(peer: &mut Peer, bytes: &[u8]) -> usize {
 }
 
 fn uncounted(peer: &mut Peer, bytes: &[u8]) -> usize {
-    let inspected = PackedProposal::inspect(bytes, &limits(), |_| None).unwrap();
+    let inspected = PackedProposal::inspect(bytes, &Limits::default(), |_| None).unwrap();
     let block = peer.apply_inspected(inspected);
     let valid = block.results.iter();
     valid

@@ -10,7 +10,8 @@ mod common;
 
 use common::hosting::{HOUR, Hosting, biller, month, price_list};
 use e2l_billing::{Draft, StatementFile, Until};
-use e2l_reader::{EVENTS_CONTRACT, Filter, Gatherer, Interval, Keeping, Key, Question};
+use e2l_reader::Keeping;
+use e2l_usage::{EVENTS_CONTRACT, Filter, Gatherer, Interval, Key, Question};
 use futures::executor::block_on;
 use std::time::Instant;
 

@@ -10,6 +10,7 @@ use crate::overlay::{Caches, Overlay, SharedArgument, Writes};
 use crate::signatures::SignatureCache;
 use crate::write_shares::WriteShares;
 use e2l_ledger::governance::{CALLS_PER_BLOCK, GOVERNANCE, Written};
+use e2l_ledger::limits::REQUEST_LIFETIME_BLOCKS;
 use e2l_ledger::{
     Call, Canonical, Certificate, Digest, Envelope, Header, InForce, Inspection, LogHead, Member,
     ProposalHeader, Provenance, QuotaUse, Refused, Role, SenderHead, SignedProposal, StateKey,
@@ -351,9 +352,7 @@ impl<'a> BlockRun<'a> {
             let reason = format!("its last height is {expires_at}, this is height {}", self.height);
             return refuse(ValidationCode::Expired, reason);
         }
-        let latest = self
-            .height
-            .saturating_add(self.config.limits.request_lifetime_blocks);
+        let latest = self.height.saturating_add(REQUEST_LIFETIME_BLOCKS);
         if expires_at > latest {
             let reason = format!("its last height {expires_at} is too far ahead: at most {latest}");
             return refuse(ValidationCode::BadPayload, reason);

@@ -3,16 +3,17 @@
 use crate::chaincodes::Chaincodes;
 use crate::error::ExecutionError;
 use crate::former_members::name_conflict;
-use crate::host::static_limits;
 use crate::overlay::Overlay;
 use e2l_ledger::governance::{
     CannotApply, Decision, Engines, GovernanceProposal, GovernanceVote, OpenProposal, OwnChanges,
     ProposalIndex, ProposalRecord, ProposalStatus, Proposing, Verdict, function, may_decide,
 };
+use e2l_ledger::limits::{PROPOSAL_LIFETIME_BLOCKS, request_expiry};
 use e2l_ledger::{
     Call, Canonical, Certificate, Digest, Domain, EngineProfile, Envelope, InForce, Member, Provenance,
     Refused, Role, StateKey, ValidationCode,
 };
+use e2l_runtime::StaticLimits;
 use e2l_runtime::{AdmissionError, check_contract};
 use std::collections::BTreeSet;
 
@@ -227,7 +228,7 @@ impl Governance<'_> {
         else {
             return Ok(());
         };
-        if request.header.expires_at >= self.config.limits.request_expiry(rejection.height) {
+        if request.header.expires_at >= request_expiry(rejection.height) {
             return Ok(());
         }
         Err(refuse(
@@ -336,7 +337,7 @@ impl Governance<'_> {
                 ),
             ));
         }
-        let latest = height.saturating_add(self.config.limits.proposal_lifetime_blocks());
+        let latest = height.saturating_add(PROPOSAL_LIFETIME_BLOCKS);
         if proposal.expires_at > latest {
             return Err(refuse(
                 ValidationCode::BadPayload,
@@ -385,9 +386,7 @@ impl Governance<'_> {
                     format!("it brings component {digest}, which it does not deploy, or brings it twice"),
                 );
             }
-            // Also what is on the ledger already: the limits may be others now.
-            let limits = static_limits(&self.config.limits);
-            if let Err(error) = check_contract(&bytes, &limits) {
+            if let Err(error) = check_contract(&bytes, &StaticLimits::default()) {
                 return refused(code_of(&error), error.for_the_ledger());
             }
             let key = StateKey::component(&digest);

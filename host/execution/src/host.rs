@@ -5,41 +5,30 @@ use crate::overlay::{Overlay, SharedArgument, Value};
 use crate::query_host::record;
 use e2l_ledger::governance::Written;
 use e2l_ledger::{Digest, Domain, Limits, Provenance};
-use e2l_runtime::{CallLimits, HostError, HostState, LogRecord, StaticLimits};
+use e2l_runtime::{CallLimits, HostError, HostState, LogRecord};
 use e2l_store::StoreError;
 use std::sync::Arc;
 
 /// Fuel of a query, as a multiple of a transaction's: it runs on one peer, for one caller.
 const QUERY_FUEL: u64 = 20;
 
+/// Most bytes that a query may return.
+const QUERY_OUTPUT_BYTES: usize = 4 << 20;
+
 /// Writes of a step of a preparation, and their bytes, as a multiple of a transaction's.
 const PREPARATION_WRITES: u32 = 4;
 
-/// The static limits that the configuration sets.
-pub(crate) fn static_limits(limits: &Limits) -> StaticLimits {
-    StaticLimits {
-        component_bytes: limits.component_max_bytes,
-        ..StaticLimits::default()
-    }
-}
-
 /// The limits of a transaction's call.
 pub(crate) fn call_limits(limits: &Limits) -> CallLimits {
-    CallLimits {
-        fuel: limits.fuel_per_call,
-        memory_bytes: size(limits.contract_memory_bytes),
-        output_bytes: size(limits.output_max_bytes),
-        writes: u32::try_from(limits.writes_per_call).unwrap_or(u32::MAX),
-        write_bytes: size(limits.write_bytes_per_call),
-    }
+    CallLimits::of_transaction(limits.fuel_per_call)
 }
 
 /// The limits of a migration. A block's writes stay in memory until it is stored, so its `earlier` migrations count too.
 pub(crate) fn migration_limits(limits: &Limits, earlier: Written) -> CallLimits {
     CallLimits {
-        fuel: limits.migration_fuel,
+        fuel: limits.migration_fuel(),
         writes: u32::try_from(limits.migration_writes.saturating_sub(earlier.writes)).unwrap_or(u32::MAX),
-        write_bytes: size(limits.migration_write_bytes.saturating_sub(earlier.bytes)),
+        write_bytes: size(limits.migration_write_bytes().saturating_sub(earlier.bytes)),
         ..call_limits(limits)
     }
 }
@@ -48,7 +37,7 @@ pub(crate) fn migration_limits(limits: &Limits, earlier: Written) -> CallLimits 
 pub(crate) fn preparation_limits(limits: &Limits) -> CallLimits {
     let call = call_limits(limits);
     CallLimits {
-        fuel: limits.preparation_fuel,
+        fuel: limits.preparation_fuel(),
         writes: call.writes.saturating_mul(PREPARATION_WRITES),
         write_bytes: call.write_bytes.saturating_mul(PREPARATION_WRITES as usize),
         ..call
@@ -59,7 +48,7 @@ pub(crate) fn preparation_limits(limits: &Limits) -> CallLimits {
 pub(crate) fn query_limits(limits: &Limits) -> CallLimits {
     CallLimits {
         fuel: limits.fuel_per_call.saturating_mul(QUERY_FUEL),
-        output_bytes: size(limits.query_output_max_bytes),
+        output_bytes: QUERY_OUTPUT_BYTES,
         writes: 0,
         write_bytes: 0,
         ..call_limits(limits)

@@ -1,6 +1,6 @@
 //! Limits what the contracts' calls of one block return together.
 //!
-//! Results are part of the block, and a block must fit into a message. `output_max_bytes` alone does not ensure that: a thousand short
+//! Results are part of the block, and a block must fit into a message. The bound on one call's output alone does not ensure that: a thousand short
 //! calls could return 64 KiB each. Every actor has an equal share, so one actor's outputs do not use up another's.
 //! A leader can still put so many calls of one actor into a block that they exceed its share.
 

@@ -179,7 +179,7 @@ impl BlockRun<'_> {
         }
         // One that was done may have more to do since: all must be at the end of one block.
         for definition in prepared {
-            let limit = self.config.limits.preparation_steps;
+            let limit = self.config.limits.preparation_steps();
             if preparation.steps >= limit {
                 let reason = format!(
                     "the preparation of chaincode `{}`: it is not done after {limit} steps",
@@ -287,16 +287,12 @@ fn begin_undo(preparation: &mut Preparation, prepared: &[ChaincodeDefinition]) {
 
 /// No quota pays for a preparation, so all its steps together may write only as much as a migration.
 fn check_total(total: Written, limits: &Limits, definition: &ChaincodeDefinition) -> Result<(), Refused> {
-    let (name, limit) = if total.writes > limits.migration_writes {
-        ("migration_writes", limits.migration_writes)
-    } else if total.bytes > limits.migration_write_bytes {
-        ("migration_write_bytes", limits.migration_write_bytes)
-    } else {
+    if total.writes <= limits.migration_writes && total.bytes <= limits.migration_write_bytes() {
         return Ok(());
-    };
+    }
     let reason = format!(
-        "the preparation of chaincode `{}`: its steps together exceed `{name}` ({limit}). Check that the preparation can end before you raise that limit",
-        definition.name
+        "the preparation of chaincode `{}`: its steps together write more than `migration_writes` ({}) allows. Check that the preparation can end before you raise that limit",
+        definition.name, limits.migration_writes
     );
     Err(refuse(ValidationCode::WriteLimit, reason))
 }

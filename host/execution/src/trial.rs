@@ -12,9 +12,9 @@ use crate::overlay::SharedArgument;
 use e2l_ledger::event::labels::{STACK, SWARM_SERVICE};
 use e2l_ledger::event::logs::MAX_INDEXED;
 use e2l_ledger::event::{Event, EventKind, Observation};
+use e2l_ledger::limits::ARGUMENT_MAX_BYTES;
 use e2l_ledger::{
-    ChaincodeDefinition, Digest, InForce, Limits, Member, NetworkConfig, Provenance, Refused, Role,
-    ValidationCode,
+    ChaincodeDefinition, Digest, InForce, Member, NetworkConfig, Provenance, Refused, Role, ValidationCode,
 };
 use e2l_runtime::{CallLimits, Failure, Outcome};
 use std::collections::BTreeMap;
@@ -24,8 +24,6 @@ use std::sync::Arc;
 const FUNCTION: &str = "createEvent";
 /// The actions that are tried. A contract may do more for some of them, as `eventdb-v2` does.
 const ACTIONS: [&str; 3] = ["create", "start", "die"];
-/// Bytes of a batch with one event beyond that event's encoding (`SignedBatch::size`), and room for the contract's name.
-const BATCH_BYTES: u64 = 1024;
 /// Attributes by which the events contract files a container, besides those that the actors have agreed on.
 const FILED: [&str; 4] = ["name", "image", SWARM_SERVICE, STACK];
 /// Bytes of the lengths around an attribute's name and value.
@@ -57,7 +55,7 @@ impl Margin {
                 "chaincode `{name}` could not take the largest event that a collector may send: {limit} is too low ({detail})"
             ),
             Self::Quarter => format!(
-                "chaincode `{name}` needs more than three quarters of {limit} for the largest event. A limit that is 34 % higher leaves enough room"
+                "chaincode `{name}` needs more than three quarters of {limit} for the largest event. It must leave a quarter unused"
             ),
         }
     }
@@ -206,9 +204,9 @@ fn lacking(outcome: Outcome) -> Option<Lacking> {
     };
     let limit = match kind {
         Failure::OutOfFuel => "`fuel_per_call`",
-        Failure::OutOfMemory => "`contract_memory_bytes`",
-        Failure::OutputTooLarge => "`output_max_bytes`",
-        Failure::WriteLimit => "`writes_per_call` or `write_bytes_per_call`",
+        Failure::OutOfMemory => "the bound on a call's memory",
+        Failure::OutputTooLarge => "the bound on a call's output",
+        Failure::WriteLimit => "the bound on a call's writes",
         // A fault of the contract, or a call that it does not know.
         Failure::Trapped | Failure::StackOverflow | Failure::IllegalAccess => return None,
     };
@@ -248,7 +246,7 @@ fn largest_event(config: &NetworkConfig, caller: &Provenance, action: &str) -> E
         observation: Observation::Observed,
         facts: None,
     };
-    let mut room = event_bytes(&config.limits).saturating_sub(event.encode().len());
+    let mut room = (ARGUMENT_MAX_BYTES as usize).saturating_sub(event.encode().len());
     let others = (0u32..).map(|number| (format!("{number:05x}"), String::new()));
     for (name, value) in filed.chain(others) {
         let bytes = AROUND + name.len() + value.len();
@@ -259,12 +257,4 @@ fn largest_event(config: &NetworkConfig, caller: &Provenance, action: &str) -> E
         event.attributes.insert(name, value);
     }
     event
-}
-
-/// Most bytes of an event's encoding.
-fn event_bytes(limits: &Limits) -> usize {
-    let bytes = limits
-        .argument_max_bytes
-        .min(limits.batch_max_bytes.saturating_sub(BATCH_BYTES));
-    usize::try_from(bytes).unwrap_or(usize::MAX)
 }

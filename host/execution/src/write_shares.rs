@@ -1,13 +1,13 @@
 //! Limits what the contracts' calls of one block write together.
 //!
-//! A block's writes stay in memory, in several copies, until it is stored. `write_bytes_per_call` alone does not bound that: a
+//! A block's writes stay in memory, in several copies, until it is stored. The bound on one call's writes alone does not bound that: a
 //! thousand short calls could write 1 MiB each. Every actor has its own share, so one actor's writes do not use up another's.
 
 use crate::shares::Shares;
 
 /// Bytes that every call may write, besides as many as its argument has. The events contract needs less.
 const FREE: usize = 32 << 10;
-/// Bytes that one actor's calls may write beyond that, in one block. This is the highest `write_bytes_per_call`, so any one call fits.
+/// Bytes that one actor's calls may write beyond that, in one block. Any one call fits.
 const SHARE: usize = 16 << 20;
 
 /// How much of its share each actor has used in this block, bytes.

@@ -29,7 +29,6 @@ use wasm_encoder::{BlockType, HeapType, Instruction, MemArg};
 /// Lower than what networks have, or thousands of loops and memory bombs would take minutes. A recursion must still come
 /// to the end of its stack with it.
 const FUEL: u64 = 6_000_000;
-const MEMORY: u64 = 4 << 20;
 /// Calls in a block.
 const BLOCK: usize = 200;
 
@@ -97,7 +96,6 @@ fn growing_tables() -> Vec<u8> {
 fn network(tables: &[u8]) -> Members {
     let mut members = Members::new(Limits {
         fuel_per_call: FUEL,
-        contract_memory_bytes: MEMORY,
         ..Limits::default()
     });
     members.genesis.config.chaincodes.push(ChaincodeDefinition {

@@ -6,6 +6,7 @@ use crate::common::peer::{Orderer, Peer, outcomes};
 use crate::common::{call, count, create_event, deep, event};
 use e2l_event::logs::{Index, Recording, collectors, days, heartbeat_key, of_day, recorded};
 use e2l_event::{Day, Event, EventKind, Facts, Observation, Resources, made_up_id};
+use e2l_ledger::limits::ARGUMENT_MAX_BYTES;
 use e2l_ledger::{Call, Digest, Envelope, Limits, StateKey, ValidationCode};
 use serde_json::Value;
 
@@ -801,11 +802,11 @@ fn the_largest_first_event_of_a_container_takes_half_the_fuel_at_most() {
         let orderer = Orderer::new(&members);
         // As many attributes as an event can have, which costs most.
         let mut many = event("many", 1);
-        let room = limits.argument_max_bytes as usize - many.encode().len();
+        let room = ARGUMENT_MAX_BYTES as usize - many.encode().len();
         let labels = (0..room / 12).map(|number| (format!("{number:04x}"), String::new()));
         many.attributes.extend(labels);
         let mut long = event("long", 2);
-        let room = limits.argument_max_bytes as usize - long.encode().len();
+        let room = ARGUMENT_MAX_BYTES as usize - long.encode().len();
         long.attributes.insert("name".into(), "ä".repeat(room / 2 - 10));
         let calls = [&many, &long].map(create_event).into();
         let batch = orderer.batch_by(&members.collector, 1, Digest::ZERO, calls);

@@ -279,26 +279,23 @@ fn a_senders_head_counts_its_calls_that_have_failed_and_nothing_else() {
 }
 
 #[test]
-fn limits_are_those_of_the_configuration() {
+fn calls_have_the_bounds_of_the_engine_and_the_fuel_of_the_configuration() {
     deep(|| {
         let members = Members::new(Limits {
-            output_max_bytes: 1000,
-            writes_per_call: 64,
-            contract_memory_bytes: 4 << 20,
-            fuel_per_call: 1_000_000,
+            fuel_per_call: 10_000_000,
             ..Limits::default()
         });
         let mut peers = two_peers(&members);
         let mut orderer = Orderer::new(&members);
         let batch = orderer.batch(vec![
-            hostile("oversized", "1000"),
-            hostile("oversized", "1001"),
-            hostile("many-writes", "61"),
-            hostile("many-writes", "62"),
+            hostile("oversized", "65536"),
+            hostile("oversized", "65537"),
+            hostile("many-writes", "253"),
+            hostile("many-writes", "254"),
             hostile("grow", "30"),
-            hostile("grow", "64"),
+            hostile("grow", "512"),
             hostile("spend", "100"),
-            hostile("spend", "5000"),
+            hostile("spend", "50000"),
         ]);
         let proposal = orderer.propose(&peers[0], vec![batch]);
         let block = apply_alike(&mut peers, &proposal);
@@ -316,7 +313,7 @@ fn limits_are_those_of_the_configuration() {
         ];
         assert_eq!(codes, expected);
         // The last call has run twice.
-        let twice = 2 * 1_000_000 + 500_000;
+        let twice = 2 * 10_000_000 + 500_000;
         assert_eq!(block.results.last().unwrap().fuel, twice);
         assert!(block.results.iter().all(|result| result.fuel <= twice));
     });

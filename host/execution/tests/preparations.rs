@@ -216,17 +216,17 @@ fn a_preparation_that_fails_in_step_3_is_undone() {
 fn a_preparation_has_only_so_many_steps() {
     deep(|| {
         let members = Members::new(Limits {
-            preparation_steps: 3,
+            migration_writes: 1000,
             ..Limits::default()
         });
         let mut stage = Stage::new(&members);
-        let id = begun(&mut stage, &["prepare=5"]);
-        for _ in 0..3 {
+        let id = begun(&mut stage, &["prepare=105"]);
+        for _ in 0..100 {
             empty(&mut stage);
         }
         let (code, why) = code(&stage, &id);
         assert_eq!(code, ValidationCode::OutOfFuel);
-        assert!(why.contains("not done after 3 steps"), "{why}");
+        assert!(why.contains("not done after 100 steps"), "{why}");
         empty(&mut stage);
         assert!(own(&stage) == 0 && !is_preparing(&stage));
     });
@@ -408,7 +408,7 @@ fn an_approval_that_comes_with_changes_of_limits_is_judged_when_it_comes_into_fo
         let members = Members::new(Limits::default());
         let mut stage = Stage::new(&members);
         let lower = Limits {
-            preparation_steps: 9,
+            migration_writes: 900,
             ..Limits::default()
         };
         tell(&mut stage, &["prepare=3"]);

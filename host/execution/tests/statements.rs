@@ -5,7 +5,7 @@ use crate::common::hosting::{HOUR, Host, Hosting, life, month, of_run, price_lis
 use e2l_billing::contract::{Bills, Deed, Exclusion, Tariff};
 use e2l_billing::{BillingError, Statement};
 use e2l_event::{Event, Observation};
-use e2l_reader::DAY;
+use e2l_usage::DAY;
 
 /// 1.00 for each hour, and nothing else.
 fn by_the_hour() -> Tariff {

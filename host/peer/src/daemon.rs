@@ -9,13 +9,12 @@ use crate::releases::until_change_is_handed_on;
 use crate::sync::rotate;
 use crate::watch::{Watched, watch_storage};
 use anyhow::{Context, Result};
-use e2l_client::{
-    TlsIncoming, asked_to_stop, check_writable, raise_open_file_limit, say_ready, serve_metrics,
-};
 use e2l_consensus::System;
+use e2l_daemon::{asked_to_stop, check_writable, say_ready, serve_metrics};
 use e2l_identity::{CurrentIdentity, Wanted, server_config};
 use e2l_ledger::Role;
 use e2l_store::wait_until_closed;
+use e2l_transport::{TlsIncoming, raise_open_file_limit};
 use futures::FutureExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -85,7 +84,7 @@ async fn run(options: &PeerOptions, mut stop: impl Future<Output = ()> + Unpin) 
         }
         peer.chain.process.shutdown.begin();
     };
-    e2l_client::serve(peer.routes(), incoming, stopping, CALL_GRACE).await?;
+    e2l_transport::serve(peer.routes(), incoming, stopping, CALL_GRACE).await?;
     peer.stop().await
 }
 

@@ -4,7 +4,7 @@ use crate::base::PeerOptions;
 use crate::enrolment::load_authority;
 use crate::peer::check_genesis;
 use anyhow::{Result, ensure};
-use e2l_client::{Checkup, act_as_owner};
+use e2l_daemon::{Checkup, act_as_owner};
 use e2l_identity::{read_genesis, read_signing_key};
 use e2l_ledger::Signer;
 use e2l_store::{SignerStore, is_in_use};

@@ -15,13 +15,13 @@ use crate::sync::{
 };
 use crate::watch::{Monitor, look_out, tell_expiry, watch_silence};
 use anyhow::{Result, bail};
-use e2l_client::wire::administration_server::AdministrationServer;
-use e2l_client::{ledger_server, peering_server};
 use e2l_identity::{
     CurrentIdentity, ExpectedPeer, IdentityError, client_config, introduction_config, read_signing_key,
 };
 use e2l_ledger::{Certificate, Genesis, Member, NetworkConfig, PublicKey, Signer};
 use e2l_store::RaftLog;
+use e2l_transport::wire::administration_server::AdministrationServer;
+use e2l_transport::{ledger_server, peering_server};
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tonic::service::Routes;
@@ -208,7 +208,7 @@ impl Peer {
             ordering: ordering.clone(),
             log: self.log.clone(),
             raft_id,
-            settings: options.raft.clone(),
+            settings: options.testing.raft.clone(),
         };
         process.spawn(groups.run());
         Ok(())

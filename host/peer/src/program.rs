@@ -8,7 +8,7 @@ use crate::offline::{read_ledger, replay};
 use crate::releases::take_over;
 use anyhow::{Context, Result};
 use clap::Parser;
-use e2l_client::{ask_health, exit_code, start_log};
+use e2l_daemon::{ask_health, exit_code, start_log};
 use e2l_store::wait_until_closed;
 use std::ffi::{OsStr, OsString};
 use std::io::Write;

@@ -4,7 +4,7 @@
 use crate::base::Cause;
 use crate::chain::{Chain, own_request};
 use crate::intake::{Intake, RawEnvelope, add_to_pool, check_submission};
-use e2l_client::engine_of;
+use e2l_daemon::engine_of;
 use e2l_ledger::governance::{Engines, function};
 use e2l_ledger::{Canonical, EngineProfile, Signer, StateKey};
 use std::io;

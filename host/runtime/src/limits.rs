@@ -78,13 +78,6 @@ impl StaticLimits {
             set_globals: u32::MAX,
             imported_functions: u32::MAX,
             late_lowerings: u32::MAX,
-            ..Self::of_any_size()
-        }
-    }
-
-    /// For a new component, where the network's limit on its size is not known.
-    pub fn of_any_size() -> Self {
-        Self {
             component_bytes: u64::MAX,
             ..Self::default()
         }
@@ -104,4 +97,17 @@ pub struct CallLimits {
     pub writes: u32,
     /// Bytes of keys and values written.
     pub write_bytes: usize,
+}
+
+impl CallLimits {
+    /// The bounds of a transaction's call with this fuel. The others are part of the engine profile.
+    pub const fn of_transaction(fuel: u64) -> Self {
+        Self {
+            fuel,
+            memory_bytes: 32 << 20,
+            output_bytes: 64 << 10,
+            writes: 256,
+            write_bytes: 1 << 20,
+        }
+    }
 }

@@ -1,5 +1,6 @@
 //! The engine's settings. Everything that can change a result is here, and in the profile's digest.
 
+use crate::limits::CallLimits;
 use wasmtime::{Config, OptLevel, Strategy};
 
 /// Version of wasmtime, as pinned in the workspace.
@@ -64,11 +65,19 @@ pub struct EngineDescription {
 
 /// Settings that [`config`] makes, in words; a change there must change this text.
 fn settings() -> String {
+    let CallLimits {
+        memory_bytes,
+        output_bytes,
+        writes,
+        write_bytes,
+        ..
+    } = CallLimits::of_transaction(0);
     format!(
         "strategy=cranelift;nan_canonicalization;relaxed_simd=deterministic;fuel;max_wasm_stack={MAX_WASM_STACK};\
          fuel_per_byte={FUEL_PER_BYTE};fuel_per_host_call={FUEL_PER_HOST_CALL};simd;bulk_memory;reference_types;\
          multi_value;no threads,tail_call,memory64,multi_memory,function_references,gc,exceptions,wide_arithmetic,\
-         stack_switching,component_async;memory_init_cow;admission={ADMISSION};target={}",
+         stack_switching,component_async;memory_init_cow;admission={ADMISSION};\
+         memory_bytes={memory_bytes};output_bytes={output_bytes};writes={writes};write_bytes={write_bytes};target={}",
         TARGET.unwrap_or("of the machine")
     )
 }

@@ -121,7 +121,7 @@ fn large_compiled_code_is_not_kept_ahead() {
         data: vec![(0, vec![1; 16_500_000])],
         ..vector_contract(2_000)
     };
-    let admitted = runtime.admit_ahead(&large.component(), &StaticLimits::of_any_size(), &cancelled);
+    let admitted = runtime.admit_ahead(&large.component(), &StaticLimits::of_accepted(), &cancelled);
     let error = admitted.map(|_| ()).unwrap_err();
     assert!(
         !error.is_verdict() && error.to_string().contains("its compiled code has"),

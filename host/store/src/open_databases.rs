@@ -24,10 +24,10 @@ impl Drop for OpenDatabase {
     }
 }
 
-/// Waits until this process has closed all its databases, at most `patience`; says whether it has. To be called
+/// Waits until this process has closed all its databases, at most `max_wait`; says whether it has. To be called
 /// after everything that holds a store was told to end, and before the process does.
-pub fn wait_until_closed(patience: Duration) -> bool {
-    let deadline = Instant::now() + patience;
+pub fn wait_until_closed(max_wait: Duration) -> bool {
+    let deadline = Instant::now() + max_wait;
     let mut open = OPEN.lock();
     while *open > 0 {
         if CLOSED.wait_until(&mut open, deadline).timed_out() {

@@ -9,7 +9,7 @@ use crate::quantity::Quantity;
 use crate::statement::{CostGroup, ServiceAmount};
 use crate::terms::Priced;
 use billing_terms::{Rounding, Unit};
-use e2l_reader::Key;
+use e2l_usage::Key;
 use std::collections::BTreeMap;
 
 /// Most groups that are listed.

@@ -8,7 +8,7 @@ use crate::record::Record;
 use crate::statement::Statement;
 use crate::words::Row;
 use billing_terms::{Calendar, Party};
-use e2l_reader::DAY;
+use e2l_usage::DAY;
 
 const STYLE: &str = include_str!("bill.css");
 /// The markup before and after the JSON of the statement file.

@@ -27,10 +27,8 @@ use crate::statement::{EventCounts, Statement, TaxAmount};
 use crate::terms::Terms;
 use billing_terms::{Calendar, Extra, Issued, Rounding, Tariff};
 use e2l_ledger::event::labels::is_always_recorded;
-use e2l_reader::{
-    Container, Gathered, Interval, Key, RULES, Shelf, Source, Unproven, Verifier, actor_of, actors_of,
-    label_days, rfc3339,
-};
+use e2l_reader::{Shelf, Source, Unproven, Verifier, actor_of, actors_of, rfc3339};
+use e2l_usage::{Container, Gathered, Interval, Key, RULES, label_days};
 use reading::View;
 use std::collections::{BTreeMap, BTreeSet};
 

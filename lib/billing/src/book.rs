@@ -4,7 +4,7 @@ use crate::quantity::Quantity;
 use crate::selection::LabelDays;
 use crate::terms::{Priced, Terms};
 use billing_terms::Unit;
-use e2l_reader::{
+use e2l_usage::{
     Container, EventRef, Filter, Gathered, Interval, Key, Life, Recorder, Run, SHORT_ID, Watch,
     continued_life,
 };
@@ -248,7 +248,7 @@ pub fn scopes(versions: &[Terms], time: Interval) -> Vec<Scope<'_>> {
 mod tests {
     use super::*;
     use e2l_ledger::Digest;
-    use e2l_reader::End;
+    use e2l_usage::End;
 
     /// How many events each run shows, if the runs begin at these moments. One event happens at each moment before `until`.
     fn shown(starts: &[i64], until: i64) -> Vec<usize> {

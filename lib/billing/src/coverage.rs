@@ -6,7 +6,7 @@ use crate::selection::LabelDays;
 use crate::terms::Terms;
 use billing_terms::Unit;
 use e2l_ledger::proof::Anchor;
-use e2l_reader::{Container, Interval, Life, Watch, merged};
+use e2l_usage::{Container, Interval, Life, Watch, merged};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The agreed versions of some tariffs.
@@ -36,7 +36,7 @@ impl Coverage {
                 let lines = scope.terms.lines.iter().filter(|line| {
                     line.rate.per != Unit::Month && container.recorder.is(&scope.terms.tariff.recorded_by)
                 });
-                let holds = |filter: &e2l_reader::Filter| filter.holds(container, watch);
+                let holds = |filter: &e2l_usage::Filter| filter.holds(container, watch);
                 billed.extend(lines.flat_map(|line| labels.billed(scope.terms, line, scope.time, holds)));
             }
             (name, merged(billed))

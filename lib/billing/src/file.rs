@@ -4,7 +4,8 @@ use crate::{Bill, Biller, BillingError, Comparison, Record, Said, Statement, Tar
 use billing_terms::Message;
 use e2l_ledger::proof::{Anchor, Receipt};
 use e2l_ledger::{Canonical, Certificate, Header};
-use e2l_reader::{Answers, EVENTS_CONTRACT, Unproven, Verifier};
+use e2l_reader::{Answers, Unproven, Verifier};
+use e2l_usage::EVENTS_CONTRACT;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 

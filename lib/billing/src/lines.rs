@@ -7,7 +7,8 @@ use crate::reasons::Reasons;
 use crate::statement::{Line, TierPart};
 use crate::terms::Priced;
 use billing_terms::{Basis, Bills, Unit};
-use e2l_reader::{End, EventRef, HostCap, Interval, Life, Run, Share, rfc3339};
+use e2l_reader::rfc3339;
+use e2l_usage::{End, EventRef, HostCap, Interval, Life, Run, Share};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 

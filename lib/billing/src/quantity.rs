@@ -2,7 +2,7 @@
 
 use crate::money::{Exact, whole};
 use billing_terms::{Basis, Unit};
-use e2l_reader::{End, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
+use e2l_usage::{End, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
 use std::ops::AddAssign;
 
 /// Nanoseconds of a second.
@@ -250,7 +250,7 @@ fn cut(time: Interval, pauses: &[Interval]) -> impl Iterator<Item = (Interval, S
 #[cfg(test)]
 mod tests {
     use super::*;
-    use e2l_reader::{Unknown, Why};
+    use e2l_usage::{Unknown, Why};
 
     /// Code that looks at every doubt for every run needs hours.
     #[test]

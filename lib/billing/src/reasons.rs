@@ -1,6 +1,6 @@
 //! Why the lowest and the highest amount of a line differ.
 
-use e2l_reader::{Interval, Life, Recorder, Watch, Why, merged};
+use e2l_usage::{Interval, Life, Recorder, Watch, Why, merged};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// See the module.

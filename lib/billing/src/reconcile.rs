@@ -13,7 +13,7 @@ use crate::money::{Exact, exact, number, round, shortened, whole};
 use crate::statement::Statement;
 use accounts::{Account, Charge};
 use billing_terms::Rounding;
-use e2l_reader::{DAY, EventRef, Interval};
+use e2l_usage::{DAY, EventRef, Interval};
 
 /// Events that a difference names, at most.
 const EVENTS: usize = 8;

@@ -2,7 +2,8 @@
 
 use crate::statement::Reporting;
 use crate::terms::Terms;
-use e2l_reader::{DAY, Recorder, Watch, rfc3339};
+use e2l_reader::rfc3339;
+use e2l_usage::{DAY, Recorder, Watch};
 use std::collections::BTreeMap;
 
 /// When each collector whose recordings count has reported last. A collector that is a day or more behind the newest report is not waited for: it may

@@ -3,7 +3,7 @@
 use crate::terms::{Priced, Terms};
 use e2l_ledger::event::labels::is_always_recorded;
 use e2l_ledger::proof::Anchor;
-use e2l_reader::{Filter, Interval, Key, label_days, merged};
+use e2l_usage::{Filter, Interval, Key, label_days, merged};
 use std::collections::BTreeMap;
 
 /// The days on which each label of some tariffs selects.

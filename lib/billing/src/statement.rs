@@ -2,7 +2,8 @@
 
 use billing_terms::{Basis, Exclusion, Extra, Invoice, Issued, Unit};
 use e2l_ledger::{Digest, Domain};
-use e2l_reader::{DAY, Interval, nano_of};
+use e2l_reader::nano_of;
+use e2l_usage::{DAY, Interval};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -34,7 +35,7 @@ pub struct Statement {
     pub time_zone: Option<(String, String)>,
     /// It is computed from the ledger as of this height.
     pub height: u64,
-    /// By which version of the rules it is computed: [`RULES`](e2l_reader::RULES).
+    /// By which version of the rules it is computed: [`RULES`](e2l_usage::RULES).
     pub rules: u32,
     /// Three capital letters.
     pub currency: String,

@@ -3,7 +3,7 @@
 use crate::money::{Exact, parse, whole};
 use crate::quantity::Measure;
 use billing_terms::{Basis, Calendar, Rate, Tariff, Unit};
-use e2l_reader::{DAY, Filter, Interval, Key};
+use e2l_usage::{DAY, Filter, Interval, Key};
 
 /// Nanoseconds of a second.
 const SECOND: i64 = 1_000_000_000;

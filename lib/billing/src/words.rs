@@ -4,7 +4,8 @@ use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
 use crate::statement::{CostGroup, Line, Statement};
 use crate::terms::unit_name;
 use billing_terms::{Calendar, Deed};
-use e2l_reader::{Why, nano_of};
+use e2l_reader::nano_of;
+use e2l_usage::Why;
 use serde::Serialize;
 use std::fmt;
 
@@ -240,7 +241,7 @@ impl Statement {
             .any(|line| line.reasons.contains(&Why::Unconfirmed.code()))
         {
             remarks.push(
-                "A later statement corrects runs that are confirmed in time. `e2l collectors` shows the trouble.".to_owned(),
+                "A later statement corrects runs that are confirmed in time. `e2l status collectors` shows the trouble.".to_owned(),
             );
         }
         for one in &self.corrections {

@@ -5,7 +5,7 @@ use e2l_billing::contract::logs::exchange;
 use e2l_billing::contract::{Deed, Message};
 use e2l_billing::{Biller, CHAINCODE, Record, Statement, TariffName, confirm};
 use e2l_ledger::LogEntry;
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_usage::EVENTS_CONTRACT;
 use fastrand::Rng;
 use futures::executor::block_on;
 use serde_json::{Value, json};

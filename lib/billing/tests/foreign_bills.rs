@@ -5,7 +5,7 @@ use e2l_billing::{
     Bill, BilledRow, Biller, Comparison, Exact, Precision, RunPart, Statement, TaxAmount, TierPart, What,
     exact, parse_exact, reconcile, shortened,
 };
-use e2l_reader::{EVENTS_CONTRACT, Interval};
+use e2l_usage::{EVENTS_CONTRACT, Interval};
 use futures::executor::block_on;
 
 /// Changes a bill's rows.

@@ -1,11 +1,10 @@
 //! A client of the `Administration` service. Only the own actor's peer offers it, so there is no failover.
 
-use crate::channel::{Channel, connect_lazy};
-use crate::error::ClientError;
-use crate::status::status_error;
-use crate::target::Target;
-use crate::wire::{self, administration_client};
 use e2l_ledger::Certificate;
+use e2l_transport::ClientError;
+use e2l_transport::Target;
+use e2l_transport::wire::{self, administration_client};
+use e2l_transport::{Channel, connect_lazy};
 use futures::stream::{self, Stream};
 use std::time::Duration;
 use tonic::{Response, Status};
@@ -95,7 +94,7 @@ impl AdministrationClient {
         let address = self.target.address();
         match tokio::time::timeout(TIMEOUT, answer).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
-            Ok(Err(status)) => Err(status_error(address, &status, self.target.trouble().get())),
+            Ok(Err(status)) => Err(self.target.error(&status)),
             Err(_) => Err(ClientError::Timeout {
                 address: address.to_owned(),
                 call,

@@ -1,10 +1,10 @@
 //! Answers that no proof goes with: several actors' peers are asked, as of one height, and their answers compared.
 
 use crate::client::LedgerClient;
-use crate::error::ClientError;
-use crate::wire;
 use bytes::Bytes;
 use e2l_ledger::Digest;
+use e2l_transport::ClientError;
+use e2l_transport::wire;
 use futures::future::join_all;
 use std::time::Duration;
 

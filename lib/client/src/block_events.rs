@@ -1,11 +1,12 @@
 //! The events of a block: the same for the peer that serves them and for the client that verifies them.
 
 use crate::event_filter::{passes, says_gap};
-use crate::wire::{EventFilter, LedgerEvent};
 use e2l_ledger::event::Event;
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Block, Call, Limits, LogEntry, Member, TransactionResult, ValidationCode};
-use e2l_reader::{EVENTS_CONTRACT, Endorsers, Place, lateness};
+use e2l_reader::{Endorsers, Place, lateness};
+use e2l_transport::wire::{EventFilter, LedgerEvent};
+use e2l_usage::EVENTS_CONTRACT;
 
 /// What a filter finds.
 #[derive(Debug, Clone, Default)]

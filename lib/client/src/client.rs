@@ -1,7 +1,6 @@
 //! The `Ledger` service over several peers.
 
 use crate::administration::AdministrationClient;
-use crate::error::ClientError;
 use crate::events::EventStream;
 use crate::failover::{Failover, Failure, Wait};
 use crate::introduction::Introduction;
@@ -9,11 +8,12 @@ use crate::link::{LedgerStub, Link, PeerAddress};
 use crate::options::ClientOptions;
 use crate::roster::{Roster, usable};
 use crate::submit::{Outcome, SubmitStream};
-use crate::target::Target;
-use crate::wire;
 use bytes::Bytes;
 use e2l_identity::Trust;
 use e2l_ledger::{Member, NetworkConfig};
+use e2l_transport::ClientError;
+use e2l_transport::Target;
+use e2l_transport::wire;
 use std::sync::Arc;
 use tokio_rustls::rustls::ClientConfig;
 
@@ -137,7 +137,7 @@ impl LedgerClient {
         let links = self.failover.roster.links();
         let link = links.iter().find(|link| link.peer.actor == actor)?;
         let options = ClientOptions {
-            patience: std::time::Duration::ZERO,
+            failover_timeout: std::time::Duration::ZERO,
             ..self.failover.options.clone()
         };
         let failover = Failover {

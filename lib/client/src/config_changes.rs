@@ -1,21 +1,20 @@
 //! The way into a network whose authorities have changed.
 
-use crate::channel::connect;
-use crate::error::ClientError;
 use crate::failover::Wait;
 use crate::link::LedgerStub;
-use crate::serve::MAX_MESSAGE_BYTES;
 use crate::source::VerifyError;
-use crate::status::status_error;
-use crate::target::Target;
-use crate::wire::ConfigChangesRequest;
 use e2l_identity::IntroductionConfig;
 use e2l_ledger::proof::Anchor;
 use e2l_reader::learn_changes_from;
+use e2l_transport::ClientError;
+use e2l_transport::MAX_MESSAGE_BYTES;
+use e2l_transport::Target;
+use e2l_transport::connect;
+use e2l_transport::wire::ConfigChangesRequest;
 use std::time::Duration;
 
 /// How long an untrusted peer has for its answer. [`Wait::ForProof`] extends this time while bytes arrive.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Learns the changes of the configuration from a peer whose certificate need not be trusted. Says whether there were any.
 ///
@@ -43,14 +42,14 @@ async fn learn_from(target: &Target, anchor: &Anchor) -> Result<bool, VerifyErro
         async move {
             let asked = tokio::select! {
                 answer = stub.config_changes(ConfigChangesRequest { after, epoch }) => Ok(answer),
-                waited = Wait::ForProof(PATIENCE).over(target) => Err(waited),
+                waited = Wait::ForProof(TIMEOUT).over(target) => Err(waited),
             };
             let asked = asked.map_err(|waited| ClientError::Timeout {
                 address: target.address().to_owned(),
                 call: "configuration",
                 after: waited,
             })?;
-            let refused = |status| status_error(target.address(), &status, target.trouble().get());
+            let refused = |status| target.error(&status);
             Ok(asked.map_err(refused)?.into_inner().changes)
         }
     })

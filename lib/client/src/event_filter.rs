@@ -1,11 +1,11 @@
 //! Which events a caller wants.
 
-use crate::wire::EventFilter;
 use e2l_ledger::Member;
 use e2l_ledger::event::labels::{Placement, SWARM_NODE_ID, SWARM_SERVICE_ID, answers_to};
 use e2l_ledger::event::report::Gap;
 use e2l_ledger::event::{Event, EventKind, Observation, Subject};
-use e2l_reader::is_image;
+use e2l_transport::wire::EventFilter;
+use e2l_usage::is_image;
 
 /// Whether an event passes: every field that is set must match.
 pub(crate) fn passes(filter: &EventFilter, event: &Event, sender: &Member) -> bool {

@@ -1,9 +1,9 @@
 //! The ledger as a stream that outlives its peer.
 
-use crate::error::ClientError;
 use crate::failover::{Failover, Wait};
 use crate::link::{LedgerStub, Link};
-use crate::wire;
+use e2l_transport::ClientError;
+use e2l_transport::wire;
 use futures::Stream;
 use futures::stream::BoxStream;
 use std::pin::Pin;

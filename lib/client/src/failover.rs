@@ -1,12 +1,12 @@
 //! The same call at one peer after another.
 
-use crate::backoff::Backoff;
-use crate::error::ClientError;
 use crate::introduction::Introduction;
 use crate::link::{LedgerStub, Link};
 use crate::options::ClientOptions;
 use crate::roster::Roster;
-use crate::target::Target;
+use e2l_transport::Backoff;
+use e2l_transport::ClientError;
+use e2l_transport::Target;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -87,7 +87,7 @@ pub(crate) struct Failover {
 }
 
 impl Failover {
-    /// Makes `attempt` at the peers in turn until one answers, none is left, and patience has run out. Only
+    /// Makes `attempt` at the peers in turn until one answers, none is left, and the failover timeout has passed. Only
     /// calls that may be made twice belong here.
     pub(crate) async fn call<T, F>(
         &self,
@@ -98,7 +98,7 @@ impl Failover {
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        let (mut deadline, mut has_searched) = (Instant::now() + self.options.patience, false);
+        let (mut deadline, mut has_searched) = (Instant::now() + self.options.failover_timeout, false);
         let mut pauses = Backoff::new(self.options.pause, self.options.max_pause);
         'rounds: loop {
             let mut failures = Vec::new();

@@ -2,9 +2,9 @@
 
 use crate::config_changes::introduce;
 use crate::link::Link;
-use crate::target::Target;
 use e2l_identity::IntroductionConfig;
 use e2l_ledger::proof::Anchor;
+use e2l_transport::Target;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use std::collections::BTreeSet;

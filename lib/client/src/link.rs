@@ -1,15 +1,13 @@
 //! One peer as a client sees it.
 
-use crate::backoff::Backoff;
-use crate::channel::{Channel, connect_lazy};
-use crate::error::ClientError;
-use crate::serve::MAX_MESSAGE_BYTES;
-use crate::status::status_error;
-use crate::target::Target;
-use crate::transport::Trouble;
-use crate::wire::ledger_client::LedgerClient;
 use e2l_identity::Trust;
 use e2l_ledger::{ActorConfig, Member, NetworkConfig, PeerConfig};
+use e2l_transport::Backoff;
+use e2l_transport::ClientError;
+use e2l_transport::MAX_MESSAGE_BYTES;
+use e2l_transport::Target;
+use e2l_transport::wire::ledger_client::LedgerClient;
+use e2l_transport::{Channel, connect_lazy};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -65,7 +63,6 @@ struct Rest {
 pub(crate) struct Link {
     pub(crate) peer: PeerAddress,
     target: Target,
-    trouble: Trouble,
     channel: Mutex<Option<Channel>>,
     rest: Mutex<Rest>,
     /// Whether its last answer about the configuration had changes, so that more may follow.
@@ -83,7 +80,6 @@ impl Link {
             target = target.following(trust);
         }
         Ok(Self {
-            trouble: target.trouble(),
             peer,
             target,
             channel: Mutex::default(),
@@ -119,7 +115,7 @@ impl Link {
 
     /// What a status of this peer means.
     pub(crate) fn error(&self, status: &Status) -> ClientError {
-        status_error(self.address(), status, self.trouble.get())
+        self.target().error(status)
     }
 
     pub(crate) fn is_resting(&self) -> bool {

@@ -1,8 +1,8 @@
-//! How patient a client is.
+//! Timeouts of a client.
 
 use std::time::Duration;
 
-/// Patience of a [`crate::LedgerClient`].
+/// Timeouts of a [`crate::LedgerClient`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientOptions {
     /// Longest wait for the answer of one peer to a read, and for a stream to open. A block or a page of a log gets up to twelve times
@@ -12,7 +12,7 @@ pub struct ClientOptions {
     pub submit_timeout: Duration,
     /// How long to go round the peers again while none can serve. Zero means one round. A round that has
     /// begun is finished.
-    pub patience: Duration,
+    pub failover_timeout: Duration,
     /// First pause between two rounds; it doubles.
     pub pause: Duration,
     /// Longest pause between two rounds.
@@ -24,7 +24,7 @@ impl Default for ClientOptions {
         Self {
             read_timeout: Duration::from_secs(10),
             submit_timeout: Duration::from_secs(30),
-            patience: Duration::from_secs(10),
+            failover_timeout: Duration::from_secs(10),
             pause: Duration::from_millis(50),
             max_pause: Duration::from_secs(2),
         }

@@ -3,11 +3,11 @@
 //! A client starts with the peers that it was given, usually those of the genesis. If it follows the configuration, the list changes
 //! with every proven change: peers move, are replaced, join and are removed.
 
-use crate::error::ClientError;
 use crate::link::{Link, PeerAddress};
 use e2l_identity::Trust;
 use e2l_ledger::NetworkConfig;
 use e2l_ledger::proof::Anchor;
+use e2l_transport::ClientError;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio_rustls::rustls::ClientConfig;
 

@@ -1,11 +1,11 @@
 //! The peers as a source of what is verified.
 
 use crate::client::LedgerClient;
-use crate::error::ClientError;
-use crate::wire;
 use bytes::Bytes;
 use e2l_ledger::{Digest, Member, StateKey};
 use e2l_reader::{Heights, SentBlock, SentCode, SentHead, Source, Unproven};
+use e2l_transport::ClientError;
+use e2l_transport::wire;
 use std::time::Duration;
 
 /// How long who is behind has to catch up.

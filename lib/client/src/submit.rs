@@ -1,17 +1,16 @@
 //! A stream of envelopes and their answers.
 
-use crate::error::ClientError;
 use crate::link::{Link, PeerAddress};
-use crate::wire;
 use bytes::Bytes;
-use e2l_ledger::ValidationCode;
+use e2l_transport::ClientError;
+use e2l_transport::wire;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::mpsc;
 use tonic::Streaming;
 
 /// What became of an envelope: final, or refused.
-pub use crate::wire::submit_reply::Outcome;
+pub use e2l_transport::wire::submit_reply::Outcome;
 
 /// A stream of envelopes to one peer. One task may use both halves while it keeps fewer envelopes under way
 /// than the stream's depth; otherwise split it, or a full channel waits for answers that nobody takes.
@@ -32,15 +31,6 @@ pub struct SubmitReceiver {
     shared: Arc<Shared>,
     /// Tells a stream that ended because we wanted it to from one that broke.
     requests: mpsc::WeakSender<wire::SubmitRequest>,
-}
-
-impl wire::Final {
-    /// Whether a transaction of the envelope came to nothing, as this answer says. A code that this release does not know is taken
-    /// for a failure.
-    pub fn has_failures(&self) -> bool {
-        let harmless = [ValidationCode::Valid as u8, ValidationCode::Witness as u8];
-        self.codes.iter().any(|code| !harmless.contains(code))
-    }
 }
 
 struct Shared {
@@ -183,7 +173,7 @@ impl SubmitReceiver {
         };
         self.shared.unanswered.fetch_sub(1, Ordering::AcqRel);
         let outcome = match outcome {
-            Outcome::Refusal(refusal) => Outcome::Refusal(crate::shortened(refusal)),
+            Outcome::Refusal(refusal) => Outcome::Refusal(e2l_transport::shortened(refusal)),
             outcome => outcome,
         };
         Ok(Some((reply.tag, outcome)))

@@ -3,8 +3,9 @@
 
 use crate::block_events::block_events;
 use crate::source::{Verifier, VerifyError};
-use crate::wire;
-use e2l_reader::{Chained, Endorsers, NewestGaps, Unproven, brief_gap};
+use e2l_reader::{Chained, Endorsers, Unproven};
+use e2l_transport::wire;
+use e2l_usage::{NewestGaps, brief_gap};
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt, TryStreamExt};
 use std::collections::VecDeque;
@@ -129,7 +130,7 @@ impl Reader {
     }
 
     /// The newest events of these heights, found by walking down from the tip, and then what follows. Of the gaps on the way, the newest
-    /// [`GAPS_OF_ACTOR`](e2l_reader::GAPS_OF_ACTOR) of each actor are kept, and shortened.
+    /// [`GAPS_OF_ACTOR`](e2l_usage::GAPS_OF_ACTOR) of each actor are kept, and shortened.
     async fn newest_first(
         self,
         heights: RangeInclusive<u64>,

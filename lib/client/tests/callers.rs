@@ -3,7 +3,8 @@
 
 use crate::support;
 
-use e2l_client::{ClientError, ClientOptions, LedgerClient, PeerAddress, Target, connect, wire};
+use e2l_client::{ClientOptions, LedgerClient, PeerAddress};
+use e2l_transport::{ClientError, Target, connect, wire};
 use std::sync::Arc;
 use std::time::Duration;
 use support::{Network, TestPeer, bytes, client, options};
@@ -18,7 +19,7 @@ fn one() -> (Network, TestPeer) {
 
 async fn refused(peer: PeerAddress, tls: &Arc<ClientConfig>) -> String {
     let options = ClientOptions {
-        patience: Duration::ZERO,
+        failover_timeout: Duration::ZERO,
         ..options()
     };
     let error = LedgerClient::new(vec![peer], tls, options)

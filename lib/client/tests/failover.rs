@@ -3,7 +3,8 @@
 
 use crate::support;
 
-use e2l_client::{ClientError, ClientOptions, IncomingLimits, LedgerClient, PeerAddress, wire};
+use e2l_client::{ClientOptions, LedgerClient, PeerAddress};
+use e2l_transport::{ClientError, IncomingLimits, wire};
 use futures::StreamExt;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
@@ -80,7 +81,7 @@ async fn a_silent_peer_is_given_up() {
     let tls = network.client("provider", "client", "cli");
     let options = ClientOptions {
         read_timeout: Duration::from_millis(200),
-        patience: Duration::ZERO,
+        failover_timeout: Duration::ZERO,
         ..options()
     };
     let client = LedgerClient::new(vec![first.address()], &tls, options).unwrap();
@@ -114,7 +115,7 @@ async fn a_large_answer_on_a_slow_line_is_awaited_while_it_arrives() {
     tokio::spawn(slow_line(listener, peer.socket));
     let options = ClientOptions {
         read_timeout: Duration::from_secs(2),
-        patience: Duration::ZERO,
+        failover_timeout: Duration::ZERO,
         ..options()
     };
     let tls = network.client("provider", "client", "cli");
@@ -136,7 +137,7 @@ async fn nobody_there_says_what_to_do() {
     second.kill();
     let tls = network.client("provider", "client", "cli");
     let options = ClientOptions {
-        patience: Duration::ZERO,
+        failover_timeout: Duration::ZERO,
         ..options()
     };
     let peers = vec![first.address(), second.address()];
@@ -241,7 +242,7 @@ async fn a_query_begins_anew_when_the_height_of_a_slow_answer_is_gone() {
 fn no_peer_makes_its_caller_wait_for_long() {
     let refusal = wire::Refusal {
         retry_after_ms: u64::MAX,
-        ..e2l_client::refusal(Reason::Busy, "come back later")
+        ..e2l_transport::refusal(Reason::Busy, "come back later")
     };
     assert_eq!(
         ClientError::refused(&refusal).retry_after(),

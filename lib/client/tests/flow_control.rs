@@ -4,8 +4,8 @@ use crate::support::raw::frames::*;
 use crate::support::raw::{self, call, framed, open};
 use crate::support::{Network, TestPeer, client};
 use bytes::Bytes;
-use e2l_client::wire::ledger_client::LedgerClient;
-use e2l_client::{Channel, Target, connect_lazy, wire};
+use e2l_transport::wire::ledger_client::LedgerClient;
+use e2l_transport::{Channel, Target, connect_lazy, wire};
 use futures::future::select_all;
 use h2::client::{Builder, ResponseFuture, SendRequest};
 use h2::server::SendResponse;
@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns when the server has seen all that was sent on this connection before. A stream does not wait for a turn.
 async fn settle(sender: &mut SendRequest<Bytes>) {
@@ -76,7 +76,7 @@ async fn an_error_repeats_only_the_beginning_of_a_long_question() {
             function: "ü\u{1}".repeat(100_000),
             ..Default::default()
         };
-        let status = timeout(PATIENCE, client.query(query)).await.unwrap().unwrap_err();
+        let status = timeout(TIMEOUT, client.query(query)).await.unwrap().unwrap_err();
         assert_eq!(status.code(), tonic::Code::NotFound);
         assert!(status.message().starts_with("no function `ü\u{1}ü"));
         assert_eq!(status.message().chars().count(), 1000);
@@ -97,7 +97,7 @@ async fn only_so_many_calls_of_a_member_wait() {
     }
     let (responses, _questions): (Vec<_>, Vec<_>) = begun.into_iter().unzip();
     let first = select_all(responses.into_iter().map(|response| Box::pin(is_busy(response))));
-    assert!(timeout(PATIENCE, first).await.expect("a refusal").0);
+    assert!(timeout(TIMEOUT, first).await.expect("a refusal").0);
     client(&network, &[&peer]).status().await.unwrap();
 }
 
@@ -131,7 +131,7 @@ async fn what_is_sent_to_calls_that_wait_counts_against_the_quota() {
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     };
-    timeout(PATIENCE, refused).await.expect("the waiting bytes count");
+    timeout(TIMEOUT, refused).await.expect("the waiting bytes count");
 }
 
 #[tokio::test]
@@ -160,7 +160,7 @@ async fn calls_that_wait_do_not_take_the_window_of_those_that_are_served() {
         settle(&mut sender).await;
     }
     for (response, _) in calls {
-        assert!(!timeout(PATIENCE, is_busy(response)).await.expect("an answer"));
+        assert!(!timeout(TIMEOUT, is_busy(response)).await.expect("an answer"));
     }
 }
 
@@ -212,7 +212,7 @@ async fn the_fields_of_a_decoded_message_count_while_it_waits_for_the_end_of_its
         begun.push((Box::pin(is_busy(response)), question));
     }
     let (answers, _questions): (Vec<_>, Vec<_>) = begun.into_iter().unzip();
-    assert!(timeout(PATIENCE, select_all(answers)).await.expect("a refusal").0);
+    assert!(timeout(TIMEOUT, select_all(answers)).await.expect("a refusal").0);
 }
 
 /// Bytes that the system keeps unsent on the connection between two local ports.
@@ -252,10 +252,10 @@ async fn a_closed_connection_leaves_no_unsent_bytes_in_the_system() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
-    timeout(PATIENCE, until(true)).await.expect("the answer waits");
+    timeout(TIMEOUT, until(true)).await.expect("the answer waits");
     tcp.shutdown(std::net::Shutdown::Write).unwrap();
     // A server that cannot write its last bytes gives up after 70 s.
-    timeout(3 * PATIENCE, until(false))
+    timeout(3 * TIMEOUT, until(false))
         .await
         .expect("the answer is discarded");
 }
@@ -296,7 +296,7 @@ async fn streams_that_h2_refuses_itself_do_not_pile_up_behind_a_full_socket() {
         }
         std::io::Result::Ok(())
     };
-    let sent = timeout(PATIENCE, flood).await.expect("the server hangs up");
+    let sent = timeout(TIMEOUT, flood).await.expect("the server hangs up");
     assert!(sent.is_err(), "the server has taken a million streams");
 }
 
@@ -369,7 +369,7 @@ async fn a_question_that_was_answered_before_it_was_read_is_discarded() {
         }
     };
     assert_eq!(
-        timeout(PATIENCE, end).await.expect("a reset"),
+        timeout(TIMEOUT, end).await.expect("a reset"),
         Some(Reason::CANCEL)
     );
 }
@@ -385,7 +385,7 @@ async fn a_second_message_fails_a_call_that_has_only_one() {
         answer.send_data(two_empty(), false).unwrap();
         connection.accept().await;
     });
-    let answer = timeout(PATIENCE, client.status(wire::StatusRequest {})).await;
+    let answer = timeout(TIMEOUT, client.status(wire::StatusRequest {})).await;
     assert!(answer.unwrap().unwrap_err().message().contains("second message"));
 
     let network = Network::new(&["provider"]);
@@ -398,7 +398,7 @@ async fn a_second_message_fails_a_call_that_has_only_one() {
     .await;
     let (response, mut question) = open(&mut sender, "Status").await;
     question.send_data(two_empty(), false).unwrap();
-    let response = timeout(PATIENCE, response).await.unwrap().unwrap();
+    let response = timeout(TIMEOUT, response).await.unwrap().unwrap();
     assert_eq!(response.headers()["grpc-status"], "13");
 }
 
@@ -411,13 +411,13 @@ async fn a_connection_that_was_told_to_go_away_does_not_stay_for_an_unread_quest
     connection.graceful_shutdown();
     let closed = tokio::spawn(async move { while let Some(Ok(_)) = connection.accept().await {} });
     let client = asking.await.unwrap();
-    timeout(PATIENCE, closed)
+    timeout(TIMEOUT, closed)
         .await
         .expect("the client hangs up")
         .unwrap();
     // The channel connects again.
     let _client = ask_much(client);
-    let another = timeout(PATIENCE, server.accept()).await;
+    let another = timeout(TIMEOUT, server.accept()).await;
     assert!(another.is_ok(), "no other connection");
 }
 
@@ -430,7 +430,7 @@ async fn a_server_that_sends_informational_headers_is_hung_up_on() {
     let hint = http::Response::builder().status(103).body(()).unwrap();
     respond.send_informational(hint).unwrap();
     let closed = async { while let Some(Ok(_)) = connection.accept().await {} };
-    timeout(PATIENCE, closed).await.expect("the client hangs up");
+    timeout(TIMEOUT, closed).await.expect("the client hangs up");
     let failure = asking.await.unwrap().0.unwrap_err();
     assert!(failure.message().contains("other than 200"), "{failure}");
 }

@@ -3,9 +3,8 @@
 
 use crate::support;
 
-use e2l_client::{
-    ClientError, IncomingLimits, LedgerClient, SubmitReceiver, SubmitSender, Target, connect, wire,
-};
+use e2l_client::{LedgerClient, SubmitReceiver, SubmitSender};
+use e2l_transport::{ClientError, IncomingLimits, Target, connect, wire};
 use futures::future::join_all;
 use h2::client::Builder;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -104,7 +103,7 @@ async fn a_member_with_too_many_connections_shuts_out_itself_alone() {
     let greedy = |_| {
         let tls = network.client("provider", "client", "greedy");
         let options = e2l_client::ClientOptions {
-            patience: Duration::ZERO,
+            failover_timeout: Duration::ZERO,
             ..options()
         };
         LedgerClient::new(vec![peer.address()], &tls, options).unwrap()

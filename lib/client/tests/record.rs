@@ -1,9 +1,9 @@
 //! The JSON object of an event.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-use e2l_client::wire;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use e2l_reader::EventRecord;
+use e2l_transport::wire;
 use std::collections::BTreeMap;
 
 fn sent() -> wire::LedgerEvent {

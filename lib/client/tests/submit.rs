@@ -3,7 +3,8 @@
 
 use crate::support;
 
-use e2l_client::{ClientError, Outcome};
+use e2l_client::Outcome;
+use e2l_transport::ClientError;
 use support::{Network, TestPeer, bytes, client};
 
 #[tokio::test]

@@ -64,7 +64,7 @@ pub enum IdentityError {
     /// Key and certificate do not belong together.
     #[error(
         "the key {key} does not belong to the certificate {certificate}: use the pair that was issued together, \
-         or renew it with `e2l cert renew` if a renewal was interrupted"
+         or renew it with `e2l network cert renew` if a renewal was interrupted"
     )]
     KeyMismatch {
         /// Key file.

@@ -96,7 +96,7 @@ pub async fn watch_expiry(identity: Arc<CurrentIdentity>, tell: impl Fn(Expiry))
         if expiry.is_due(now) {
             tracing::warn!(
                 member = %identity.member(),
-                "the certificate of this process {}: put a new one in its place, such as `e2l cert renew` makes; after \
+                "the certificate of this process {}: put a new one in its place, such as `e2l network cert renew` makes; after \
                  its end nobody talks to this process",
                 EndsIn { ends: expiry.ends, now }
             );

@@ -99,7 +99,7 @@ impl CertificateRefused {
 
     fn remedy(&self) -> &'static str {
         match self.kind {
-            Kind::Malformed => "use one that the actor's authority issued, as `e2l cert issue` does",
+            Kind::Malformed => "use one that the actor's authority issued, as `e2l network cert issue` does",
             Kind::Expired => "it needs a new one; if it has one, compare the clocks of both machines",
             Kind::NotYetValid => "compare the clocks of both machines",
             Kind::Revoked => "it needs a certificate with a new key from its actor's authority",

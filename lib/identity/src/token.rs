@@ -37,7 +37,7 @@ pub struct Token {
 
 /// A text is not a token. It is not quoted, because it may be most of one.
 #[derive(Debug, thiserror::Error)]
-#[error("it is not a token: copy the whole line that `e2l token create` has printed")]
+#[error("it is not a token: copy the whole line that `e2l network token create` has printed")]
 pub struct InvalidToken;
 
 impl Token {

@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// After so long without an identity it is said that one is waited for.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// Between two attempts to reach an agent.
 const RECONNECT: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(10));
 
@@ -148,7 +148,7 @@ async fn connect(
             .endpoint(endpoint)
             .picker(picker)
             .reconnect_backoff(RECONNECT.0, RECONNECT.1)
-            .initial_sync_timeout(PATIENCE)
+            .initial_sync_timeout(TIMEOUT)
             .build()
             .await;
         match built {

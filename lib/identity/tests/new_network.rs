@@ -189,14 +189,14 @@ fn a_plan_that_cannot_be_carried_out_leaves_nothing_behind() {
     let nobody = |plan: &mut NetworkPlan| plan.actors.clear();
     let policy = |plan: &mut NetworkPlan| plan.terms.finality = Policy::AtLeast(2);
     let lifecycle = |plan: &mut NetworkPlan| plan.terms.lifecycle = Policy::AtLeast(5);
-    let limit = |plan: &mut NetworkPlan| plan.terms.limits.batch_max_bytes = 1;
+    let limit = |plan: &mut NetworkPlan| plan.terms.limits.clock_drift_ms = 1;
     let cases: [(&str, Spoil); 6] = [
         ("`Developer` holds other characters", bad_name),
         ("provider", twice),
         ("needs 1 voting actors with a peer, there are 0", nobody),
         ("the finality policy cannot be a number", policy),
         ("the lifecycle policy needs 5 voting actors", lifecycle),
-        ("limit `batch_max_bytes` is 1", limit),
+        ("limit `clock_drift_ms` is 1", limit),
     ];
     for (says, spoil) in cases {
         let parent = tempfile::tempdir().unwrap();

@@ -68,7 +68,7 @@ pub fn check_envelope(
             ),
         ));
     }
-    if !inspection.described || !envelope.is_within(&config.limits) {
+    if !inspection.described || !envelope.is_within_limits() {
         return Err(Refused::new(
             ValidationCode::BadPayload,
             "its header does not describe its calls, or it is over the network's limits",

@@ -57,15 +57,15 @@ codes! {
     /// The contract trapped (panicked).
     Trapped = 102, "TRAPPED", "a defect of the contract: report it to its authors";
     /// The call used up its fuel.
-    OutOfFuel = 103, "OUT_OF_FUEL", "do less in one call, or raise the limit by governance";
+    OutOfFuel = 103, "OUT_OF_FUEL", "do less in one call, or raise `fuel_per_call` by governance";
     /// The contract asked for more memory than a call may have.
-    OutOfMemory = 104, "OUT_OF_MEMORY", "do less in one call, or raise the limit by governance";
+    OutOfMemory = 104, "OUT_OF_MEMORY", "do less in one call";
     /// The contract nested its calls too deeply.
     StackOverflow = 105, "STACK_OVERFLOW", "a defect of the contract: report it to its authors";
     /// The contract returned more than a call may return.
-    OutputTooLarge = 106, "OUTPUT_TOO_LARGE", "ask for less, or raise the limit by governance";
+    OutputTooLarge = 106, "OUTPUT_TOO_LARGE", "ask for less";
     /// The contract wrote more than a call may write.
-    WriteLimit = 107, "WRITE_LIMIT", "write less in one call, or raise the limit by governance";
+    WriteLimit = 107, "WRITE_LIMIT", "write less in one call; for a migration, raise `migration_writes` by governance";
     /// The contract used the host against the rules (a write in a query, a range outside its argument).
     IllegalAccess = 108, "ILLEGAL_ACCESS", "a defect of the contract: report it to its authors";
     /// What it reports is on the ledger already, in another's words.
@@ -89,7 +89,7 @@ codes! {
     /// The component imports what the host does not offer.
     ForeignImport = 121, "FOREIGN_IMPORT", "a contract may import event2ledger:ledger/state, /logs and /network and nothing else: remove what needs the import";
     /// The component has more of something than a component may have.
-    ComponentLimit = 122, "COMPONENT_LIMIT", "make the component smaller, or raise `component_max_bytes` by governance";
+    ComponentLimit = 122, "COMPONENT_LIMIT", "make the component smaller";
     /// The component does not export what a contract exports.
     NotAContract = 123, "NOT_A_CONTRACT", "implement the world event2ledger:ledger/contract of wit/ledger.wit";
     /// There is no such proposal.

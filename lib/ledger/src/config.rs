@@ -4,9 +4,9 @@ use crate::address::InvalidAddress;
 use crate::canonical::Canonical;
 use crate::certificate::{check_authority, is_enrolment_authority};
 use crate::collector_code::ReplacedCollector;
-use crate::governance::{GOVERNANCE, PROPOSAL_MAX_BYTES};
 use crate::hash::{Digest, Domain};
 use crate::in_force::Revocations;
+use crate::limits::Limits;
 use crate::member::{InvalidName, Member, Role, validate_name};
 use crate::policy::Policy;
 use crate::shared::Shared;
@@ -163,88 +163,6 @@ impl fmt::Display for EngineProfile {
     }
 }
 
-macro_rules! limits {
-    ($($(#[$doc:meta])* $name:ident: $default:literal, $min:literal..=$max:literal;)*) => {
-        /// Bounds that every peer enforces alike.
-        #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
-        #[serde(deny_unknown_fields, default)]
-        pub struct Limits { $($(#[$doc])* pub $name: u64,)* }
-
-        impl Default for Limits {
-            fn default() -> Self {
-                Self { $($name: $default,)* }
-            }
-        }
-
-        impl Limits {
-            /// Checks all limits.
-            ///
-            /// # Errors
-            /// A limit is outside its range.
-            pub fn check(&self) -> Result<(), ConfigError> {
-                $(if !($min..=$max).contains(&self.$name) {
-                    return Err(ConfigError::Limit { name: stringify!($name), value: self.$name, min: $min, max: $max });
-                })*
-                Ok(())
-            }
-        }
-    };
-}
-
-limits! {
-    /// Most transactions in a block.
-    block_max_transactions: 4000, 1..=100_000;
-    /// Most bytes of envelopes in a block. Certificates and results can make a block 18 times as large, and it must fit into a message of 64 MiB.
-    block_max_bytes: 2_097_152, 65_536..=3_145_728;
-    /// Longest time a transaction waits for its block to fill, milliseconds; with 0 a block is
-    /// cut when those before it are final, or soon after.
-    block_timeout_ms: 500, 0..=60_000;
-    /// Most transactions in a batch.
-    batch_max_transactions: 500, 1..=100_000;
-    /// Most bytes in a batch.
-    batch_max_bytes: 1_048_576, 8192..=16_777_216;
-    /// Most bytes of one call's argument.
-    argument_max_bytes: 262_144, 4096..=4_194_304;
-    /// How far a block's time may be ahead of a follower's clock, milliseconds.
-    clock_drift_ms: 5000, 1000..=3_600_000;
-    /// Events whose engine time is further from block time are marked late, milliseconds.
-    collection_window_ms: 60_000, 1000..=86_400_000;
-    /// Most blocks a signed request may lie ahead of its last height.
-    request_lifetime_blocks: 100_000, 10_000..=10_000_000;
-    /// Fuel of one call.
-    fuel_per_call: 50_000_000, 1_000_000..=10_000_000_000;
-    /// Linear memory of a contract, bytes.
-    contract_memory_bytes: 33_554_432, 4_194_304..=1_073_741_824;
-    /// Most bytes a call may return.
-    output_max_bytes: 65_536, 256..=4_194_304;
-    /// Most bytes a query may return.
-    query_output_max_bytes: 4_194_304, 4096..=67_108_864;
-    /// Most writes of one call.
-    writes_per_call: 256, 64..=65_536;
-    /// Most bytes written by one call.
-    write_bytes_per_call: 1_048_576, 65_536..=16_777_216;
-    /// Most bytes of a chaincode component.
-    component_max_bytes: 4_194_304, 1024..=16_711_680;
-    /// Fuel of a migration, which runs once when a contract is replaced.
-    migration_fuel: 20_000_000_000, 100_000..=1_000_000_000_000;
-    /// Most writes of one block's migrations, and of a whole preparation.
-    migration_writes: 1_000_000, 1..=100_000_000;
-    /// Most bytes written by one block's migrations, and by a whole preparation.
-    migration_write_bytes: 268_435_456, 1024..=4_294_967_295;
-    /// How long batches of the collectors' last component are taken after another came into force, milliseconds of
-    /// block time.
-    collector_grace_ms: 3_600_000, 0..=2_592_000_000;
-    /// Longest time between two inventories of one collector, milliseconds: what runs is attested so often.
-    inventory_interval_ms: 3_600_000, 1000..=31_536_000_000;
-    /// Fuel of one step of a preparation, of which each block runs one.
-    preparation_fuel: 20_000_000, 100_000..=10_000_000_000;
-    /// Most steps of a preparation.
-    preparation_steps: 100_000, 1..=100_000_000;
-    /// Most bytes that the collectors of one actor may put on the ledger in a day; its admins and its peer may put as many each. Each
-    /// transaction, and each entry that it writes, counts 256 more. What was used comes back evenly.
-    actor_daily_bytes: 8_589_934_592, 67_108_864..=1_125_899_906_842_624;
-}
-
 /// The configuration of a network at some height.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -287,42 +205,6 @@ const MAX_LABELS: usize = 32;
 
 impl Canonical for NetworkConfig {
     const WHAT: &'static str = "network configuration";
-}
-
-/// How long a proposal to change the network may be open at the least, blocks: people have to look at it, and a busy network
-/// makes many blocks a day.
-const PROPOSAL_LIFETIME_BLOCKS: u64 = 1_000_000;
-
-impl Limits {
-    /// Most blocks that a proposal to change the network may lie ahead of its last height.
-    pub fn proposal_lifetime_blocks(&self) -> u64 {
-        self.request_lifetime_blocks.max(PROPOSAL_LIFETIME_BLOCKS)
-    }
-
-    /// The last height to give a request that is signed at `height`. It is half of the longest lifetime ahead: the peer that judges the
-    /// request may be behind.
-    pub fn request_expiry(&self, height: u64) -> u64 {
-        height.saturating_add(self.request_lifetime_blocks / 2)
-    }
-
-    /// Most bytes of the argument of a call to this chaincode: a proposal brings its components.
-    pub fn argument_bytes(&self, chaincode: &str) -> u64 {
-        if chaincode == GOVERNANCE {
-            self.argument_max_bytes.max(self.proposal_bytes())
-        } else {
-            self.argument_max_bytes
-        }
-    }
-
-    /// Most bytes of a proposal to change the network.
-    fn proposal_bytes(&self) -> u64 {
-        self.component_max_bytes.saturating_add(PROPOSAL_MAX_BYTES)
-    }
-
-    /// Most bytes that the one call of a request may bring.
-    pub fn request_bytes(&self) -> u64 {
-        self.argument_max_bytes.max(self.proposal_bytes())
-    }
 }
 
 impl NetworkConfig {

@@ -20,6 +20,7 @@ mod hash;
 mod in_force;
 mod inspection;
 mod keys;
+pub mod limits;
 mod log;
 mod map;
 mod member;
@@ -48,8 +49,7 @@ pub use certificate::{Certificate, CertificateError, is_enrolment_authority};
 pub use code::ValidationCode;
 pub use collector_code::{COLLECTOR, RECORD, ReplacedCollector, check_code};
 pub use config::{
-    ActorConfig, ChaincodeDefinition, ConfigError, EngineProfile, Limits, NetworkConfig, PeerConfig,
-    PeerPlace,
+    ActorConfig, ChaincodeDefinition, ConfigError, EngineProfile, NetworkConfig, PeerConfig, PeerPlace,
 };
 pub use e2l_event as event;
 pub use genesis::{Approval, Genesis, GenesisError, GenesisFile};
@@ -57,6 +57,7 @@ pub use hash::{Digest, Domain, Hasher, ParseDigestError};
 pub use in_force::{InForce, Revocations};
 pub use inspection::{InspectedProposal, Inspection};
 pub use keys::{KeyPrefix, StateKey};
+pub use limits::Limits;
 pub use log::{LogEntry, LogHead, Provenance};
 pub use map::{HashedPage, MapChange, MapPage, MapUpdate, MerkleMap, PagePath, StateMap};
 pub use member::{InvalidName, Member, Role, validate_name};

@@ -9,8 +9,9 @@
 
 use crate::batch::{Call, SignedBatch};
 use crate::canonical::{Canonical, DecodeError};
-use crate::config::Limits;
 use crate::inspection::{InspectedProposal, Inspection};
+use crate::limits::Limits;
+use crate::limits::{BATCH_MAX_BYTES, BATCH_MAX_TRANSACTIONS, BLOCK_MAX_BYTES, REQUEST_MAX_BYTES};
 use crate::proposal::{Envelope, EnvelopeSource, ProposalHeader, SignedProposal};
 use crate::request::SignedRequest;
 use crate::signature::Signature;
@@ -133,8 +134,8 @@ fn groups(calls: &[Call]) -> impl Iterator<Item = &[Call]> {
 }
 
 /// Whether peers unpack a request with this call. Its names count as well as its argument.
-pub fn request_fits(call: &Call, limits: &Limits) -> bool {
-    call.size() as u64 <= limits.request_bytes().saturating_add(SLACK)
+pub fn request_fits(call: &Call) -> bool {
+    call.size() as u64 <= REQUEST_MAX_BYTES.saturating_add(SLACK)
 }
 
 /// Packs the calls of an envelope.
@@ -229,13 +230,13 @@ impl PackedEnvelope {
     }
 
     /// Whether it comes to no more than an envelope may, as it says itself.
-    fn check_claims(&self, limits: &Limits) -> Result<(), PackError> {
+    fn check_claims(&self) -> Result<(), PackError> {
         let bytes = match self.statement {
-            StatementHeader::Batch(_) => limits.batch_max_bytes.max(limits.argument_max_bytes),
-            StatementHeader::Request(_) => limits.request_bytes(),
+            StatementHeader::Batch(_) => BATCH_MAX_BYTES,
+            StatementHeader::Request(_) => REQUEST_MAX_BYTES,
         };
         at_most("bytes", length_of(&self.groups), bytes.saturating_add(SLACK))?;
-        at_most("calls", count_of(&self.groups), limits.batch_max_transactions)
+        at_most("calls", count_of(&self.groups), BATCH_MAX_TRANSACTIONS)
     }
 
     /// How it is told from the sender's others.
@@ -254,8 +255,8 @@ impl PackedEnvelope {
     ///
     /// # Errors
     /// It comes to more than an envelope may, or is not packed as it should be.
-    pub fn unpack(&self, limits: &Limits) -> Result<Envelope, PackError> {
-        self.check_claims(limits)?;
+    pub fn unpack(&self) -> Result<Envelope, PackError> {
+        self.check_claims()?;
         let mut calls = unpack_calls(&self.groups)?;
         let signature = self.signature.clone();
         match &self.statement {
@@ -363,14 +364,14 @@ impl PackedProposal {
     /// with the same limits). Asked before anything is unpacked, and whatever this peer knows of its envelopes.
     fn check_claims(&self, limits: &Limits) -> Result<(), PackedProposalError> {
         for (number, envelope) in self.envelopes.iter().enumerate() {
-            let checked = envelope.check_claims(limits);
+            let checked = envelope.check_claims();
             checked.map_err(|why| PackedProposalError::Envelope { number, why })?;
         }
         if self.envelopes.len() <= 1 {
             return Ok(());
         }
         let of_all = |of: fn(&[PackedCalls]) -> u64| self.envelopes.iter().map(|one| of(&one.groups)).sum();
-        at_most("bytes", of_all(length_of), limits.block_max_bytes)
+        at_most("bytes", of_all(length_of), BLOCK_MAX_BYTES)
             .and_then(|()| at_most("calls", of_all(count_of), limits.block_max_transactions))
             .map_err(PackedProposalError::Envelopes)
     }
@@ -393,7 +394,7 @@ impl PackedProposal {
             let (envelope, inspection) = match known(&one) {
                 Some(known) => known,
                 None => {
-                    let envelope = one.unpack(limits);
+                    let envelope = one.unpack();
                     let envelope = envelope.map_err(|why| PackedProposalError::Envelope { number, why })?;
                     let inspection = Inspection::with_groups(&envelope, one.groups);
                     (Arc::new(envelope), Arc::new(inspection))

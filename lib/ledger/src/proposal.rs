@@ -2,8 +2,10 @@
 
 use crate::batch::{Call, SignedBatch};
 use crate::canonical::Canonical;
-use crate::config::Limits;
 use crate::hash::{Digest, Domain};
+use crate::limits::Limits;
+use crate::limits::argument_max_bytes;
+use crate::limits::{BATCH_MAX_BYTES, BATCH_MAX_TRANSACTIONS, BLOCK_MAX_BYTES};
 use crate::member::{Member, Role};
 use crate::merkle::merkle_root;
 use crate::request::SignedRequest;
@@ -129,13 +131,13 @@ impl Envelope {
     }
 
     /// Whether its calls are within the limits, whatever its header says of them.
-    pub fn is_within(&self, limits: &Limits) -> bool {
-        let fits = |call: &Call| call.argument.len() as u64 <= limits.argument_bytes(&call.chaincode);
+    pub fn is_within_limits(&self) -> bool {
+        let fits = |call: &Call| call.argument.len() as u64 <= argument_max_bytes(&call.chaincode);
         match self {
             Self::Batch(batch) => {
                 !batch.calls.is_empty()
-                    && batch.calls.len() as u64 <= limits.batch_max_transactions
-                    && batch.size() as u64 <= limits.batch_max_bytes
+                    && batch.calls.len() as u64 <= BATCH_MAX_TRANSACTIONS
+                    && batch.size() as u64 <= BATCH_MAX_BYTES
                     && batch.calls.iter().all(fits)
             }
             Self::Request(request) => fits(&request.call),
@@ -324,7 +326,7 @@ impl SignedProposal {
         if self.envelopes.len() > 1 {
             over("transactions", self.transactions(), limits.block_max_transactions)?;
             let size = self.envelopes.iter().map(|envelope| envelope.size()).sum();
-            over("bytes", size, limits.block_max_bytes)?;
+            over("bytes", size, BLOCK_MAX_BYTES)?;
         }
         over(
             "certificates",
@@ -335,9 +337,7 @@ impl SignedProposal {
         over(
             "bytes of certificates",
             self.certificates.iter().map(Vec::len).sum(),
-            limits
-                .block_max_bytes
-                .saturating_add(crate::x509::MAX_BYTES as u64),
+            BLOCK_MAX_BYTES + crate::x509::MAX_BYTES as u64,
         )?;
         // Neither counts towards a block's size, and a block that is too large for a message could never be read.
         for der in &self.certificates {

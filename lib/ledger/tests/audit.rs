@@ -1,6 +1,7 @@
 //! An audit passes over what is true, and names the first block that is not: even one that a majority endorsed.
 
 use crate::support::{Identity, Ledger};
+use e2l_ledger::limits::REQUEST_LIFETIME_BLOCKS;
 use e2l_ledger::proof::{Anchor, AuditError, Auditor};
 use e2l_ledger::*;
 use std::sync::Arc;
@@ -113,7 +114,7 @@ fn what_a_colluding_majority_endorsed_is_found_where_it_breaks_a_rule() {
 
 #[test]
 fn a_request_is_executed_while_it_lives_and_not_before_or_after() {
-    let life = Limits::default().request_lifetime_blocks;
+    let life = REQUEST_LIFETIME_BLOCKS;
     for (expires_at, holds) in [(1, true), (1 + life, true), (0, false), (2 + life, false)] {
         let mut ledger = Ledger::new();
         let admin = ledger.members.one("user", Role::Admin, "admin");

@@ -1,5 +1,6 @@
 //! Packed envelopes: what comes out is what went in, and nothing else is taken.
 
+use e2l_ledger::limits::{BATCH_MAX_BYTES, BATCH_MAX_TRANSACTIONS, BLOCK_MAX_BYTES, REQUEST_MAX_BYTES};
 use e2l_ledger::*;
 use proptest::prelude::*;
 use std::sync::Arc;
@@ -107,7 +108,7 @@ proptest! {
         let packed = PackedEnvelope::decode(&PackedEnvelope::pack(&envelope).encode()).unwrap();
         let total: usize = calls.iter().map(Call::size).sum();
         prop_assert_eq!(packed.unpacked_size(), total as u64);
-        prop_assert_eq!(packed.unpack(&Limits::default()).unwrap(), envelope.clone());
+        prop_assert_eq!(packed.unpack().unwrap(), envelope.clone());
         prop_assert!(packed.is_of(&envelope, &packed.groups));
         let (last, full) = packed.groups.split_last().map_or((None, &[][..]), |(last, full)| (Some(last), full));
         prop_assert!(full.iter().all(|group| group.length as usize >= GROUP_BYTES));
@@ -123,7 +124,7 @@ proptest! {
         }
         if let Ok(packed) = PackedEnvelope::decode(&bytes) {
             // It may have become another envelope: its signature is for others to check.
-            let _ = packed.unpack(&Limits::default());
+            let _ = packed.unpack();
         }
     }
 }
@@ -139,14 +140,11 @@ fn calls_that_resemble_each_other_shrink() {
 fn a_request_has_one_call() {
     let envelope = request(vec![1; 100]);
     let packed = PackedEnvelope::pack(&envelope);
-    assert_eq!(packed.unpack(&Limits::default()).unwrap(), envelope);
+    assert_eq!(packed.unpack().unwrap(), envelope);
     assert_eq!(packed.source(), envelope.source());
     for calls in [0, 2] {
         let packed = changed(&envelope, |groups| *groups = pack_calls(&events(calls)));
-        assert_eq!(
-            packed.unpack(&Limits::default()).unwrap_err(),
-            PackError::NotOneCall(calls)
-        );
+        assert_eq!(packed.unpack().unwrap_err(), PackError::NotOneCall(calls));
     }
 }
 
@@ -154,8 +152,7 @@ fn a_request_has_one_call() {
 fn there_is_one_way_to_group() {
     let calls = events(200);
     let envelope = batch(calls.clone());
-    let grouping =
-        |groups: Vec<PackedCalls>| changed(&envelope, |own| *own = groups.clone()).unpack(&Limits::default());
+    let grouping = |groups: Vec<PackedCalls>| changed(&envelope, |own| *own = groups.clone()).unpack();
     assert!(pack_calls(&calls).len() > 2);
     let all_in_one = vec![PackedCalls::pack(&calls)];
     assert_eq!(
@@ -183,7 +180,7 @@ fn a_group_that_lies_about_itself_is_refused() {
     let envelope = batch(events(10));
     let refused = |change: &dyn Fn(&mut PackedCalls)| {
         let packed = changed(&envelope, |groups| change(&mut groups[0]));
-        packed.unpack(&Limits::default()).unwrap_err()
+        packed.unpack().unwrap_err()
     };
     let lies: [&dyn Fn(&mut PackedCalls); 6] = [
         &|group| group.count -= 1,
@@ -215,16 +212,15 @@ fn a_group_that_lies_about_itself_is_refused() {
 
 #[test]
 fn a_leader_knows_which_requests_its_followers_would_not_unpack() {
-    let limits = Limits::default();
     let mut fitting = Vec::new();
     for surplus in [4000, 4076, 4077, 4078, 5000] {
         let Envelope::Request(mut long_name) = request(Vec::new()) else {
             unreachable!("it is a request");
         };
-        long_name.call.function = "f".repeat(limits.request_bytes() as usize + surplus);
-        let fits = request_fits(&long_name.call, &limits);
+        long_name.call.function = "f".repeat(REQUEST_MAX_BYTES as usize + surplus);
+        let fits = request_fits(&long_name.call);
         let packed = PackedEnvelope::pack(&Envelope::Request(long_name));
-        assert_eq!(packed.unpack(&limits).is_ok(), fits, "{surplus}");
+        assert_eq!(packed.unpack().is_ok(), fits, "{surplus}");
         fitting.push(fits);
     }
     assert_eq!(fitting, [true, true, true, false, false]);
@@ -246,7 +242,7 @@ fn how_well_it_is_compressed_does_not_matter() {
         group.packed.push(rest as u8);
         group.packed.extend(bytes);
     });
-    assert_eq!(packed.unpack(&Limits::default()).unwrap(), envelope);
+    assert_eq!(packed.unpack().unwrap(), envelope);
     assert_ne!(packed, PackedEnvelope::pack(&envelope));
 }
 
@@ -316,15 +312,15 @@ fn what_would_be_a_burden_is_refused_before_it_is_unpacked_though_it_is_known() 
         number: 0,
         why: PackError::TooLarge { what, limit },
     };
-    assert_eq!(alone, envelope("bytes", limits.batch_max_bytes + 4096));
+    assert_eq!(alone, envelope("bytes", BATCH_MAX_BYTES + 4096));
     assert_eq!(
         refused(vec![zeros(501, 1)]),
-        envelope("calls", limits.batch_max_transactions)
+        envelope("calls", BATCH_MAX_TRANSACTIONS)
     );
     let together = |what, limit| PackedProposalError::Envelopes(PackError::TooLarge { what, limit });
     assert_eq!(
         refused(vec![zeros(10, 90_000); 3]),
-        together("bytes", limits.block_max_bytes)
+        together("bytes", BLOCK_MAX_BYTES)
     );
     assert_eq!(
         refused(vec![zeros(400, 1); 11]),
@@ -372,7 +368,7 @@ fn what_cannot_be_compressed_is_packed_all_the_same() {
     };
     let envelope = batch((0..80).map(|n| call(random(n).collect())).collect());
     let packed = PackedEnvelope::pack(&envelope);
-    assert_eq!(packed.unpack(&Limits::default()).as_ref(), Ok(&envelope));
+    assert_eq!(packed.unpack().as_ref(), Ok(&envelope));
     assert!(packed.encode().len() < envelope.encode().len() * 65 / 64);
 }
 

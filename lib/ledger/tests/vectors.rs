@@ -455,8 +455,7 @@ fn packed_envelopes(known: &Value, envelopes: &[Arc<Envelope>]) -> Value {
         let kept = known["packed_envelopes"][number]["encoding"].as_str();
         let kept = kept.map(|text| hex::decode(text).unwrap());
         let unpacks = |bytes: &Vec<u8>| {
-            PackedEnvelope::decode(bytes)
-                .is_ok_and(|packed| packed.unpack(&Limits::default()).as_ref() == Ok(&**envelope))
+            PackedEnvelope::decode(bytes).is_ok_and(|packed| packed.unpack().as_ref() == Ok(&**envelope))
         };
         let bytes = kept
             .filter(unpacks)

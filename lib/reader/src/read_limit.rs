@@ -7,7 +7,7 @@ use e2l_ledger::event::Glance;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// What an entry of a list or a map costs, without its texts.
-pub(crate) const ENTRY: u64 = 192;
+pub const ENTRY_BYTES: u64 = 192;
 
 /// What an encoded event takes once it is decoded.
 pub fn decoded_size(encoded: &[u8]) -> u64 {
@@ -49,12 +49,12 @@ impl MemoryUse {
     }
 
     /// Takes back bytes that were charged.
-    pub(crate) fn refund(&self, bytes: u64) {
+    pub fn refund(&self, bytes: u64) {
         self.used.fetch_sub(bytes, Ordering::Relaxed);
     }
 
     /// Begins the next reading. None may be under way.
-    pub(crate) fn reset(&self) {
+    pub fn reset(&self) {
         self.used.store(0, Ordering::Relaxed);
     }
 }

@@ -2,10 +2,5 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod configurations;
-mod costs;
-mod gather;
-mod lives;
-mod long_texts;
-mod missing_facts;
 #[path = "../../ledger/tests/support/mod.rs"]
 mod support;

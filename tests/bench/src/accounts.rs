@@ -2,8 +2,8 @@
 
 use crate::stage::Stage;
 use e2l_cli::error::{CliError, CliResult};
-use e2l_client::wire;
 use e2l_reader::EventRecord;
+use e2l_transport::wire;
 use futures::StreamExt;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};

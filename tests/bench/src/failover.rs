@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// Longest wait for finals after a kill, and for the killed peer to catch up.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Between two looks.
 const EVERY: Duration = Duration::from_millis(50);
 /// With all peers at work, before a kill.
@@ -109,11 +109,11 @@ fn least(sight: &Sight) -> u64 {
 }
 
 async fn wait(stage: &Stage, what: &str, is_so: impl Fn(&Sight) -> bool) -> CliResult<()> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !is_so(&look(stage.session.client()).await) {
         if Instant::now() > deadline {
             return Err(CliError::refused(
-                format!("{what} did not become final within {} s", PATIENCE.as_secs()),
+                format!("{what} did not become final within {} s", TIMEOUT.as_secs()),
                 "run it again with --dir DIR, and see DIR/logs",
             ));
         }

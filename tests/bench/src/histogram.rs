@@ -1,6 +1,6 @@
 //! Latencies of all collectors together: their histograms are added up.
 
-use e2l_client::latency_bucket;
+use e2l_daemon::latency_bucket;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

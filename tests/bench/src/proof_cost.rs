@@ -3,8 +3,8 @@
 use crate::proc::ProcSample;
 use crate::stage::Stage;
 use e2l_cli::error::CliResult;
-use e2l_client::wire;
 use e2l_ledger::{Digest, Signer};
+use e2l_transport::wire;
 use futures::StreamExt;
 use serde::Serialize;
 use std::hint::black_box;

@@ -7,7 +7,7 @@ use crate::histogram::Latency;
 use crate::proof_cost::ProofCost;
 use crate::timeline::Second;
 use e2l_cli::error::{CliError, CliResult};
-use e2l_client::wire::StatusReply;
+use e2l_transport::wire::StatusReply;
 use serde::Serialize;
 use std::time::Duration;
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// Longest wait for a peer to serve, and to catch up.
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 /// Between two looks.
 const EVERY: Duration = Duration::from_millis(50);
 /// Whose peer goes away; its actor has no collector here.
@@ -73,7 +73,7 @@ pub async fn restart(stage: &mut Stage, args: &LoadArgs) -> CliResult<RestartRep
     let (sight, _) = sampler.settle(stage, events).await;
     let blocks = sight.final_height();
     let began = Instant::now();
-    stage.restart_peer(AWAY, PATIENCE).await?;
+    stage.restart_peer(AWAY, TIMEOUT).await?;
     caught_up(stage, blocks).await?;
     let catch_up_seconds = began.elapsed().as_secs_f64();
     let samples = stage
@@ -82,7 +82,7 @@ pub async fn restart(stage: &mut Stage, args: &LoadArgs) -> CliResult<RestartRep
         .filter_map(|peer| ProcSample::read(peer.daemon.pid()));
     let peak_rss_bytes = samples.map(|sample| sample.peak_rss).max().unwrap_or(0);
     stop_peer(stage).await?;
-    let serving = stage.restart_peer(AWAY, PATIENCE).await?;
+    let serving = stage.restart_peer(AWAY, TIMEOUT).await?;
     Ok(RestartReport {
         events,
         blocks,
@@ -108,7 +108,7 @@ async fn stop_peer(stage: &mut Stage) -> CliResult<()> {
 }
 
 async fn caught_up(stage: &Stage, height: u64) -> CliResult<()> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         let sight = look(stage.session.client()).await;
         if sight
@@ -120,7 +120,7 @@ async fn caught_up(stage: &Stage, height: u64) -> CliResult<()> {
         }
         if Instant::now() > deadline {
             return Err(CliError::refused(
-                format!("{AWAY}'s peer did not catch up within {} s", PATIENCE.as_secs()),
+                format!("{AWAY}'s peer did not catch up within {} s", TIMEOUT.as_secs()),
                 "run it again with --dir DIR, and see DIR/logs",
             ));
         }

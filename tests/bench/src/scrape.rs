@@ -6,7 +6,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 /// Longest wait for an answer.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest answer, bytes.
 const MOST: u64 = 1 << 20;
 /// Times a peer has made its databases' logs durable.
@@ -20,7 +20,7 @@ pub async fn scrape(address: &str, name: &str) -> Option<u64> {
 
 /// Several numbers of one moment; `None` if nobody answers or one of them is not counted.
 pub async fn scrape_all<const N: usize>(address: &str, names: [&str; N]) -> Option<[f64; N]> {
-    let text = timeout(PATIENCE, get(address)).await.ok()?.ok()?;
+    let text = timeout(TIMEOUT, get(address)).await.ok()?.ok()?;
     let mut values = [0.0; N];
     for (value_of, name) in values.iter_mut().zip(names) {
         *value_of = value(&text, name)?;

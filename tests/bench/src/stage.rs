@@ -93,6 +93,7 @@ impl Stage {
             timeout: Duration::from_secs(5),
             checkpoint: None,
             read_limit: u64::MAX,
+            allowed: Vec::new(),
         };
         Ok(Self {
             session: Session::open(settings, Role::Client)?,
@@ -121,13 +122,13 @@ impl Stage {
     ///
     /// # Errors
     /// One does not start.
-    pub async fn start_peers(&mut self, patience: Duration) -> CliResult<()> {
+    pub async fn start_peers(&mut self, max_wait: Duration) -> CliResult<()> {
         for actor in self.network.actors() {
             let peer = self.launch(actor)?;
             self.peers.push(peer);
         }
         for peer in &mut self.peers {
-            peer.daemon.ready(patience).await?;
+            peer.daemon.ready(max_wait).await?;
         }
         Ok(())
     }
@@ -159,9 +160,9 @@ impl Stage {
     ///
     /// # Errors
     /// It does not start.
-    pub async fn restart_peer(&mut self, actor: &str, patience: Duration) -> CliResult<Duration> {
+    pub async fn restart_peer(&mut self, actor: &str, max_wait: Duration) -> CliResult<Duration> {
         let mut peer = self.launch(actor)?;
-        let ready = peer.daemon.ready(patience).await;
+        let ready = peer.daemon.ready(max_wait).await;
         let took = peer.daemon.age();
         self.peers.push(peer);
         ready.map(|_| took)

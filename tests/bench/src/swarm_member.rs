@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 /// Longest time to bring one batch to the ledger.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Before a batch that was refused or not answered is sent again.
 const AGAIN: Duration = Duration::from_millis(200);
 /// A stream that does not answer for so long is opened again.
@@ -61,7 +61,7 @@ impl SwarmMember {
     pub async fn submit(&mut self, time_nano: i64) -> CliResult<()> {
         let event = self.event(time_nano, unix_now_nano());
         let envelope = self.chain.next(vec![event]);
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let failed = match self.try_submit(&envelope).await {
                 Ok(()) => return Ok(()),
@@ -88,7 +88,7 @@ impl SwarmMember {
         let answer = timeout(SILENCE, stream.recv()).await.map_err(|_| silent())??;
         match answer.ok_or_else(silent)?.1 {
             Outcome::Final(_) => Ok(()),
-            Outcome::Refusal(refusal) => Err(e2l_client::ClientError::refused(&refusal).into()),
+            Outcome::Refusal(refusal) => Err(e2l_transport::ClientError::refused(&refusal).into()),
         }
     }
 

@@ -27,12 +27,12 @@ def main(tag, count):
     ids = [e["tx_id"] for e in events]
     changes = re.findall(r"transaction ([0-9a-f]{64})", open("gov.log").read())
     for tx in r.sample(ids, min(count, len(ids))) + changes:
-        e2l("receipt", tx, "--out", f"honest/r-{tx[:16]}.json", "--actor", r.choice(["provider", "developer", "user"]), *net)
+        e2l("history", "--transaction", tx, "--out", f"honest/r-{tx[:16]}.json", "--actor", r.choice(["provider", "developer", "user"]), *net)
     known = sorted({e["actor_id"] for e in events}) + ["provider/collector/collector-1"]
     unknown = [r.randbytes(32).hex(), "abcdefghijklmnopqrstuvwxy", "moby/x"]
     for i in known + unknown:
         e2l("history", i, "--out", f"honest/h-{tag}-{i[:14].replace('/', '_')}.json", *net)
-    e2l("audit", "--checkpoint", f"honest/c-{tag}.json", *net)
+    e2l("peer", "audit", "--checkpoint", f"honest/c-{tag}.json", *net)
     with open("net/genesis.json", "rb") as f:
         genesis = f.read()
     files = sorted(glob.glob("honest/*.json"))

@@ -530,7 +530,7 @@ def case_change(r):
         how = r.choice(["limits", "revoke", "revoke", "vote", "policy", "chaincode", "authority", "bad", "peer", "remove"])
         a = r.choice(c["actors"])
         if how == "limits":
-            c["limits"]["request_lifetime_blocks"] = r.randrange(10 ** 4, 10 ** 7)
+            c["limits"]["collection_window_ms"] = r.randrange(10 ** 4, 10 ** 7)
         elif how == "revoke":
             m = w.members[a["name"], r.choice(["peer", "collector", "collector"])]
             members[m.actor, m.role] = w.issue(m.actor, m.role, m.name)

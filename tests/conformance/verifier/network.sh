@@ -21,16 +21,16 @@ change() {
 
 mkdir -p old
 cp -r net/actors old/actors0
-bin/e2l cert issue --actor user --role collector --name collector-x --out extra/cx
-change limits request_lifetime_blocks=90000
+bin/e2l network cert issue --actor user --role collector --name collector-x --out extra/cx
+change limits collection_window_ms=90000
 WORK=$PWD python3 "$here/collect.py" a 60
-bin/e2l cert renew --actor developer net/actors/developer/peer/peer.pem
+bin/e2l network cert renew --actor developer net/actors/developer/peer/peer.pem
 sleep 12
 change revoke old/actors0/developer/peer/peer.pem extra/cx/collector.pem
 change policies --finality all
 WORK=$PWD python3 "$here/collect.py" b 60
 change policies --finality two-thirds
-bin/e2l cert authority --actor provider --out extra/ca2
+bin/e2l network cert authority --actor provider --out extra/ca2
 change authorities provider net/actors/provider/ca/ca.pem extra/ca2/ca.pem
 id=$(bin/e2l chaincode propose bin/eventdb.wasm --name second --actor provider 2>> gov.log)
 agree "$id"

@@ -101,7 +101,7 @@ def two_readings():
     w = World(r, 3)
     genesis, all_ = json.dumps(w.genesis), w.voters()
     a, b = copy.deepcopy(w.config), copy.deepcopy(w.config)
-    a["limits"]["request_lifetime_blocks"], b["limits"]["request_lifetime_blocks"] = 50000, 60000
+    a["limits"]["collection_window_ms"], b["limits"]["collection_window_ms"] = 50000, 60000
 
     def checkpoint(height, config, changes=()):
         return proof_file("checkpoint", [final_header(w.header(height, config=config), all_)], genesis.encode(), changes)

@@ -245,18 +245,10 @@ PEER = Struct(("name", STR), ("raft_id", U64), ("address", STR), ("signing_key",
 SUFFRAGE = Enum(NONE, NONE, NONE)  # nonvoter, voter, staging
 ACTOR = Struct(("name", STR), ("authorities", List(BYTES)), ("peer", Opt(PEER)), ("suffrage", SUFFRAGE))
 LIMITS = {  # name: default, from, to
-    "block_max_transactions": (4000, 1, 100000), "block_max_bytes": (2097152, 65536, 3145728),
-    "block_timeout_ms": (500, 0, 60000), "batch_max_transactions": (500, 1, 100000),
-    "batch_max_bytes": (1048576, 8192, 16777216), "argument_max_bytes": (262144, 4096, 4194304),
-    "clock_drift_ms": (5000, 1000, 3600000),
-    "collection_window_ms": (60000, 1000, 86400000), "request_lifetime_blocks": (100000, 10000, 10000000),
-    "fuel_per_call": (50000000, 1000000, 10000000000), "contract_memory_bytes": (33554432, 4194304, 1073741824),
-    "output_max_bytes": (65536, 256, 4194304), "query_output_max_bytes": (4194304, 4096, 67108864),
-    "writes_per_call": (256, 64, 65536), "write_bytes_per_call": (1048576, 65536, 16777216),
-    "component_max_bytes": (4194304, 1024, 16711680), "migration_fuel": (20000000000, 100000, 1000000000000),
-    "migration_writes": (1000000, 1, 100000000), "migration_write_bytes": (268435456, 1024, 4294967295),
+    "block_max_transactions": (4000, 1, 100000), "block_timeout_ms": (500, 0, 60000),
+    "clock_drift_ms": (5000, 1000, 3600000), "collection_window_ms": (60000, 1000, 86400000),
+    "fuel_per_call": (50000000, 1000000, 10000000000), "migration_writes": (1000000, 1, 16000000),
     "collector_grace_ms": (3600000, 0, 2592000000), "inventory_interval_ms": (3600000, 1000, 31536000000),
-    "preparation_fuel": (20000000, 100000, 10000000000), "preparation_steps": (100000, 1, 100000000),
     "actor_daily_bytes": (8589934592, 67108864, 1125899906842624)}
 CONFIG = Struct(
     ("network", STR), ("epoch", U64), ("actors", List(ACTOR)), ("revocations", Struct(("count", U64), ("digest", DIGEST))),
@@ -840,11 +832,11 @@ def valid_resume(proposal, before):
     """The resume of a block proposal, and the resumed configuration."""
     requests, certificates = [q for tag, q in proposal["envelopes"] if tag == 1], proposal["certificates"]
     need(0 < len(requests) == len(certificates), "Resume", "its requests")
-    call, limits = requests[0]["call"], before.config["limits"]
+    call = requests[0]["call"]
     resume = decode(RESUME, call["argument"])
     base, signers, voters = resume["base"], resume["signers"], before.voters()
     need((call["chaincode"], call["function"]) == ("governance", "resume") and
-         len(call["argument"]) <= max(limits["argument_max_bytes"], limits["component_max_bytes"] + 65536), "Resume", "its call")
+         len(call["argument"]) <= 4194304 + 65536, "Resume", "its call")
     need(proposal == resume_proposal(resume, requests, certificates) and base["next_config_root"] == before.root and
          resume["time_nano"] >= base["time_nano"] and [parse(der).actor for der in certificates] == list(signers), "Resume", "its form")
     for q, der in zip(requests, certificates):

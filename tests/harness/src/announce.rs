@@ -1,8 +1,8 @@
 //! Votes told to a peer in one message.
 
-use e2l_client::Channel;
-use e2l_client::wire::peering_client::PeeringClient;
-use e2l_client::wire::{AnnounceReply, AnnounceRequest};
+use e2l_transport::Channel;
+use e2l_transport::wire::peering_client::PeeringClient;
+use e2l_transport::wire::{AnnounceReply, AnnounceRequest};
 use futures::stream;
 use tonic::Status;
 

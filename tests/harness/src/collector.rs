@@ -5,10 +5,11 @@ use crate::members::Members;
 use crate::network::Network;
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use e2l_client::{ClientError, LedgerClient, wire};
+use e2l_client::LedgerClient;
 use e2l_event::Event;
 use e2l_identity::Identity;
 use e2l_ledger::{BatchHeader, Call, Canonical, Digest, Envelope, Member, SignedBatch, Signer};
+use e2l_transport::{ClientError, wire};
 use std::sync::Arc;
 
 /// Signs batches with a collector's identity, and keeps their chain. Does nothing on its own: no spool, no
@@ -48,6 +49,7 @@ impl TestCollector {
         let home = network.root().join(format!("{name}-{actor}"));
         let out = home.to_str().context("a path in UTF-8")?;
         let issue = [
+            "network",
             "cert",
             "issue",
             "--role",

@@ -1,6 +1,6 @@
 //! A containerd of its own, without an engine above it.
 
-use crate::daemon::{Daemon, PATIENCE, why_not};
+use crate::daemon::{Daemon, TIMEOUT, why_not};
 use crate::docker::skip;
 use crate::image::{IMAGE_LABEL, image_archive};
 use crate::network::wait_until;
@@ -110,7 +110,7 @@ impl ContainerdEngine {
     }
 
     fn wait_until_it_serves(&self) {
-        wait_until("containerd serves", PATIENCE, || {
+        wait_until("containerd serves", TIMEOUT, || {
             self.try_ctr(NAMESPACE, &["version"])
                 .status
                 .success()
@@ -119,7 +119,7 @@ impl ContainerdEngine {
     }
 
     fn wait_until_stopped(&self, id: &str) {
-        wait_until("containerd knows of the end", PATIENCE, || {
+        wait_until("containerd knows of the end", TIMEOUT, || {
             self.task(id).filter(|(_, status)| status == "STOPPED")
         });
     }

@@ -11,7 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 /// Longest wait for it to serve or to end.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A program in a process tree, mounts and network of its own, whose first process starts it again when it has died, unless it
 /// is told not to. Dropping it ends everything in that tree.
@@ -34,7 +34,7 @@ impl Daemon {
             tree,
         };
         // Before, the tree has no first process, or one that does not see its own processes yet.
-        wait_until("it runs", PATIENCE, || daemon.process());
+        wait_until("it runs", TIMEOUT, || daemon.process());
         daemon
     }
 
@@ -51,7 +51,7 @@ impl Daemon {
         std::fs::write(self.hold(), "").expect("a file");
         let process = self.process().expect("it runs");
         kill(process, Signal::SIGKILL).expect("it can be killed");
-        wait_until("it is gone", PATIENCE, || self.process().is_none().then_some(()));
+        wait_until("it is gone", TIMEOUT, || self.process().is_none().then_some(()));
     }
 
     /// Lets it be started again.

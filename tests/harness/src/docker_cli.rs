@@ -13,7 +13,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 /// Longest wait for an engine to know what it did.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Names that were given.
 static RENAMED: AtomicU64 = AtomicU64::new(0);
@@ -56,7 +56,7 @@ impl DockerCli<'_> {
 
     pub(crate) fn end(&self, id: &str) {
         self.run(&["kill", id]);
-        wait_until("the engine knows of the end", PATIENCE, || {
+        wait_until("the engine knows of the end", TIMEOUT, || {
             self.state(id).filter(|state| !state.alive)
         });
     }

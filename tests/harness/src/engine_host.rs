@@ -11,7 +11,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 /// Longest wait for an engine to serve, or to end.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest time one `docker` command may take, seconds.
 const COMMAND_SECONDS: &str = "180";
 
@@ -93,7 +93,7 @@ impl EngineHost {
     /// # Errors
     /// It ended, or does not serve in time: the end of its log.
     pub(crate) fn wait_until_it_serves(&mut self) -> Result<(), String> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let ended = match &mut self.engine {
                 Some(engine) => engine.try_wait().map_err(|error| error.to_string())?.is_some(),
@@ -234,7 +234,7 @@ impl Drop for EngineHost {
         }
         self.ask_to_end();
         if let Some(engine) = &mut self.engine {
-            let deadline = Instant::now() + PATIENCE;
+            let deadline = Instant::now() + TIMEOUT;
             while Instant::now() < deadline && matches!(engine.try_wait(), Ok(None)) {
                 std::thread::sleep(Duration::from_millis(50));
             }

@@ -63,7 +63,7 @@ pub use kubernetes_node::KubernetesNode;
 pub use ledger_copy::LedgerCopy;
 pub use load::{Load, Receipt};
 pub use lying_peer::{Lie, LyingPeer};
-pub use members::{Members, PATIENCE, eventually};
+pub use members::{Members, TIMEOUT, eventually};
 pub use monitoring::{http_get, metric};
 pub use network::{Network, PeerView, free_addresses, free_ports, process_memory, wait_until};
 pub use newcomer::Newcomer;

@@ -2,12 +2,13 @@
 
 use crate::collector::TestCollector;
 use crate::events::event;
-use crate::members::PATIENCE;
+use crate::members::TIMEOUT;
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::{ClientError, Outcome, SubmitStream, wire};
+use e2l_client::{Outcome, SubmitStream};
 use e2l_ledger::Digest;
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::{ClientError, wire};
 use std::collections::VecDeque;
 use std::time::Instant;
 use tokio::sync::watch;
@@ -69,14 +70,14 @@ impl Load {
     pub async fn progress(&mut self, more: usize) -> Result<()> {
         let wanted = *self.acknowledged.borrow() + more;
         let reached = self.acknowledged.wait_for(|acknowledged| *acknowledged >= wanted);
-        let reached = timeout(PATIENCE, reached).await.map(|reached| reached.is_ok());
+        let reached = timeout(TIMEOUT, reached).await.map(|reached| reached.is_ok());
         match reached {
             Ok(true) => Ok(()),
             Ok(false) => Err((&mut self.task).await?.err().context("the load has ended")?),
             Err(_) => bail!(
                 "{} of {wanted} batches were acknowledged within {} s",
                 *self.acknowledged.borrow(),
-                PATIENCE.as_secs()
+                TIMEOUT.as_secs()
             ),
         }
     }
@@ -120,7 +121,7 @@ impl Runner {
             if moved.0 < self.receipts.len() {
                 moved = (self.receipts.len(), Instant::now());
             }
-            if moved.1.elapsed() > PATIENCE {
+            if moved.1.elapsed() > TIMEOUT {
                 return Err(error).context(format!("{} makes no progress", self.collector.member()));
             }
             match error.downcast_ref::<ClientError>() {
@@ -173,7 +174,7 @@ impl Runner {
     }
 
     async fn answer(&mut self, stream: &mut SubmitStream) -> Result<()> {
-        let answer = timeout(PATIENCE, stream.recv())
+        let answer = timeout(TIMEOUT, stream.recv())
             .await
             .context("no answer in time")??;
         let (tag, outcome) = answer.context("the stream ended")?;

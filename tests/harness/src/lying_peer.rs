@@ -4,8 +4,9 @@
 use crate::members::Members;
 use crate::stand_in::StandIn;
 use anyhow::Result;
-use e2l_client::wire::submit_reply::Outcome;
-use e2l_client::{LedgerClient, ledger_server, wire};
+use e2l_client::LedgerClient;
+use e2l_transport::wire::submit_reply::Outcome;
+use e2l_transport::{ledger_server, wire};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use std::sync::Arc;
@@ -45,7 +46,7 @@ impl LyingPeer {
             members,
             (actor, honest),
             Arc::new(|_| {}),
-            Some(e2l_client::refusal(reason, "a lie")),
+            Some(e2l_transport::refusal(reason, "a lie")),
         )
     }
 

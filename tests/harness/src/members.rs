@@ -4,12 +4,13 @@ use crate::collector::TestCollector;
 use crate::ledger_copy::LedgerCopy;
 use crate::network::Network;
 use anyhow::{Context, Result, bail, ensure};
-use e2l_client::{ClientOptions, LedgerClient, PeerAddress, wire};
+use e2l_client::{ClientOptions, LedgerClient, PeerAddress};
 use e2l_event::made_up_id;
 use e2l_identity::{ExpectedPeer, Identity, SIGNING_KEY_FILE, client_config, read_signing_key};
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
 use e2l_ledger::{Digest, GenesisFile, Header, InForce, Role, SignedVote, SigningKey, Vote};
 use e2l_reader::learn_changes;
+use e2l_transport::wire;
 use futures::TryStreamExt;
 use std::future::Future;
 use std::path::PathBuf;
@@ -18,7 +19,7 @@ use std::time::{Duration, Instant};
 use tokio_rustls::rustls::ClientConfig;
 
 /// How long a busy machine with two cores may take for what takes a healthy network a second.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How often a condition is looked at.
 const TICK: Duration = Duration::from_millis(20);
@@ -26,8 +27,8 @@ const TICK: Duration = Duration::from_millis(20);
 /// Looks until `look` gives a value, and returns it.
 ///
 /// # Errors
-/// It gave none within `patience`: says what was waited for and what the last look found instead.
-pub async fn eventually<T, F>(what: &str, patience: Duration, mut look: impl FnMut() -> F) -> Result<T>
+/// It gave none within `max_wait`: says what was waited for and what the last look found instead.
+pub async fn eventually<T, F>(what: &str, max_wait: Duration, mut look: impl FnMut() -> F) -> Result<T>
 where
     F: Future<Output = Result<T>>,
 {
@@ -35,8 +36,8 @@ where
     loop {
         match look().await {
             Ok(found) => return Ok(found),
-            Err(why) if began.elapsed() > patience => {
-                bail!("waited {} s for {what}: {why:#}", patience.as_secs())
+            Err(why) if began.elapsed() > max_wait => {
+                bail!("waited {} s for {what}: {why:#}", max_wait.as_secs())
             }
             Err(_) => tokio::time::sleep(TICK).await,
         }
@@ -181,8 +182,8 @@ impl Members {
     /// TLS cannot use the identity.
     pub fn client(&self, identity: &Identity, preferred: &str) -> Result<LedgerClient> {
         let options = ClientOptions {
-            submit_timeout: PATIENCE,
-            patience: PATIENCE,
+            submit_timeout: TIMEOUT,
+            failover_timeout: TIMEOUT,
             ..ClientOptions::default()
         };
         let peers = PeerAddress::voters(&self.config, Some(preferred));
@@ -229,7 +230,7 @@ impl Members {
             .iter()
             .map(|actor| self.reader(actor))
             .collect::<Result<_>>()?;
-        eventually("all peers at one height", PATIENCE, || async {
+        eventually("all peers at one height", TIMEOUT, || async {
             let mut found = Vec::new();
             for reader in &readers {
                 let status = reader.status().await?;
@@ -266,7 +267,9 @@ impl Members {
             let alarms: Vec<_> = status
                 .alarms
                 .iter()
-                .filter(|alarm| !alarm.message.contains("e2l evidence") && !alarm.message.contains("is away"))
+                .filter(|alarm| {
+                    !alarm.message.contains("e2l status evidence") && !alarm.message.contains("is away")
+                })
                 .collect();
             ensure!(alarms.is_empty(), "{actor} alarms: {alarms:?}");
             let root = copy.state_root().map(|root| root.0.to_vec());

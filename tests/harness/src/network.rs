@@ -232,7 +232,7 @@ impl Network {
         let mut output = BufReader::new(child.stdout.take().expect("piped")).lines();
         let (sender, first_line) = std::sync::mpsc::channel();
         std::thread::spawn(move || sender.send(output.next().and_then(Result::ok)));
-        let Ok(line) = first_line.recv_timeout(5 * crate::PATIENCE) else {
+        let Ok(line) = first_line.recv_timeout(5 * crate::TIMEOUT) else {
             child.kill().and_then(|()| child.wait()).expect("it ends");
             panic!(
                 "the peer of {actor} hangs at its start:\n{}",
@@ -267,7 +267,9 @@ impl Network {
         let out = new.to_string_lossy();
         self.run(
             actor,
-            &["cert", "issue", "--role", "peer", "--name", name, "--out", &out],
+            &[
+                "network", "cert", "issue", "--role", "peer", "--name", name, "--out", &out,
+            ],
         );
         crate::copy_dir(&old.join("chaincode"), &new.join("chaincode"));
         for file in ["peer.toml", "log"] {
@@ -415,7 +417,7 @@ impl Network {
         let insist = |actor, arguments: &[&str]| {
             let refused = crate::said(&self.e2l(actor, arguments));
             assert!(refused.contains("fails on an ordinary"), "{refused}");
-            self.run(actor, &[arguments, &["--skip-trial"]].concat())
+            self.run(actor, &[arguments, &["--allow=untried-contract"]].concat())
         };
         let id = insist(
             ACTORS[0],
@@ -427,14 +429,14 @@ impl Network {
                 name,
             ],
         );
-        insist(ACTORS[1], &["chaincode", "approve", &id]);
+        insist(ACTORS[1], &["proposal", "approve", &id]);
         insist(ACTORS[2], &["proposal", "approve", &id]);
         self.let_peers_catch_up();
     }
 
     /// What an actor's own peer says; `None` if there is no answer. If that peer refuses the actor's client, another peer may answer.
     pub fn view(&self, actor: &str) -> Option<PeerView> {
-        let output = self.e2l(actor, &["peer", "status", "-o", "json"]);
+        let output = self.e2l(actor, &["status", "peer", "-o", "json"]);
         if !output.status.success() {
             return None;
         }
@@ -462,7 +464,7 @@ impl Network {
     /// Waits until a height is final at every running peer. A write is answered before that.
     pub fn wait_until_final(&self, height: u64) {
         for actor in self.peers.keys() {
-            wait_until("the height is final everywhere", crate::PATIENCE, || {
+            wait_until("the height is final everywhere", crate::TIMEOUT, || {
                 self.view(actor).filter(|view| view.final_height >= height)
             });
         }
@@ -579,9 +581,9 @@ impl Network {
         } else {
             String::new()
         };
-        let synthetic = format!("\n[synthetic]\n{rate}containers = 20\nevents = {count}\n");
+        let synthetic = format!("\n[testing.synthetic]\n{rate}containers = 20\nevents = {count}\n");
         self.configure_collector(number, |text| {
-            let text = text.split("[synthetic]").next().unwrap_or_default();
+            let text = text.split("[testing.synthetic]").next().unwrap_or_default();
             format!("{text}{synthetic}")
         });
     }

@@ -1,6 +1,6 @@
 //! A Podman of its own, with a service on a socket.
 
-use crate::daemon::{Daemon, PATIENCE, why_not};
+use crate::daemon::{Daemon, TIMEOUT, why_not};
 use crate::docker::skip;
 use crate::docker_cli::DockerCli;
 use crate::image::{IMAGE_LABEL, image_archive};
@@ -63,7 +63,7 @@ impl PodmanEngine {
             "-c",
             workload,
         ]);
-        wait_until("Podman hangs", PATIENCE, || {
+        wait_until("Podman hangs", TIMEOUT, || {
             let mut stream = UnixStream::connect(&self.socket).ok()?;
             stream.set_read_timeout(Some(Duration::from_secs(10))).ok()?;
             stream.write_all(b"GET /version HTTP/1.0\r\n\r\n").ok()?;
@@ -124,7 +124,7 @@ impl PodmanEngine {
     }
 
     fn wait_until_it_serves(&self) {
-        wait_until("Podman serves", PATIENCE, || {
+        wait_until("Podman serves", TIMEOUT, || {
             self.cli().try_run(&["version"]).status.success().then_some(())
         });
     }

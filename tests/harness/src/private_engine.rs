@@ -1,6 +1,6 @@
 //! A container engine of its own that can be killed and started again while its containers live on.
 
-use crate::daemon::{Daemon, PATIENCE, why_not};
+use crate::daemon::{Daemon, TIMEOUT, why_not};
 use crate::docker::skip;
 use crate::docker_cli::DockerCli;
 use crate::image::image_archive;
@@ -104,7 +104,7 @@ impl PrivateEngine {
     }
 
     fn wait_until_it_serves(&self) {
-        wait_until("the engine serves", PATIENCE, || {
+        wait_until("the engine serves", TIMEOUT, || {
             self.try_run(&["version"]).status.success().then_some(())
         });
     }

@@ -29,6 +29,7 @@ impl Probe {
         let home = network.root().join("probe");
         let out = home.to_str().context("a path in UTF-8")?;
         let arguments = [
+            "network",
             "cert",
             "issue",
             "--role",

@@ -37,7 +37,10 @@ pub fn run_python(script: &str, arguments: &[&Path]) -> (Option<i32>, String) {
 pub fn assert_python_audit(network: &crate::Network) {
     let export = tempfile::tempdir().expect("a temporary directory");
     let path = export.path().to_string_lossy();
-    network.run("provider", &["audit", "--of", "provider", "--export", &path]);
+    network.run(
+        "provider",
+        &["peer", "audit", "--of", "provider", "--export", &path],
+    );
     let (code, said) = run_python("audit.py", &[export.path()]);
     assert_eq!(code, Some(0), "{said}");
 }

@@ -3,9 +3,9 @@
 use crate::members::Members;
 use crate::stand_in::StandIn;
 use anyhow::Result;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::wire::submit_reply::Outcome;
-use e2l_client::{ledger_server, refusal, refusal_status, wire};
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::wire::submit_reply::Outcome;
+use e2l_transport::{ledger_server, refusal, refusal_status, wire};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use std::sync::Arc;

@@ -2,9 +2,9 @@
 
 use crate::members::Members;
 use anyhow::{Context, Result};
-use e2l_client::{IncomingLimits, TlsIncoming, serve};
 use e2l_identity::{StaticTrust, server_config};
 use e2l_ledger::Role;
+use e2l_transport::{IncomingLimits, TlsIncoming, serve};
 use socket2::SockRef;
 use std::net::{Shutdown, TcpListener};
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 
 use crate::collector::TestCollector;
 use crate::events::event;
-use crate::members::{Members, PATIENCE};
+use crate::members::{Members, TIMEOUT};
 use crate::network::Network;
 use anyhow::{Context, Result};
 use tokio::sync::watch;
@@ -57,7 +57,7 @@ impl SteadyLoad {
     /// Something failed, or takes too long.
     pub async fn progress(&mut self, more: u64) -> Result<()> {
         let wanted = *self.done.borrow() + more;
-        let reached = timeout(PATIENCE, self.done.wait_for(|done| *done >= wanted)).await;
+        let reached = timeout(TIMEOUT, self.done.wait_for(|done| *done >= wanted)).await;
         match reached.map(|reached| reached.is_ok()) {
             Ok(true) => Ok(()),
             // It has ended with an error.

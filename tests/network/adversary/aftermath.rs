@@ -2,9 +2,9 @@
 
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
-use e2l_client::wire::StatusReply;
 use e2l_ledger::{Canonical, PackedProposal, Role, SignedProposal};
-use e2l_tests::{PATIENCE, wait_until};
+use e2l_tests::{TIMEOUT, wait_until};
+use e2l_transport::wire::StatusReply;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bad_proposal_that_only_one_peer_took_stops_nobody() {
@@ -28,9 +28,9 @@ async fn a_bad_proposal_that_only_one_peer_took_stops_nobody() {
         .propose(PackedProposal::pack(&empty).encode().into(), None);
     stage.liar.propose(first, None);
     let have_it = |all: &[StatusReply; 2]| all.iter().all(|one| one.applied_height == 1);
-    stage.until("both have block 1", PATIENCE, have_it).await;
+    stage.until("both have block 1", TIMEOUT, have_it).await;
     stage.the_honest_go_on(0).await;
-    wait_until("the other peer has taken it too", PATIENCE, || {
+    wait_until("the other peer has taken it too", TIMEOUT, || {
         stage
             .network
             .peer_log(HONEST[1])

@@ -3,7 +3,7 @@
 use super::malicious_peer::{Story, now_nano};
 use super::stage::{HONEST, Stage};
 use e2l_ledger::{Canonical, Envelope, PackedProposal, SignedProposal, Signer};
-use e2l_tests::{HostClock, PATIENCE, event};
+use e2l_tests::{HostClock, TIMEOUT, event};
 
 const HOUR: i64 = 3_600_000_000_000;
 
@@ -55,7 +55,7 @@ async fn a_follower_that_lags_takes_an_old_block_with_the_batch_of_a_fast_clock(
             anyhow::ensure!(status.applied_height == 1, "{status:?}");
             Ok(())
         };
-        e2l_tests::eventually("it is executed", PATIENCE, append)
+        e2l_tests::eventually("it is executed", TIMEOUT, append)
             .await
             .unwrap();
     }
@@ -91,7 +91,7 @@ async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
         .liar
         .propose(PackedProposal::pack(&proposal).encode().into(), None);
     stage
-        .until("it is final, and its leader is named", PATIENCE, |all| {
+        .until("it is final, and its leader is named", TIMEOUT, |all| {
             let mut alarms = all.iter().flat_map(|one| &one.alarms);
             all[0].final_height == 1
                 && alarms.any(|alarm| alarm.message.contains("developer has dated block 1"))

@@ -2,7 +2,7 @@
 
 use super::stage::{HONEST, Stage};
 use e2l_ledger::{Digest, SignedVote, Vote};
-use e2l_tests::{PATIENCE, wait_until};
+use e2l_tests::{TIMEOUT, wait_until};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_vote_that_its_key_has_not_signed_does_not_halt_a_peer() {
@@ -24,7 +24,7 @@ async fn a_vote_that_its_key_has_not_signed_does_not_halt_a_peer() {
         stage.network.stop_peer(HONEST[1]);
         stage.liar.show_callers_vote(HONEST[1], &forged);
         stage.network.start_peer(HONEST[1]);
-        wait_until("it has asked the liar", PATIENCE, || {
+        wait_until("it has asked the liar", TIMEOUT, || {
             stage.liar.has_shown_callers_vote().then_some(())
         });
         stage.liar.others_vote().await;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use e2l_client::Outcome;
 use e2l_identity::Validity;
 use e2l_ledger::{Block, Canonical, Digest, Envelope, PackedProposal, SignedBatch, SignedProposal, Signer};
-use e2l_tests::{PATIENCE, TestCollector, event, wait_until};
+use e2l_tests::{TIMEOUT, TestCollector, event, wait_until};
 use std::sync::Arc;
 
 fn packed(proposal: &SignedProposal) -> Bytes {
@@ -42,7 +42,7 @@ async fn a_batch_behind_its_forgery_is_final_when_it_is_sent_again() {
     let proposal = forgery_before_batch(&mut stage);
     stage.liar.propose(packed(&proposal), None);
     stage
-        .until("it is final", PATIENCE, |all| all[0].final_height == 1)
+        .until("it is final", TIMEOUT, |all| all[0].final_height == 1)
         .await;
     let answer = collector
         .client
@@ -71,7 +71,7 @@ async fn a_fetched_block_with_other_refused_calls_is_not_executed() {
     // The second peer hears no leader, and asks the liar for blocks first.
     stage.liar.be_silent_to(HONEST[1]);
     stage.network.start_peer(HONEST[1]);
-    wait_until("it has the true block", PATIENCE, || {
+    wait_until("it has the true block", TIMEOUT, || {
         (stage.network.view(HONEST[1])?.final_height == 1).then_some(())
     });
     stage.liar.stop().await;
@@ -103,7 +103,7 @@ async fn a_refused_batch_is_answered_whichever_key_has_signed_it() {
     let ordered = (Envelope::Batch(copies[0].clone()), stranger);
     let proposal = stage.liar.sign(&stage.liar.beginning, now_nano(), ordered);
     stage.liar.propose(packed(&proposal), None);
-    let answer = tokio::time::timeout(PATIENCE, callers[1].recv()).await;
+    let answer = tokio::time::timeout(TIMEOUT, callers[1].recv()).await;
     let answer = answer.expect("the second caller is answered").unwrap();
     assert!(matches!(answer, Some((1, Outcome::Refusal(_)))), "{answer:?}");
 }

@@ -5,14 +5,14 @@ use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
 use e2l_ledger::governance::{Change, Engines, function};
 use e2l_ledger::{Canonical, Role};
-use e2l_tests::{PATIENCE, binary, wait_until};
+use e2l_tests::{TIMEOUT, binary, wait_until};
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_without_the_new_engine_runs_until_the_others_have_the_change() {
     let mut stage = Stage::set_with(&["--finality", "majority", "--lifecycle", "majority"]).await;
     stage.liar.sign_no_votes();
-    let engine = e2l_client::engine_of(&binary("e2l-next-peer")).unwrap();
+    let engine = e2l_daemon::engine_of(&binary("e2l-next-peer")).unwrap();
     let mut story = stage.liar.beginning.clone();
     let mut blocks = Vec::from_iter([ACTOR, HONEST[1]].map(|actor| {
         let peer = stage.members.identity(actor, Role::Peer, "peer").unwrap();
@@ -35,7 +35,7 @@ async fn a_peer_without_the_new_engine_runs_until_the_others_have_the_change() {
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert!(stage.network.is_running(HONEST[0]));
     stage.liar.append(HONEST[1], entries, true).await;
-    wait_until("the other peer has the change", PATIENCE, || {
+    wait_until("the other peer has the change", TIMEOUT, || {
         has_change(&stage, 1).then_some(())
     });
 }

@@ -2,13 +2,13 @@
 
 use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, NONE, Stage};
-use e2l_client::wire::{GetBlockReply, StatusReply};
 use e2l_client::{Verifier, VerifyError};
 use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Canonical, Role};
 use e2l_reader::{Unproven, learn_changes};
-use e2l_tests::{Lie, LyingPeer, PATIENCE, wait_until};
+use e2l_tests::{Lie, LyingPeer, TIMEOUT, wait_until};
+use e2l_transport::wire::{GetBlockReply, StatusReply};
 use std::sync::Arc;
 
 /// After a story, the leader sends the first honest peer one block, and the second another. The first then gets `longer_by` more blocks.
@@ -25,7 +25,7 @@ async fn fork(stage: &mut Stage, shared: Story, longer_by: u64) {
     let is_forked = |[one, other]: &[StatusReply; 2]| {
         (one.applied_height, other.applied_height) == (height + longer_by, height)
     };
-    stage.until("each has its chain", PATIENCE, is_forked).await;
+    stage.until("each has its chain", TIMEOUT, is_forked).await;
 }
 
 fn has_halted(status: &StatusReply) -> bool {
@@ -42,27 +42,25 @@ async fn a_leader_that_forks_the_chain_is_convicted_and_the_others_resume_withou
     stage.order(&mut shared, 1).await;
     let sealed =
         |height: u64| move |all: &[StatusReply; 2]| all.iter().all(|one| one.sealed_height == height);
-    stage.until("block 1 is sealed", PATIENCE, sealed(1)).await;
+    stage.until("block 1 is sealed", TIMEOUT, sealed(1)).await;
     let mut old_chain = vec![stage.readers[0].block(1).await.unwrap()];
     stage.cut(true);
     fork(&mut stage, shared, 20).await;
     let are_final = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == one.applied_height);
-    stage.until("both chains are final", PATIENCE, are_final).await;
+    stage.until("both chains are final", TIMEOUT, are_final).await;
 
     stage.cut(false);
     stage
-        .until("both halt", PATIENCE, |all| all.iter().all(has_halted))
+        .until("both halt", TIMEOUT, |all| all.iter().all(has_halted))
         .await;
     let outcome = stage.outcome().await;
     assert_eq!((outcome.conflicting_finals, outcome.sealed), (vec![2], [1, 1]));
     // The two quorum certificates have only the liar's key in common.
     let convicts = |stage: &Stage| {
-        let found = stage.network.json(HONEST[0], &["evidence"]).to_string();
+        let found = stage.network.json(HONEST[0], &["status", "evidence"]).to_string();
         found.contains("endorsed two headers at height 2")
     };
-    wait_until("its votes convict it", PATIENCE, || {
-        convicts(&stage).then_some(())
-    });
+    wait_until("its votes convict it", TIMEOUT, || convicts(&stage).then_some(()));
     stage.only_the_guilty_is_convicted(&HONEST);
     for height in [2, 3] {
         old_chain.push(stage.readers[0].block(height).await.unwrap());
@@ -75,7 +73,7 @@ async fn a_leader_that_forks_the_chain_is_convicted_and_the_others_resume_withou
     stage.network.resume(&HONEST, &["--drop", ACTOR]);
     let propose = ["--timeout", "60s", "proposal", "create", "labels", "team"];
     stage.network.run(HONEST[1], &propose);
-    stage.until("the two seal block 3", PATIENCE, sealed(3)).await;
+    stage.until("the two seal block 3", TIMEOUT, sealed(3)).await;
     let ledger = stage.members.same_ledgers(&HONEST, 3).await.unwrap();
     assert_eq!(ledger.encoded[0], old_chain[0].block);
     assert!(ledger.blocks[1].proposal.is_resume());
@@ -100,7 +98,7 @@ async fn a_reader_refuses_abandoned_blocks(stage: &Stage, old_chain: Vec<GetBloc
     let (members, (ready, is_ready)) = (stage.members.clone(), tokio::sync::oneshot::channel());
     let (_serving, stopped) = std::sync::mpsc::channel::<()>();
     std::thread::spawn(move || {
-        let _peer = wait_until("the liar's address is free", PATIENCE, || {
+        let _peer = wait_until("the liar's address is free", TIMEOUT, || {
             LyingPeer::start(&members, ACTOR, HONEST[0], lie.clone()).ok()
         });
         ready.send(()).unwrap();
@@ -135,7 +133,7 @@ async fn nothing_conflicting_becomes_final_where_all_must_endorse() {
             .any(|alarm| alarm.message.contains("has endorsed another block at height 1"))
     };
     stage
-        .until("both warn", PATIENCE, |all| all.iter().all(warns))
+        .until("both warn", TIMEOUT, |all| all.iter().all(warns))
         .await;
     let outcome = stage.outcome().await;
     assert_eq!(
@@ -155,7 +153,7 @@ async fn another_proposal_for_an_entry_that_is_held_convicts_its_leader() {
     let payload = stage.liar.continue_story(&mut story, batch);
     stage.liar.propose(payload, None);
     let has_it = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 1);
-    stage.until("both have it", e2l_tests::PATIENCE, has_it).await;
+    stage.until("both have it", e2l_tests::TIMEOUT, has_it).await;
     stage.nobody_is_convicted();
 
     // The message that brought it, with another proposal in its place.

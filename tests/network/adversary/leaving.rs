@@ -5,7 +5,7 @@ use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
 use e2l_ledger::governance::Change;
 use e2l_ledger::{PeerPlace, Role, Signer, SigningKey};
-use e2l_tests::PATIENCE;
+use e2l_tests::TIMEOUT;
 use std::time::Duration;
 
 const STAYING: usize = 0;
@@ -59,7 +59,7 @@ async fn a_peer_that_has_lost_its_vote_hands_that_block_on_after_a_restart() {
     };
     let height = decide_and_restart(&mut stage, loss, &HONEST).await;
     stage
-        .until("the change is final", PATIENCE, |all| {
+        .until("the change is final", TIMEOUT, |all| {
             all.iter().all(|one| one.final_height == height)
         })
         .await;

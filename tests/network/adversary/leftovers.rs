@@ -3,10 +3,10 @@
 use super::malicious_peer::{ACTOR, Story};
 use super::stage::{HONEST, Stage};
 use bytes::Bytes;
-use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::{Call, Envelope, Role, SignedRequest, Signer};
-use e2l_tests::{PATIENCE, event};
+use e2l_tests::{TIMEOUT, event};
+use e2l_transport::wire::StatusReply;
 
 /// The next proposal of a story, with a request of the liar's admin.
 fn with_request(stage: &Stage, story: &mut Story) -> Bytes {
@@ -108,12 +108,12 @@ async fn an_old_block_that_is_sent_again_and_again_keeps_no_fetch_running() {
     let mut stage = Stage::set("majority").await;
     stage.order(&mut stage.liar.beginning.clone(), 1).await;
     let have_it = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 1);
-    stage.until("both have it", PATIENCE, have_it).await;
+    stage.until("both have it", TIMEOUT, have_it).await;
     let liar = &stage.liar;
     liar.show_blocks(vec![liar.fetch_block(HONEST[0], 1).await]);
     let pointer = forge::pointer((liar.term(), liar.raft_id), (1_000_000, [7; 32])).unwrap();
     let answer = liar.send(HONEST[1], liar.raft_id, MessageKind::Snapshot, pointer);
-    let refusal = tokio::time::timeout(PATIENCE, answer).await.unwrap().unwrap_err();
+    let refusal = tokio::time::timeout(TIMEOUT, answer).await.unwrap().unwrap_err();
     assert!(refusal.message().contains("out of order"), "{refusal}");
     stage.the_honest_go_on(0).await;
 }

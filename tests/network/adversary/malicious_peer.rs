@@ -5,24 +5,24 @@ mod no_ledger;
 mod service;
 
 use bytes::Bytes;
-use e2l_client::wire::peering_client::PeeringClient;
-use e2l_client::wire::peering_server::Peering;
-use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
-    ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal as WireRefusal,
-};
-use e2l_client::{Channel, IncomingLimits, Target, TlsIncoming, connect_lazy, peering_server, serve};
 use e2l_consensus::{
     Application, ApplicationError, Committed, Incoming, MESSAGE_FORMAT, MessageKind, OrderedAt, RaftNode,
     RaftOptions, Refusal, SnapshotPoint, Transport, TransportError, forge,
 };
 use e2l_identity::{ExpectedPeer, Identity, StaticTrust, client_config, server_config};
 use e2l_ledger::{
-    Canonical, Digest, Envelope, Limits, PackedEnvelope, PackedProposal, ProposalHeader, Role,
-    SignedProposal, SignedVote, Signer, SigningKey, Vote,
+    Canonical, Digest, Envelope, PackedEnvelope, PackedProposal, ProposalHeader, Role, SignedProposal,
+    SignedVote, Signer, SigningKey, Vote,
 };
 use e2l_store::RaftLog;
-use e2l_tests::{Members, PATIENCE, announce, eventually, wait_until};
+use e2l_tests::{Members, TIMEOUT, announce, eventually, wait_until};
+use e2l_transport::wire::peering_client::PeeringClient;
+use e2l_transport::wire::peering_server::Peering;
+use e2l_transport::wire::{
+    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
+    ForwardRequest, ForwardedEnvelope, GetBlockReply, RaftReply, RaftRequest, Refusal as WireRefusal,
+};
+use e2l_transport::{Channel, IncomingLimits, Target, TlsIncoming, connect_lazy, peering_server, serve};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, StreamExt};
@@ -249,7 +249,7 @@ impl MaliciousPeer {
                 anyhow::ensure!(reply.body[..] == [0], "{reply:?}");
                 Ok(())
             };
-            eventually("the honest peers follow", PATIENCE, follows)
+            eventually("the honest peers follow", TIMEOUT, follows)
                 .await
                 .unwrap();
         }
@@ -257,7 +257,7 @@ impl MaliciousPeer {
 
     /// Whether it leads in the first term.
     async fn wins(&self) -> bool {
-        eventually("the first election is over", PATIENCE, || async {
+        eventually("the first election is over", TIMEOUT, || async {
             if self.term() > 1 {
                 return Ok(false);
             }
@@ -381,7 +381,7 @@ impl MaliciousPeer {
                 .send(actor, me, MessageKind::AppendEntries, body.clone())
                 .await?)
         };
-        eventually("the entries are taken", PATIENCE, send).await.unwrap();
+        eventually("the entries are taken", TIMEOUT, send).await.unwrap();
     }
 
     /// Sends an actor's peer heartbeats that say nothing of new entries, until the task is aborted.
@@ -423,7 +423,7 @@ impl MaliciousPeer {
 
     /// Waits until it has heard an honest peer's vote for a height.
     pub fn vote_of(&self, actor: &str, height: u64) -> Vote {
-        wait_until("it has endorsed the block", PATIENCE, || {
+        wait_until("it has endorsed the block", TIMEOUT, || {
             let heard = self.heard_from(actor)?.votes;
             let mut votes = heard.iter().map(|vote| SignedVote::decode(vote).unwrap().vote);
             votes.find(|vote| vote.height == height)
@@ -435,7 +435,7 @@ impl MaliciousPeer {
         let taken = std::mem::take(&mut *self.lies.forwarded.lock().unwrap());
         let decode = |forwarded: ForwardedEnvelope| {
             let packed = PackedEnvelope::decode(&forwarded.packed).unwrap();
-            let envelope = packed.unpack(&Limits::default()).unwrap();
+            let envelope = packed.unpack().unwrap();
             (envelope, forwarded.certificate.to_vec())
         };
         taken.into_iter().map(decode).collect()

@@ -1,9 +1,9 @@
 //! Messages that a malicious leader makes up, or sends again.
 
 use super::stage::{HONEST, Stage};
-use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
-use e2l_tests::PATIENCE;
+use e2l_tests::TIMEOUT;
+use e2l_transport::wire::StatusReply;
 use std::time::Duration;
 
 /// A pointer for nothing keeps a peer waiting at most so long.
@@ -19,7 +19,7 @@ async fn forged_and_replayed_messages_change_nothing() {
         stage.liar.propose(payload, None);
     }
     let stands = |all: &[StatusReply; 2]| all.iter().all(|one| one.sealed_height == 3);
-    stage.until("all have endorsed", PATIENCE, stands).await;
+    stage.until("all have endorsed", TIMEOUT, stands).await;
     let before = stage.outcome().await;
 
     let (me, term) = (stage.liar.raft_id, stage.liar.term());

@@ -2,12 +2,12 @@
 
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
-use e2l_client::wire::GetBlockReply;
 use e2l_ledger::{
     Block, Canonical, Digest, Envelope, Header, Limits, PackedProposal, Role, SignedProposal, SignedVote,
     TransactionResult, ValidationCode, transactions_root,
 };
-use e2l_tests::{PATIENCE, eventually};
+use e2l_tests::{TIMEOUT, eventually};
+use e2l_transport::wire::GetBlockReply;
 
 /// The block of a proposal as nobody computes it: its transactions are rejected.
 fn rejecting(stage: &Stage, proposal: SignedProposal, genesis: &Header) -> Block {
@@ -43,7 +43,7 @@ fn rejecting(stage: &Stage, proposal: SignedProposal, genesis: &Header) -> Block
 }
 
 async fn victim_executes(stage: &Stage, height: u64) {
-    eventually("the victim has executed it", PATIENCE, || async {
+    eventually("the victim has executed it", TIMEOUT, || async {
         let status = stage.status(1).await;
         anyhow::ensure!(status.applied_height == height, "{status:?}");
         Ok(())
@@ -85,7 +85,7 @@ async fn an_outvoted_peer_names_the_first_transaction_and_halts() {
     }
 
     let expected = format!("the first transaction that differs is {tx_id} at index 0: here VALID");
-    eventually("the victim says what differs", PATIENCE, || async {
+    eventually("the victim says what differs", TIMEOUT, || async {
         let alarms = stage.status(1).await.alarms;
         anyhow::ensure!(
             alarms.iter().any(|alarm| alarm.message.contains(&expected)),

@@ -5,7 +5,7 @@ use super::stage::{HONEST, Stage};
 use e2l_identity::{Identity, Validity};
 use e2l_ledger::governance::{Decision, GOVERNANCE, function};
 use e2l_ledger::{Block, Call, Canonical, Digest, Envelope, Role, SignedRequest, Signer};
-use e2l_tests::PATIENCE;
+use e2l_tests::TIMEOUT;
 use futures::future::join_all;
 
 const QUOTA: usize = 64 << 20;
@@ -38,7 +38,7 @@ async fn use_up_quota(stage: &Stage, admin: &Identity) -> u64 {
             .continue_story(&mut story, (request, admin.certificate().der().to_vec()));
         stage.liar.propose(payload, None);
         stage
-            .until("it is final", PATIENCE, |all| {
+            .until("it is final", TIMEOUT, |all| {
                 all.iter().all(|one| one.final_height == story.height)
             })
             .await;

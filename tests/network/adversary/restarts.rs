@@ -1,7 +1,7 @@
 //! A leader leaves blocks that are not final, and the honest peers are then restarted in the usual way.
 
 use super::stage::{HONEST, Stage};
-use e2l_tests::PATIENCE;
+use e2l_tests::TIMEOUT;
 
 fn restart(stage: &mut Stage, actor: &str) {
     stage.network.stop_peer(actor);
@@ -12,7 +12,7 @@ fn restart(stage: &mut Stage, actor: &str) {
 async fn a_restarted_leader_with_an_unfinal_block_brings_up_a_peer_behind_its_log() {
     let mut stage = Stage::set("majority").await;
     stage.network.configure_peer(HONEST[0], |settings| {
-        format!("{settings}\n[raft]\npurge_after = 5\nkeep = 2\n")
+        format!("{settings}\n[testing.raft]\npurge_after = 5\nkeep = 2\n")
     });
     // The other peer runs meanwhile. A leader that nobody follows for 5 s would stand again, and its story would not fit its log.
     restart(&mut stage, HONEST[0]);
@@ -34,7 +34,7 @@ async fn a_restarted_leader_with_an_unfinal_block_brings_up_a_peer_behind_its_lo
     restart(&mut stage, HONEST[0]);
     stage.network.start_peer(HONEST[1]);
     stage
-        .until("it is final", PATIENCE, |all| {
+        .until("it is final", TIMEOUT, |all| {
             all.iter().all(|one| one.final_height == 21)
         })
         .await;

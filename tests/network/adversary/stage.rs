@@ -2,12 +2,13 @@
 
 use super::malicious_peer::{ACTOR, MaliciousPeer, Story};
 use crate::hostile_input::issue;
-use e2l_client::{ClientOptions, LedgerClient, PeerAddress, wire};
+use e2l_client::{ClientOptions, LedgerClient, PeerAddress};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{Envelope, Member, Role, Signer};
 use e2l_tests::{
     HostClock, LedgerCopy, Line, Members, Network, Relay, TestCollector, event, free_ports, wait_until,
 };
+use e2l_transport::wire;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -128,7 +129,7 @@ impl Stage {
         for _ in 0..blocks {
             let batch = self.batch(0);
             let payload = self.liar.continue_story(story, batch);
-            let committed = tokio::time::timeout(e2l_tests::PATIENCE, self.liar.raft.propose(payload));
+            let committed = tokio::time::timeout(e2l_tests::TIMEOUT, self.liar.raft.propose(payload));
             committed.await.expect("it is committed in time").unwrap();
         }
     }
@@ -136,7 +137,7 @@ impl Stage {
     /// Waits until both honest peers have logged these words.
     pub fn both_log(&self, words: &str) {
         for actor in HONEST {
-            wait_until(&format!("{actor} logs `{words}`"), e2l_tests::PATIENCE, || {
+            wait_until(&format!("{actor} logs `{words}`"), e2l_tests::TIMEOUT, || {
                 self.network.peer_log(actor).contains(words).then_some(())
             });
         }
@@ -166,7 +167,7 @@ impl Stage {
             anyhow::ensure!(holds(&status), "{status:?}");
             Ok(())
         };
-        e2l_tests::eventually(what, e2l_tests::PATIENCE, look)
+        e2l_tests::eventually(what, e2l_tests::TIMEOUT, look)
             .await
             .unwrap();
     }
@@ -223,7 +224,7 @@ impl Stage {
         let mut all = Vec::new();
         for actor in by {
             let found = wait_until(&format!("{actor} has evidence"), FOUND_WITHIN, || {
-                let list = self.network.json(actor, &["evidence"]);
+                let list = self.network.json(actor, &["status", "evidence"]);
                 let found = list.as_array().unwrap().clone();
                 (!found.is_empty()).then_some(found)
             });
@@ -244,9 +245,10 @@ impl Stage {
         let directory = self.network.root().join(format!("evidence-of-{actor}"));
         // `e2l` overwrites no file of an earlier look.
         let _ = std::fs::remove_dir_all(&directory);
-        let written = self
-            .network
-            .e2l(actor, &["evidence", "--out", directory.to_str().unwrap()]);
+        let written = self.network.e2l(
+            actor,
+            &["status", "evidence", "--out", directory.to_str().unwrap()],
+        );
         assert!(written.status.success());
         let files: Vec<_> = std::fs::read_dir(&directory).unwrap().collect();
         assert!(!files.is_empty());
@@ -267,7 +269,7 @@ impl Stage {
     /// Nobody is told on.
     pub fn nobody_is_convicted(&self) {
         for actor in HONEST {
-            let found = self.network.json(actor, &["evidence"]);
+            let found = self.network.json(actor, &["status", "evidence"]);
             assert_eq!(found.as_array().unwrap().len(), 0, "{actor}: {found}");
         }
     }
@@ -302,13 +304,13 @@ impl Stage {
     /// Waits until this is the final height of both honest peers.
     pub async fn both_finalize(&self, height: u64) {
         let heights = |all: &[wire::StatusReply; 2]| all.iter().all(|one| one.final_height == height);
-        self.until("both have it", e2l_tests::PATIENCE, heights).await;
+        self.until("both have it", e2l_tests::TIMEOUT, heights).await;
     }
 
     /// Waits until this is the newest block of both honest peers.
     pub async fn both_execute(&self, height: u64) {
         let heights = |all: &[wire::StatusReply; 2]| all.iter().all(|one| one.applied_height == height);
-        self.until("both have executed it", e2l_tests::PATIENCE, heights)
+        self.until("both have executed it", e2l_tests::TIMEOUT, heights)
             .await;
     }
 

@@ -2,17 +2,17 @@
 
 use super::malicious_peer::ACTOR;
 use super::stage::{HONEST, Stage};
-use e2l_client::wire::StatusReply;
 use e2l_identity::Validity;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Canonical, SignedProposal, Signer};
 use e2l_store::Intruder;
-use e2l_tests::{PATIENCE, wait_until};
+use e2l_tests::{TIMEOUT, wait_until};
+use e2l_transport::wire::StatusReply;
 use serde_json::Value;
 
 /// What happened to the ledger of an actor's peer.
 fn incidents(stage: &Stage, actor: &str) -> Vec<Value> {
-    let list = stage.network.json(actor, &["incidents"]);
+    let list = stage.network.json(actor, &["status", "incidents"]);
     list.as_array().unwrap().clone()
 }
 
@@ -25,7 +25,7 @@ fn repairer_of(stage: &mut Stage, victim: &str, height: usize) -> String {
     intruder.put(&record).unwrap();
     drop(intruder);
     stage.network.start_peer(victim);
-    wait_until("the block is repaired", PATIENCE, || {
+    wait_until("the block is repaired", TIMEOUT, || {
         incidents(stage, victim)
             .iter()
             .find_map(|one| Some(one["repaired_from"].as_str()?.to_owned()))
@@ -47,7 +47,7 @@ async fn a_block_that_its_leader_has_signed_again_with_a_later_certificate_repai
         stage.liar.raft.propose(story.add(&proposal)).await.unwrap();
     }
     stage
-        .until("all are final", PATIENCE, |all| {
+        .until("all are final", TIMEOUT, |all| {
             all.iter().all(|one| one.final_height == 3)
         })
         .await;
@@ -70,7 +70,7 @@ async fn a_peer_that_never_answers_holds_up_neither_a_repair_nor_a_restore() {
         stage.liar.propose(payload, None);
     }
     let stands = |all: &[StatusReply; 2]| all.iter().all(|one| one.sealed_height == 3);
-    stage.until("all have endorsed", PATIENCE, stands).await;
+    stage.until("all have endorsed", TIMEOUT, stands).await;
 
     // The malicious peer is the first that is asked.
     let [other, victim] = HONEST;
@@ -91,7 +91,7 @@ async fn a_peer_that_never_answers_holds_up_neither_a_repair_nor_a_restore() {
     );
     let restored = |one: &Value| one["what"] == "ledger" && one["repaired_from"] == other;
     assert!(found.iter().any(restored), "{found:?}");
-    stage.until("all have endorsed", PATIENCE, stands).await;
+    stage.until("all have endorsed", TIMEOUT, stands).await;
     stage.the_honest_live();
 }
 
@@ -100,7 +100,7 @@ async fn a_restore_goes_on_after_a_restart_at_a_block_that_only_a_later_one_prov
     let (mut stage, [other, victim]) = (Stage::set("majority").await, HONEST);
     stage.order(&mut stage.liar.beginning.clone(), 2).await;
     stage
-        .until("both are final", PATIENCE, |all| {
+        .until("both are final", TIMEOUT, |all| {
             all.iter().all(|one| one.final_height == 2)
         })
         .await;
@@ -123,7 +123,7 @@ async fn a_restore_goes_on_after_a_restart_at_a_block_that_only_a_later_one_prov
         .kill_on_drop(true)
         .spawn()
         .unwrap();
-    wait_until("it has the first block", 2 * PATIENCE, || {
+    wait_until("it has the first block", 2 * TIMEOUT, || {
         stage
             .network
             .peer_log(victim)

@@ -2,11 +2,11 @@
 
 use super::malicious_peer::now_nano;
 use super::stage::{HONEST, Stage};
-use e2l_client::wire::StatusReply;
 use e2l_consensus::{MessageKind, forge};
 use e2l_ledger::{Canonical, PackedProposal};
 use e2l_reader::rfc3339;
-use e2l_tests::{HostClock, PATIENCE, eventually, wait_until};
+use e2l_tests::{HostClock, TIMEOUT, eventually, wait_until};
+use e2l_transport::wire::StatusReply;
 
 const SECOND: i64 = 1_000_000_000;
 const HOUR: i64 = 3_600 * SECOND;
@@ -19,7 +19,7 @@ async fn blocks_dated_before_their_parent_or_after_the_clock_do_not_come_to_be()
     let payload = stage.liar.continue_story(&mut story, batch);
     stage.liar.propose(payload, None);
     let first = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 1);
-    stage.until("the first block", PATIENCE, first).await;
+    stage.until("the first block", TIMEOUT, first).await;
 
     // Before the block below: it is committed, and void on both. Its batch may come again.
     let batch = stage.batch(0);
@@ -32,7 +32,7 @@ async fn blocks_dated_before_their_parent_or_after_the_clock_do_not_come_to_be()
     let payload = stage.liar.continue_story(&mut story, batch);
     stage.liar.propose(payload, None);
     let second = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 2);
-    stage.until("the second block", PATIENCE, second).await;
+    stage.until("the second block", TIMEOUT, second).await;
 
     // Further ahead than the clocks may drift: it is not appended, and its leader is heard no more.
     let drift_ms = i64::try_from(stage.members.config().limits.clock_drift_ms).unwrap();
@@ -70,7 +70,7 @@ async fn a_peer_with_a_fast_clock_takes_no_term_that_the_other_refuses() {
         // The bound counts microseconds.
         for term in [(now_nano() - HOUR) / 1000, ahead / 1_000_000] {
             let accepted = || async { Ok(ask(actor, term).await?) };
-            eventually("the term is accepted", PATIENCE, accepted)
+            eventually("the term is accepted", TIMEOUT, accepted)
                 .await
                 .unwrap();
         }
@@ -84,11 +84,11 @@ async fn a_peer_with_a_fast_clock_takes_no_term_that_the_other_refuses() {
             .any(|alarm| alarm.message.contains("synchronise the clocks"))
     };
     stage
-        .until("both warn", PATIENCE, |all| all.iter().all(warns))
+        .until("both warn", TIMEOUT, |all| all.iter().all(warns))
         .await;
     clock.set(0);
     stage
-        .until("the alarms end", PATIENCE, |all| !all.iter().any(warns))
+        .until("the alarms end", TIMEOUT, |all| !all.iter().any(warns))
         .await;
     stage.the_honest_go_on(0).await;
 }
@@ -107,7 +107,7 @@ async fn an_operator_accepts_the_time_of_a_block_that_only_a_fast_clock_has_allo
     stage.liar.stop().await;
     clock.set(0);
     let named = format!("its time {} is", rfc3339(ahead));
-    wait_until("the other refuses it", PATIENCE, || {
+    wait_until("the other refuses it", TIMEOUT, || {
         stage.network.peer_log(HONEST[1]).contains(&named).then_some(())
     });
 
@@ -121,7 +121,7 @@ async fn an_operator_accepts_the_time_of_a_block_that_only_a_fast_clock_has_allo
             .any(|alarm| alarm.message.contains("quotas do not refill"))
     };
     stage
-        .until("both warn", PATIENCE, |all| all.iter().all(warns))
+        .until("both warn", TIMEOUT, |all| all.iter().all(warns))
         .await;
     // The ledger has reached that time, so the option is not needed again.
     stage.network.stop_peer(HONEST[1]);
@@ -144,7 +144,7 @@ async fn a_fast_clock_takes_no_early_block_when_one_of_five_is_away() {
     let block = liar.sign(&liar.beginning, now_nano() + HOUR, batch);
     let entries = vec![Some(PackedProposal::pack(&block).encode().into())];
     let append = forge::append((term, me), (term, me, liar.beginning.entry), entries, true).unwrap();
-    eventually("it is refused", PATIENCE, || async {
+    eventually("it is refused", TIMEOUT, || async {
         let answer = liar
             .send(HONEST[0], me, MessageKind::AppendEntries, append.clone())
             .await;

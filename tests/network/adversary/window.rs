@@ -83,9 +83,10 @@ async fn unfinal_blocks_leave_an_offline_audit_undecided() {
     stage.liar.vote_of(HONEST[0], 3);
     stage.network.stop_peer(HONEST[0]);
     let data = stage.members.home(HONEST[0], "peer").join("data");
-    let output = stage
-        .network
-        .e2l(HONEST[0], &["audit", "--data-dir", data.to_str().unwrap()]);
+    let output = stage.network.e2l(
+        HONEST[0],
+        &["peer", "audit", "--data-dir", data.to_str().unwrap()],
+    );
     assert!(
         output.status.code() == Some(2) && said(&output).contains("blocks 1 to 3 are not final"),
         "{}",

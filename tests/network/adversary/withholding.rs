@@ -2,10 +2,10 @@
 
 use super::stage::{HONEST, Stage};
 use e2l_client::Verifier;
-use e2l_client::wire::StatusReply;
 use e2l_collector::spool::{Directory, Owner, Reopening, Spool};
 use e2l_ledger::{Call, Envelope, SenderHead, Signer};
-use e2l_tests::{CollectorProcess, PATIENCE, TestCollector, event, wait_until};
+use e2l_tests::{CollectorProcess, TIMEOUT, TestCollector, event, wait_until};
+use e2l_transport::wire::StatusReply;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ async fn what_a_leader_shows_to_one_follower_alone_reaches_the_other_without_it(
     }
 
     let alone = |all: &[StatusReply; 2]| all[0].final_height == 3 && all[1].applied_height == 0;
-    stage.until("one has it", PATIENCE, alone).await;
+    stage.until("one has it", TIMEOUT, alone).await;
     let outcome = stage.outcome().await;
     assert_eq!(
         outcome.sealed,
@@ -40,7 +40,7 @@ async fn batches_that_a_leader_keeps_back_wait_until_another_leads() {
     let mut kept_back = stage.collectors[1].clone();
     let waiting = tokio::spawn(async move { kept_back.submit(vec![event("db", "start")]).await });
     // It has reached the leader, which orders the other collector's batches alone.
-    let held = e2l_tests::eventually("the leader holds it", PATIENCE, || async {
+    let held = e2l_tests::eventually("the leader holds it", TIMEOUT, || async {
         let held = stage.liar.take_forwarded();
         anyhow::ensure!(!held.is_empty(), "nothing was forwarded");
         Ok(held)
@@ -53,7 +53,7 @@ async fn batches_that_a_leader_keeps_back_wait_until_another_leads() {
         stage.liar.propose(payload, None);
     }
     let others = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 3);
-    stage.until("the others are final", PATIENCE, others).await;
+    stage.until("the others are final", TIMEOUT, others).await;
     // It is seen to wait.
     assert_eq!(stage.status(0).await.pool_envelopes, 1);
     stage.liar.stop().await;
@@ -68,12 +68,12 @@ type Kept = BTreeMap<u64, (Envelope, Vec<u8>)>;
 
 /// A collector takes 20 events, and is killed while the leader keeps some of its batches.
 fn keep_batches(stage: &Stage) -> Kept {
-    let (network, settings) = (&stage.network, "\n[batch]\nmax_events = 1\nwindow = 8\n");
+    let (network, settings) = (&stage.network, "\n[testing.batch]\nmax_events = 1\nwindow = 8\n");
     network.configure_collector(1, |text| text + settings);
     network.configure_synthetic(1, 0.0, 20);
     let collector = CollectorProcess::synthetic(network, 1);
     let mut kept = Kept::new();
-    wait_until("the leader keeps batches", PATIENCE, || {
+    wait_until("the leader keeps batches", TIMEOUT, || {
         for forwarded in stage.liar.take_forwarded() {
             if let Envelope::Batch(batch) = &forwarded.0 {
                 kept.insert(batch.header.sequence, forwarded);
@@ -93,7 +93,7 @@ async fn order_after_restart(stage: &mut Stage, kept: Kept) {
     network.configure_collector(1, |text| text.replace("window = 8", "window = 1"));
     network.configure_synthetic(1, 0.0, 5);
     let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
-    wait_until("it sends its first batch again", PATIENCE, || {
+    wait_until("it sends its first batch again", TIMEOUT, || {
         (streams() > before).then_some(())
     });
     let mut story = stage.liar.beginning.clone();
@@ -106,7 +106,7 @@ async fn order_after_restart(stage: &mut Stage, kept: Kept) {
         stage.liar.append(actor, proposals.clone(), true).await;
     }
     stage.liar.stop().await;
-    let ended = wait_until("the collector ends", 2 * PATIENCE, || {
+    let ended = wait_until("the collector ends", 2 * TIMEOUT, || {
         collector.try_wait().unwrap()
     });
     assert!(ended.success(), "{}", stage.network.collector_log(1));
@@ -185,7 +185,7 @@ async fn callers_that_wait_for_a_batch_count_against_their_quota() {
         senders.push(sender);
         answers.push(Box::pin(async move { receiver.recv().await }));
     }
-    let first = tokio::time::timeout(2 * PATIENCE, futures::future::select_all(answers)).await;
+    let first = tokio::time::timeout(2 * TIMEOUT, futures::future::select_all(answers)).await;
     let answer = format!("{:?}", first.expect("a refusal").0);
     assert!(answer.contains("too many bytes"), "{answer}");
 }

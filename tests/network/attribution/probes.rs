@@ -1,7 +1,7 @@
 //! Health probes are counted. Changes of health, and what people execute, are recorded.
 
 use super::wait_for;
-use e2l_tests::{CollectorProcess, Network, PATIENCE, PodmanEngine, PrivateEngine, TestEngine, wait_until};
+use e2l_tests::{CollectorProcess, Network, PodmanEngine, PrivateEngine, TIMEOUT, TestEngine, wait_until};
 
 /// Waits for the container's end. Returns the actions that concern its health or an `exec`, and the count of its probes.
 fn recorded(network: &Network) -> (Vec<String>, u64) {
@@ -39,7 +39,7 @@ fn dockers_probes_are_counted() {
         ]
         .concat(),
     );
-    wait_until("five probes have run", PATIENCE, || {
+    wait_until("five probes have run", TIMEOUT, || {
         engine.inspect(&id)?["Health"]["Log"].get(4).map(drop)
     });
     engine.run(&["exec", &id, "/bin/sh", "-c", ">/sick"]);

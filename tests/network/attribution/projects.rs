@@ -1,8 +1,9 @@
 //! Two Compose projects and a Swarm stack on one engine share an image and the names of their services.
 
 use super::{agree, draft, usage, wait_for, words};
-use e2l_reader::{decimal, nano_of};
+use e2l_reader::nano_of;
 use e2l_tests::{CollectorProcess, Network, Swarm, said};
+use e2l_usage::decimal;
 use std::collections::BTreeMap;
 
 /// Its image says that it belongs to `shop/db`, as one that Compose has built does.

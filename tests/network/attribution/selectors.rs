@@ -25,7 +25,7 @@ fn no_disk_of_one_network_has_a_name_id_or_label_of_the_others_containers() {
     let networks = CUSTOMERS.map(|customer| {
         let network = Network::with_labels(1, &["customer", "note"]);
         let settings = format!(
-            "containers = [\"label:customer={customer}\"]\nheartbeat_every_s = 1\ninventory_every_s = 1\n"
+            "containers = [\"label:customer={customer}\"]\nheartbeat_every_s = 1\ntesting.inventory_every_s = 1\n"
         );
         network.configure_collector(1, |text| settings + &text);
         network
@@ -102,7 +102,7 @@ fn no_disk_of_one_network_has_a_name_id_or_label_of_the_others_containers() {
             Vec::from_iter(usage(network, "--since 1h --by label:customer", "starts").into_keys()),
             [CUSTOMERS[own]]
         );
-        for command in [&["collectors"][..], &["usage", "--since", "1h"]] {
+        for command in [&["status", "collectors"][..], &["usage", "--since", "1h"]] {
             let shown = said(&network.e2l("user", command));
             assert!(
                 shown.contains(&format!("label:customer={}", CUSTOMERS[own])),

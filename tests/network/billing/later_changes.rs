@@ -31,8 +31,8 @@ fn a_label_is_dropped_only_on_purpose_and_its_statements_stay_valid() {
     office.record(Vec::new());
     let network = &office.0.network;
     let on_purpose = |actor, command: &[&str]| {
-        office.is_refused(actor, command, "--drop-label");
-        network.run(actor, &[command, &["--drop-label", "tenant"]].concat())
+        office.is_refused(actor, command, "--allow dropped-labels");
+        network.run(actor, &[command, &["--allow", "dropped-labels"]].concat())
     };
     let id = on_purpose("user", &["proposal", "create", "labels", "team"]);
     assert!(
@@ -64,7 +64,7 @@ fn a_statement_is_not_shown_as_it_was_before_the_checkpoint() {
     let checkpoint = ["--checkpoint", checkpoint.to_str().unwrap()];
     office.does(
         "provider",
-        &[&["audit", "--of", "provider"][..], &checkpoint].concat(),
+        &[&["peer", "audit", "--of", "provider"][..], &checkpoint].concat(),
     );
     let show = [&SHOW[..], &checkpoint].concat();
     office.does("provider", &show);

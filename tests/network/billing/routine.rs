@@ -62,10 +62,7 @@ fn a_statement_leaves_out_routine_events_and_nothing_else() {
         office.0.network.root().join("genesis.json"),
     );
     office.does("user", &["statement", "show", "provider/shop/1", "--out", out]);
-    office.does(
-        "user",
-        &["statement", "verify", out, "--genesis", genesis.to_str().unwrap()],
-    );
+    office.does("user", &["verify", out, "--genesis", genesis.to_str().unwrap()]);
     let file = std::fs::read(out).unwrap();
     // The transactions' ids alone would take this much, in hexadecimal.
     assert!(file.len() < 64 * PROBES as usize, "{} bytes", file.len());

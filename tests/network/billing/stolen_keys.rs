@@ -69,7 +69,7 @@ fn both_sides_can_exclude_what_a_thief_has_invented() {
     let billed = office
         .0
         .network
-        .json("provider", &["statement", "issue", "--allow-unexcluded"])["statement"]
+        .json("provider", &["statement", "issue", "--allow=unexcluded"])["statement"]
         .take();
     let refunded = format!("-{}", billed["total"].as_str().unwrap());
 
@@ -168,11 +168,11 @@ fn neither_side_can_suspend_an_exclusion_unseen() {
     office.does("provider", &["statement", "cancel", "provider/shop/1"]);
     say("user", "include");
     office.is_refused("provider", &["statement", "issue"], "NOT EXCLUDED");
-    office.does("provider", &["statement", "issue", "--allow-unexcluded"]);
+    office.does("provider", &["statement", "issue", "--allow=unexcluded"]);
     say("user", "exclude");
     office.does(
         "user",
-        &["statement", "accept", "provider/shop/2", "--allow-unexcluded"],
+        &["statement", "accept", "provider/shop/2", "--allow=unexcluded"],
     );
 
     // The agreed exclusion covers this narrower one.

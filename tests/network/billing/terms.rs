@@ -8,7 +8,7 @@ use serde_json::Value;
 pub fn november() -> Office {
     let scene = Scene::set();
     let ago = |day: &str| {
-        (scene.now - e2l_reader::time_of(e2l_event::Day::parse(day).unwrap()).from) / 1_000_000_000
+        (scene.now - e2l_usage::time_of(e2l_event::Day::parse(day).unwrap()).from) / 1_000_000_000
     };
     Office::set(
         &[scene.life("db", ago("2026-10-20"), ago("2026-12-10"), &[PROJECT])],

@@ -47,7 +47,10 @@ fn a_ledger_with_an_invented_customer_is_not_the_customers() {
     let (real, made_up) = (issued(), issued());
     let (real, made_up) = (&real.0.network, &made_up.0.network);
     let checkpoint = path(real, "checkpoint.json");
-    real.run("user", &["audit", "--of", "user", "--checkpoint", &checkpoint]);
+    real.run(
+        "user",
+        &["peer", "audit", "--of", "user", "--checkpoint", &checkpoint],
+    );
     let verify = |of: &Network, actor: &str, more: &[&str]| {
         real.e2l_command(
             actor,
@@ -165,7 +168,7 @@ fn a_witnesss_contradiction_is_shown_and_stops_the_acceptance() {
     );
     office.does(
         "user",
-        &["statement", "accept", "provider/shop/1", "--allow-contradicted"],
+        &["statement", "accept", "provider/shop/1", "--allow=contradicted"],
     );
 }
 
@@ -220,6 +223,7 @@ fn finance_settles_bills_and_cannot_change_the_network() {
     network.run(
         "user",
         &[
+            "network",
             "cert",
             "issue",
             "--role",

@@ -1,6 +1,6 @@
 //! Clocks that jump.
 
-use e2l_tests::{HostClock, Members, Network, PATIENCE, event, free_addresses, now_nano, wait_until};
+use e2l_tests::{HostClock, Members, Network, TIMEOUT, event, free_addresses, now_nano, wait_until};
 use std::collections::BTreeMap;
 
 const HOUR: i64 = 3_600;
@@ -21,7 +21,7 @@ async fn a_leader_whose_clock_is_ahead_signs_no_proposal() {
     let mut collector = Members::of(&network).unwrap().collector(1, &leader).unwrap();
     collector.submit(vec![event("before", "start")]).await.unwrap();
     clocks[&*leader].set(HOUR);
-    wait_until("it knows", PATIENCE, || {
+    wait_until("it knows", TIMEOUT, || {
         network
             .peer_log(&leader)
             .contains("synchronise the clocks")
@@ -77,11 +77,11 @@ async fn a_peer_whose_clock_is_ahead_lets_slower_peers_win_the_election() {
     network.start_peer_with_clock("developer", &clock);
     for actor in ["provider", "user"] {
         network.configure_peer(actor, |settings| {
-            format!("{settings}\n[raft]\nelection_min_ms = 1500\nelection_max_ms = 2000\n")
+            format!("{settings}\n[testing.raft]\nelection_min_ms = 1500\nelection_max_ms = 2000\n")
         });
         network.start_peer(actor);
     }
     let mut collector = Members::of(&network).unwrap().collector(1, "provider").unwrap();
-    let submitted = tokio::time::timeout(PATIENCE, collector.submit(vec![event("web", "start")]));
+    let submitted = tokio::time::timeout(TIMEOUT, collector.submit(vec![event("web", "start")]));
     submitted.await.expect("another peer is elected").unwrap();
 }

@@ -4,7 +4,7 @@ use e2l_client::{ClientOptions, LedgerClient, Outcome, PeerAddress};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{Member, Role};
 use e2l_tests::{
-    Line, Members, Network, PATIENCE, Relay, TestCollector, component, event, eventually, free_addresses,
+    Line, Members, Network, Relay, TIMEOUT, TestCollector, component, event, eventually, free_addresses,
     free_ports, http_get, metric, wait_until,
 };
 use std::time::Duration;
@@ -48,7 +48,7 @@ async fn network_over(line: Line) -> (Network, Vec<Relay>) {
 }
 
 fn term(network: &Network) -> u64 {
-    let status = network.json("provider", &["peer", "status"]);
+    let status = network.json("provider", &["status", "peer"]);
     let status = status.get(0).unwrap_or(&status);
     status["raft_term"].as_u64().unwrap()
 }
@@ -61,7 +61,7 @@ async fn a_large_contract_is_deployed_over_slow_lines_and_ends_no_lead() {
     let contract = large_contract(&network);
     network.decide(&["chaincode", "propose", &contract, "--name", "second"]);
     for actor in Network::actors() {
-        wait_until("every peer has the contract", PATIENCE, || {
+        wait_until("every peer has the contract", TIMEOUT, || {
             let listed = network.json(actor, &["chaincode", "list"]);
             let mut listed = listed.as_array().unwrap().iter();
             listed.any(|one| one["chaincode"] == "second").then_some(())
@@ -115,7 +115,7 @@ async fn small_batches_with_a_large_certificate_are_forwarded_over_a_slow_line()
         stream.send(tag as u64, batch).await.unwrap();
     }
     for _ in 0..BATCHES {
-        let answer = tokio::time::timeout(PATIENCE, stream.recv())
+        let answer = tokio::time::timeout(TIMEOUT, stream.recv())
             .await
             .expect("an answer");
         assert!(matches!(answer, Ok(Some((_, Outcome::Final(_))))), "{answer:?}");
@@ -152,7 +152,7 @@ async fn large_blocks_that_share_a_slow_line_all_arrive() {
     peer.address = line.address.clone();
     let options = ClientOptions {
         read_timeout: Duration::from_secs(2),
-        patience: Duration::ZERO,
+        failover_timeout: Duration::ZERO,
         ..ClientOptions::default()
     };
     let tls = members
@@ -173,8 +173,8 @@ fn collector_at(network: &Network, number: usize, actor: &str, address: &str) ->
     peers.truncate(1);
     peers[0].address = address.to_owned();
     let options = ClientOptions {
-        submit_timeout: PATIENCE,
-        patience: PATIENCE,
+        submit_timeout: TIMEOUT,
+        failover_timeout: TIMEOUT,
         ..ClientOptions::default()
     };
     let client = LedgerClient::new(peers, &members.tls(&identity).unwrap(), options).unwrap();
@@ -204,11 +204,11 @@ fn a_peer_that_the_others_cannot_call_does_not_keep_the_lead_and_still_takes_wor
         network.collector_log(1)
     );
     // Who asks for the founder's peer is answered by another one.
-    let leader = wait_until("another leads", PATIENCE, || {
+    let leader = wait_until("another leads", TIMEOUT, || {
         let mut others = Network::actors().into_iter().filter(|actor| *actor != FOUNDER);
         others.find(|actor| network.view(actor).is_some_and(|view| view.role == "leader"))
     });
-    wait_until("it says why it does not lead", PATIENCE, || {
+    wait_until("it says why it does not lead", TIMEOUT, || {
         let log = network.peer_log(FOUNDER);
         log.contains("this peer is not reached at").then_some(())
     });
@@ -219,13 +219,13 @@ fn a_peer_that_the_others_cannot_call_does_not_keep_the_lead_and_still_takes_wor
         .block_on(collector.submit(vec![event("web", "start")]))
         .unwrap();
     let named = format!("leader: {leader}");
-    let text = wait_until("it names the leader", PATIENCE, || {
+    let text = wait_until("it names the leader", TIMEOUT, || {
         let (_, text) = http_get(&metrics, "/healthz");
         text.contains(&named).then_some(text)
     });
     assert!(!text.contains("stands still"), "{text}");
     assert_eq!(http_get(&metrics, "/healthz").0, 200, "{text}");
-    wait_until("one cause has one alarm", PATIENCE, || {
+    wait_until("one cause has one alarm", TIMEOUT, || {
         let (_, text) = http_get(&metrics, "/metrics");
         (metric(&text, "e2l_peer_alarms") == 1.0).then_some(())
     });
@@ -239,8 +239,8 @@ fn a_peer_without_a_vote_passes_events_on() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let mut collector = runtime.block_on(async { collector_at(&network, 1, "user", &addresses[2]) });
     network.decide(&["proposal", "create", "vote", "user", "no"]);
-    wait_until("it has forgotten its leader", PATIENCE, || {
-        let status = network.json("user", &["peer", "status"]);
+    wait_until("it has forgotten its leader", TIMEOUT, || {
+        let status = network.json("user", &["status", "peer"]);
         let leader = &status.get(0).unwrap_or(&status)["leader"];
         leader.as_str().is_none_or(str::is_empty).then_some(())
     });
@@ -273,7 +273,7 @@ async fn a_collectors_largest_batches_arrive_over_200_kbit_a_second() {
     let file = network.root().join("events.jsonl");
     std::fs::write(&file, String::from_iter(events)).unwrap();
     // The events gather into full batches, as in a backlog.
-    network.configure_collector(1, |text| text + "[batch]\ngather_ms = 1000\n");
+    network.configure_collector(1, |text| text + "[testing.batch]\ngather_ms = 1000\n");
     let mut collector = network.collector(
         1,
         &[
@@ -316,7 +316,7 @@ async fn a_backlog_of_votes_gets_through_a_slow_line() {
         anyhow::ensure!(user.status().await?.applied_height == BLOCKS);
         Ok(())
     };
-    eventually("it has the blocks", PATIENCE, has_blocks)
+    eventually("it has the blocks", TIMEOUT, has_blocks)
         .await
         .unwrap();
 
@@ -332,7 +332,7 @@ async fn a_backlog_of_votes_gets_through_a_slow_line() {
         anyhow::ensure!(is_linked && sent < 3 * slow.rate, "{sent} bytes: {status:?}");
         Ok(())
     };
-    eventually("the votes have arrived", 2 * PATIENCE, is_quiet)
+    eventually("the votes have arrived", 2 * TIMEOUT, is_quiet)
         .await
         .unwrap();
 }
@@ -373,9 +373,7 @@ async fn a_block_comes_over_a_slow_line_in_two_copies_at_most() {
         anyhow::ensure!(reader.status().await?.applied_height == 1);
         Ok(())
     };
-    eventually("it has the block", 3 * PATIENCE, has_it)
-        .await
-        .unwrap();
+    eventually("it has the block", 3 * TIMEOUT, has_it).await.unwrap();
     let bytes = first.answered_bytes();
     assert!(bytes < 5 * BLOCK as u64 / 2, "{bytes} bytes");
 }
@@ -395,5 +393,5 @@ async fn an_idle_ledger_sends_few_bytes() {
         anyhow::ensure!(rate < 4000, "{rate} bytes a second");
         Ok(())
     };
-    eventually("the line is quiet", PATIENCE, is_quiet).await.unwrap();
+    eventually("the line is quiet", TIMEOUT, is_quiet).await.unwrap();
 }

@@ -2,11 +2,11 @@
 
 use super::stage::Stage;
 use e2l_client::Outcome;
-use e2l_client::wire::refusal::Reason;
 use e2l_collector::spool::{Directory, Owner, Spool};
 use e2l_ledger::attributes::REFUSED_AT;
 use e2l_ledger::{Role, Signer};
-use e2l_tests::{LyingPeer, Members, PATIENCE, collector_component, component, wait_until};
+use e2l_tests::{LyingPeer, Members, TIMEOUT, collector_component, component, wait_until};
+use e2l_transport::wire::refusal::Reason;
 
 /// Enough for three batches.
 const EVENTS: u64 = 1100;
@@ -44,7 +44,7 @@ fn with_refused_batch() -> (Stage, usize) {
     // This keeps the collector's batches in its spool.
     decide(&["proposal", "create", "executables", &"1".repeat(64)]);
     let mut collector = stage.invents(0.0, EVENTS);
-    wait_until("a backlog", PATIENCE, || {
+    wait_until("a backlog", TIMEOUT, || {
         (stage.stats()["spooled"] == EVENTS).then_some(())
     });
     stage.terminate(&mut collector);
@@ -62,7 +62,7 @@ fn with_refused_batch() -> (Stage, usize) {
 
 fn repeats_only(stage: &Stage, refused: usize) {
     let mut collector = stage.invents(0.0, 1);
-    wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    wait_until("everything is final", TIMEOUT, || collector.try_wait().unwrap());
     stage.wait_for_log("recorded anew in another incarnation");
     let mut events = stage.events();
     events.retain(|event| event["type"] == "container");
@@ -86,7 +86,10 @@ fn a_false_refusal_does_not_hide_the_batches_beyond_the_window() {
     // A later block proves that the old code has run out, so the collector acts on the first refusal.
     stage.set_limit("block_timeout_ms=7");
     stage.network.configure_collector(1, |text| {
-        text.replace("[synthetic]", "[batch]\nwindow = 1\n[synthetic]")
+        text.replace(
+            "[testing.synthetic]",
+            "[testing.batch]\nwindow = 1\n[testing.synthetic]",
+        )
     });
     stage.network.stop_peer("provider");
     stage.network.wait_for_leader();

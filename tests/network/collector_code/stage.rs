@@ -3,7 +3,7 @@
 use e2l_event::Event;
 use e2l_ledger::{Digest, Domain, Envelope, SignedBatch};
 use e2l_tests::{
-    Members, Network, PATIENCE, collector_component, failing_collector_component, strict_collector_component,
+    Members, Network, TIMEOUT, collector_component, failing_collector_component, strict_collector_component,
     wait_until,
 };
 use nix::sys::signal::{Signal, kill};
@@ -36,7 +36,7 @@ impl Stage {
 
     /// Of a network that runs already.
     pub fn on(network: Network) -> Self {
-        let stats = |text: String| format!("stats_file = \"stats.json\"\n{text}");
+        let stats = |text: String| format!("testing.stats_file = \"stats.json\"\n{text}");
         network.configure_collector(1, stats);
         Self { network }
     }
@@ -62,14 +62,14 @@ impl Stage {
     /// Waits until the collector has taken so many more events.
     pub fn wait_for_more_events(&self, count: u64) {
         let wanted = self.spooled_so_far() + count;
-        wait_until("more events", PATIENCE, || {
+        wait_until("more events", TIMEOUT, || {
             (self.spooled_so_far() > wanted).then_some(())
         });
     }
 
     /// Waits until it has logged this.
     pub fn wait_for_log(&self, text: &str) {
-        wait_until(text, PATIENCE, || {
+        wait_until(text, TIMEOUT, || {
             self.network.collector_log(1).contains(text).then_some(())
         });
     }

@@ -1,7 +1,7 @@
 //! A workload tries to crowd out what its bill depends on: with labels, with a padded set of CPUs, or by filling the spool's disk.
 
 use e2l_tests::{
-    CollectorProcess, Network, PATIENCE, PrivateEngine, SmallDisk, free_addresses, now_nano, wait_until,
+    CollectorProcess, Network, PrivateEngine, SmallDisk, TIMEOUT, free_addresses, now_nano, wait_until,
 };
 use serde_json::Value;
 use std::io::{Read, Write};
@@ -19,7 +19,7 @@ fn create(engine: &PrivateEngine, options: &[&str]) -> String {
 
 /// Waits until the ledger has a container's first event.
 fn first_event(network: &Network, id: &str) -> Value {
-    wait_until("the container is recorded", PATIENCE, || {
+    wait_until("the container is recorded", TIMEOUT, || {
         let history = network.e2l("user", &["history", id, "-o", "json"]).stdout;
         serde_json::from_slice::<Value>(&history).ok()?.get(0).cloned()
     })
@@ -34,7 +34,7 @@ fn lock(engine: &PrivateEngine, id: &str) -> UnixStream {
 }
 
 fn wait_for_log(network: &Network, text: &str) {
-    wait_until(text, PATIENCE, || {
+    wait_until(text, TIMEOUT, || {
         network.collector_log(1).contains(text).then_some(())
     });
 }
@@ -182,7 +182,7 @@ fn what_waits_in_a_slow_queue_keeps_the_time_of_its_inspection() {
     let _collector = CollectorProcess::of_engine(&network, 1, &socket);
 
     let created = first_event(&network, &late);
-    let inventory = wait_until("an inventory follows", PATIENCE, || {
+    let inventory = wait_until("an inventory follows", TIMEOUT, || {
         let events = network.events("user").into_iter();
         let mut after = events.skip_while(|event| event["actor_id"] != late.as_str());
         after.find(|event| event["action"] == "inventory")
@@ -212,7 +212,7 @@ fn large_events_behind_a_hanging_inspection_are_not_lost() {
         return;
     };
     let network = Network::start(1);
-    network.configure_collector(1, |text| format!("memory_max_bytes = 2097152\n{text}"));
+    network.configure_collector(1, |text| format!("testing.memory_max_bytes = 2097152\n{text}"));
     let slow = create(&engine, &[]);
     let large = create(&engine, &[&format!("--label=a={}", "x".repeat(100_000))]);
     let socket = engine.socket().with_file_name("slow.sock");

@@ -2,7 +2,7 @@
 
 use e2l_collector::spool::{Directory, Owner, Rewound, Spool};
 use e2l_ledger::{Member, Role, SenderHead};
-use e2l_tests::{Members, Network, PATIENCE, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, wait_until};
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 fn collect(network: &Network, events: u64) {
     network.configure_synthetic(1, 0.0, events);
     let mut collector = network.collector(1, &["--source", "synthetic", "--exit-when-done"]);
-    let ended = wait_until("the collector ends", PATIENCE, || collector.try_wait().unwrap());
+    let ended = wait_until("the collector ends", TIMEOUT, || collector.try_wait().unwrap());
     assert!(ended.success(), "{ended}\n{}", network.collector_log(1));
 }
 
@@ -79,7 +79,7 @@ fn final_batches_outlast_restarts_until_they_are_sealed_and_old() {
     assert!(!files.is_empty(), "they are kept again");
     network.start_peer("user");
     // A collector asks for a seal when it starts.
-    wait_until("sealed batches are deleted", PATIENCE, || {
+    wait_until("sealed batches are deleted", TIMEOUT, || {
         collect(&network, 1);
         files.iter().all(|file| !file.exists()).then_some(())
     });

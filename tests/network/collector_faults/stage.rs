@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::runtime::Runtime;
 
 /// How long two busy cores may take for what takes free ones seconds.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// The collector, as gaps name it.
 pub const COLLECTOR: &str = "provider/collector/collector-1";
 /// Most containers at the same time.
@@ -49,7 +49,7 @@ impl Stage {
         let network = Network::start(1);
         let home = network.collector_home(1);
         // Often, so that a comparison that finds what is not so is found.
-        network.configure_collector(1, |text| format!("reconcile_every_s = 2\n{text}"));
+        network.configure_collector(1, |text| format!("testing.reconcile_every_s = 2\n{text}"));
         let spool = SmallDisk::mount(&home.join("spool")).expect("a small disk");
         let mut stage = Self {
             collector: None,
@@ -232,7 +232,7 @@ impl Stage {
         if self.truth.lives[id].own_code.is_none() {
             return;
         }
-        wait_until("a container ends", PATIENCE, || {
+        wait_until("a container ends", TIMEOUT, || {
             let state = self.state(id);
             // The engine may start it again: each run is noted while it is the last.
             self.truth.note(id, &state);
@@ -245,7 +245,7 @@ impl Stage {
         let id = self.create_with(&["--rm"], &["/bin/sleep", "3600"], limits, None);
         let before = now_nano();
         self.engine.run(&["kill", &id]);
-        wait_until("a container is gone", PATIENCE, || {
+        wait_until("a container is gone", TIMEOUT, || {
             self.engine.inspect(&id).is_none().then_some(())
         });
         let life = self.truth.lives.get_mut(&id).unwrap();
@@ -291,7 +291,7 @@ impl Stage {
 
     /// What its command has done is done: the engine answers a command before it has noted an end.
     fn settle(&mut self, id: &str) {
-        let state = wait_until("a container's state is clear", PATIENCE, || {
+        let state = wait_until("a container's state is clear", TIMEOUT, || {
             let state = self.state(id);
             let clear = ["running", "exited", "created"].map(Value::from);
             clear.contains(&state["Status"]).then_some(state)
@@ -341,7 +341,7 @@ impl Stage {
         self.engine.run(&["rm", &last]);
         let truth = &self.truth;
         let mut missing = Vec::new();
-        let events = wait_until(&format!("{round}: everything is on the ledger"), PATIENCE, || {
+        let events = wait_until(&format!("{round}: everything is on the ledger"), TIMEOUT, || {
             let events = self.ledger();
             let ledger = Ledger {
                 events: &events,
@@ -390,7 +390,7 @@ impl Stage {
     /// Asserts that something is on the ledger so many times more than when it was asked for last.
     fn assert_more(&mut self, what: &str, times: usize, count: impl Fn(&Ledger<'_>) -> usize) {
         let before = self.counted.get(what).copied().unwrap_or_default();
-        let now = wait_until(&format!("{times} more {what}, of {before}"), PATIENCE, || {
+        let now = wait_until(&format!("{times} more {what}, of {before}"), TIMEOUT, || {
             let events = self.ledger();
             let ledger = Ledger {
                 events: &events,

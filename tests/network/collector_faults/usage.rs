@@ -3,7 +3,7 @@
 use super::stage::COLLECTOR;
 use super::truth::{Life as TrueLife, Limits, Truth};
 use e2l_event::{Event, EventKind, Observation};
-use e2l_reader::{Interval, Life, Measured, Range, Watch, Why};
+use e2l_usage::{Interval, Life, Measured, Range, Watch, Why};
 
 /// An event is so much later than what it tells at most, nanoseconds.
 const TOLD_WITHIN: u128 = 1_000_000_000;
@@ -138,7 +138,7 @@ fn is_of(event: &Event, id: &str) -> bool {
 
 impl TrueLife {
     /// Whether its limits were changed within one of these times.
-    fn was_updated_within(&self, gaps: &[e2l_reader::HostGap]) -> bool {
+    fn was_updated_within(&self, gaps: &[e2l_usage::HostGap]) -> bool {
         let mut updates = self.limits.iter().skip(1).map(|(moments, _)| moments);
         updates.any(|(before, after)| {
             gaps.iter()

@@ -2,8 +2,8 @@
 
 use super::scene::Scene;
 use e2l_event::Event;
-use e2l_reader::{Life, Watch, Why};
 use e2l_tests::{ContainerdEngine, PodmanEngine, PrivateEngine, TestEngine, now_nano};
+use e2l_usage::{Life, Watch, Why};
 
 fn recorded(scene: &Scene<'_>, id: &str, action: &str) -> Event {
     scene.wait_for(action, |ledger| {

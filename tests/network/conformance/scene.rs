@@ -10,7 +10,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::runtime::Runtime;
 
 /// How long two busy cores may take for what takes free ones seconds.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// How long a mark may take to the ledger before another is set.
 const ANOTHER_MARK: Duration = Duration::from_secs(3);
 /// Exit code of what is killed.
@@ -33,7 +33,9 @@ impl<'a> Scene<'a> {
         let network = Network::with_labels(1, &["team", "fate", "customer"]);
         // Often, so that a comparison that finds what is not so is found.
         network.configure_collector(1, |text| {
-            format!("reconcile_every_s = 1\ninventory_every_s = 1\nheartbeat_every_s = 1\n{text}")
+            format!(
+                "testing.reconcile_every_s = 1\ntesting.inventory_every_s = 1\nheartbeat_every_s = 1\n{text}"
+            )
         });
         let mut scene = Self {
             collector: None,
@@ -79,7 +81,7 @@ impl<'a> Scene<'a> {
             dead.extend(others);
         }
         for id in dead {
-            let state = wait_until("the engine knows of the end", PATIENCE, || {
+            let state = wait_until("the engine knows of the end", TIMEOUT, || {
                 self.engine.state(&id).filter(|state| !state.alive)
             });
             // Who ends with the engine has the code that the engine says.
@@ -169,7 +171,7 @@ impl<'a> Scene<'a> {
     }
 
     pub fn wait_for<T>(&self, what: &str, find: impl Fn(&Ledger) -> Option<T>) -> T {
-        wait_until(what, PATIENCE, || find(&self.ledger()))
+        wait_until(what, TIMEOUT, || find(&self.ledger()))
     }
 
     /// Checks the ledger once it has all that happened, and an event that came after everything else.
@@ -177,7 +179,7 @@ impl<'a> Scene<'a> {
         let mut marks = vec![self.mark()];
         let mut marked = Instant::now();
         let mut seen = Wrong::default();
-        wait_until(&format!("{when}: everything is on the ledger"), PATIENCE, || {
+        wait_until(&format!("{when}: everything is on the ledger"), TIMEOUT, || {
             let ledger = self.ledger();
             let wrong = compare(&ledger, &self.expected);
             let ended = |mark: &String| ledger.core(mark).any(|event| event.action == "destroy");
@@ -215,7 +217,7 @@ impl<'a> Scene<'a> {
     pub fn assert_all_actors_agree(&self) {
         let own = self.events("developer");
         for actor in ["provider", "user"] {
-            wait_until("the same ledger everywhere", PATIENCE, || {
+            wait_until("the same ledger everywhere", TIMEOUT, || {
                 self.events(actor).starts_with(&own).then_some(())
             });
         }

@@ -1,7 +1,7 @@
 //! `deploy/compose`.
 
 use super::{Stage, wait_for_first_event};
-use e2l_tests::{Background, PATIENCE, succeed, wait_until};
+use e2l_tests::{Background, TIMEOUT, succeed, wait_until};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Command;
@@ -79,7 +79,7 @@ fn one_command_starts_a_network_with_its_console() {
         ]);
     });
 
-    let token = wait_until("the console says where it is", PATIENCE, || {
+    let token = wait_until("the console says where it is", TIMEOUT, || {
         let logs = project.run("docker compose logs console");
         Some(
             logs.rsplit_once("http://127.0.0.1:7700/enter/")?
@@ -107,7 +107,7 @@ fn one_command_starts_a_network_with_its_console() {
     // It goes on with the same ledger.
     let history = "docker compose exec console e2l events --limit 1000 | grep first";
     project.run("docker compose down && docker compose up -d");
-    wait_until("the events are still there", PATIENCE, || {
+    wait_until("the events are still there", TIMEOUT, || {
         project
             .shell(history)
             .output()

@@ -260,7 +260,7 @@ fn run_workloads(cluster: &Cluster) {
     cluster.run(
         "kubectl delete clusterrolebinding e2l:e2l:e2l; kubectl -n e2l delete pod -l app.kubernetes.io/name=e2l-collector",
     );
-    cluster.wait_for("e2l collectors | grep 'in trouble'");
+    cluster.wait_for("e2l status collectors | grep 'in trouble'");
     cluster.run_pod("acme", "unnamed", 2);
     cluster.wait_for("e2l history unnamed -o json | grep event2ledger.missing");
     cluster.upgrade("");
@@ -283,7 +283,7 @@ fn the_chart_records_what_the_api_server_says() {
     screen.wait_for("default/first/first");
     assert!(
         cluster
-            .run("e2l collectors")
+            .run("e2l status collectors")
             .contains("provider/collector/node1 ")
     );
     assert!(cluster.run(&Script::Console.text()).contains(":7700/enter/"));

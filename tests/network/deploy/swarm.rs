@@ -35,7 +35,7 @@ impl Cluster {
     /// Waits until each node's collector is on the ledger under its host's name.
     fn wait_for_collectors(&self) {
         wait_until("every node is watched", TIMEOUT, || {
-            let listed = self.run("user", "e2l collectors");
+            let listed = self.run("user", "e2l status collectors");
             self.swarm
                 .all()
                 .iter()
@@ -192,7 +192,7 @@ fn the_thesis_scenario_runs_from_the_images() {
     );
     cluster.run(
         "provider",
-        "E2L_TIMEOUT=1m e2l token create --uses 7 | docker secret create e2l-token-2 -
+        "E2L_TIMEOUT=1m e2l network token create --uses 7 | docker secret create e2l-token-2 -
         docker service update --no-resolve-image --image e2l-collector:next --secret-rm e2l-token \
             --secret-add source=e2l-token-2,target=token,gid=65532,mode=0440 e2l_collector",
     );
@@ -209,9 +209,12 @@ fn the_thesis_scenario_runs_from_the_images() {
     println!("{events} events of the workload; {missing} of them are in gaps");
     assert!(events > 100);
     assert_eq!(
-        cluster.run("provider", "e2l token list -o csv | grep -c -e ,96, -e ,7,"),
+        cluster.run(
+            "provider",
+            "e2l network token list -o csv | grep -c -e ,96, -e ,7,"
+        ),
         "2",
         "the update has enrolled nobody"
     );
-    cluster.run("user", "e2l audit");
+    cluster.run("user", "e2l peer audit");
 }

@@ -1,7 +1,7 @@
 //! `deploy/systemd`, on three Debian machines. Each is a container whose first process is systemd.
 
 use super::{ACTORS, Stage, VERSION, kept, wait_for_first_event};
-use e2l_tests::{Background, PATIENCE, succeed, wait_until};
+use e2l_tests::{Background, TIMEOUT, succeed, wait_until};
 use std::os::unix::fs::MetadataExt;
 use std::process::Command;
 
@@ -120,7 +120,7 @@ fn packages_install_start_upgrade_and_purge() {
         "{before}"
     );
 
-    let transactions = || run("e2l peer status --timeout 1m -o json | grep -w transactions");
+    let transactions = || run("e2l status peer --timeout 1m -o json | grep -w transactions");
     run(&format!(
         "for package in e2l-peer e2l-collector; do
             dpkg-deb -R ${{package}}_*.deb /tmp/$package
@@ -136,7 +136,7 @@ fn packages_install_start_upgrade_and_purge() {
             .all(|(now, before)| now != before)
     );
     let recorded = transactions();
-    wait_until("the upgraded daemons record", PATIENCE, || {
+    wait_until("the upgraded daemons record", TIMEOUT, || {
         run_container("later");
         (transactions() != recorded).then_some(())
     });
@@ -160,5 +160,5 @@ fn packages_install_start_upgrade_and_purge() {
         "user",
         "apt-get purge -y e2l-collector; test ! -e /var/lib/e2l/collector",
     );
-    run("apt-get install -y ./e2l*.deb; systemctl is-active e2l-peer e2l-collector; e2l token list");
+    run("apt-get install -y ./e2l*.deb; systemctl is-active e2l-peer e2l-collector; e2l network token list");
 }

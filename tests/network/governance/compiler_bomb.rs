@@ -4,7 +4,7 @@ use super::steps::{propose_with_components, refused, text};
 use crate::membership::other;
 use e2l_ledger::governance::Change;
 use e2l_ledger::{ChaincodeDefinition, Domain};
-use e2l_tests::{Members, Network, Newcomer, PATIENCE, component, process_memory, wait_until};
+use e2l_tests::{Members, Network, Newcomer, TIMEOUT, component, process_memory, wait_until};
 use wasm_encoder::{
     BlockType, CodeSection, ComponentSection, Function, FunctionSection, Module, ModuleSection, TypeSection,
     ValType,
@@ -67,10 +67,10 @@ async fn a_compiler_bomb_harms_no_restart_restore_join_replay_or_diff() {
     let mut newcomer = Newcomer::of(&network, "fourth", &[]);
     network.decide(&["peer", "join", &newcomer.file()]);
     newcomer.start_peer();
-    wait_until("the newcomer has caught up and votes", PATIENCE, || {
+    wait_until("the newcomer has caught up and votes", TIMEOUT, || {
         other(&network, "provider", "fourth")
     });
-    network.run("user", &["audit", "--replay", "--of", "user"]);
+    network.run("user", &["peer", "audit", "--replay", "--of", "user"]);
     for actor in Network::actors() {
         let peak = process_memory(network.peer_process(actor), "VmHWM").unwrap();
         assert!(peak < PEAK_MEMORY, "{actor} has taken {peak} bytes");

@@ -6,7 +6,7 @@ use e2l_ledger::governance::{
     Change, GovernanceProposal, NewActor, ProposalRecord, ProposalStatus, ProposedChange,
 };
 use e2l_ledger::{Canonical, ChaincodeDefinition, Domain, Policy, Role, Signer, SigningKey};
-use e2l_tests::{LyingPeer, Members, Network, Newcomer, PATIENCE, said, wait_until};
+use e2l_tests::{LyingPeer, Members, Network, Newcomer, TIMEOUT, said, wait_until};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ fn authority_file(network: &Network, actor: &str) -> PathBuf {
 
 /// What the user's admin sees of a proposal.
 fn shown(network: &Network, id: &str) -> String {
-    wait_until("the user's peer has the proposal", PATIENCE, || {
+    wait_until("the user's peer has the proposal", TIMEOUT, || {
         let shown = network.e2l("user", &["proposal", "show", id]);
         shown.status.success().then(|| said(&shown))
     })
@@ -125,14 +125,17 @@ fn a_certificate_with_a_false_name_does_not_get_anothers_key_revoked() {
     for (actor, member) in [("user", "admin"), ("user", "peer"), ("developer", "peer")] {
         let file = network.root().join("lost.pem");
         std::fs::write(&file, certificate_with_anothers_key(&members, actor, member)).unwrap();
-        let why = refused(&network, "user", &["cert", "revoke", text(&file)]);
+        let why = refused(&network, "user", &["proposal", "create", "revoke", text(&file)]);
         assert!(why.contains("on the ledger its key is that of"), "{why}");
     }
     // The digest of an unknown certificate is not taken for a key's: that would revoke nothing.
     let digest = "ab".repeat(32);
-    let why = refused(&network, "user", &["cert", "revoke", &digest]);
+    let why = refused(&network, "user", &["proposal", "create", "revoke", &digest]);
     assert!(why.contains("its key is unknown"), "{why}");
-    network.run("user", &["cert", "revoke", &format!("key:{digest}")]);
+    network.run(
+        "user",
+        &["proposal", "create", "revoke", &format!("key:{digest}")],
+    );
 }
 
 /// A leader could collect approvals in this way, and order its proposal with a harmful component before them.
@@ -279,12 +282,15 @@ async fn a_false_or_used_version_is_not_approved() {
     network.approve(&["developer", "user"], &id);
     super::steps::wait_until_active(&network, &id);
     network.decide(&["proposal", "create", "remove-chaincode", "eventdb"]);
-    let again = network.run("user", &[&propose[..], &["--clear-version"]].concat());
+    let again = network.run("user", &[&propose[..], &["--allow=reused-version"]].concat());
     let shown = network.run("developer", &["proposal", "show", &again]);
-    assert!(shown.contains("--clear-version"), "{shown}");
+    assert!(shown.contains("--allow reused-version"), "{shown}");
     for command in [propose, ["proposal", "approve", &again]] {
         let why = refused(&network, "developer", &command);
-        assert!(why.contains("--clear-version"), "{why}");
+        assert!(why.contains("--allow reused-version"), "{why}");
     }
-    network.run("developer", &["proposal", "approve", &again, "--clear-version"]);
+    network.run(
+        "developer",
+        &["proposal", "approve", &again, "--allow=reused-version"],
+    );
 }

@@ -3,7 +3,7 @@
 use super::steps::{
     EVENTS, digest_of_events_contract, has_no_other_contract, is_complete, record, start_collector, text,
 };
-use e2l_tests::{Network, PATIENCE, component, said, wait_until};
+use e2l_tests::{Network, TIMEOUT, component, said, wait_until};
 use serde_json::Value;
 use std::path::PathBuf;
 use std::process::Output;
@@ -69,7 +69,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
             "another",
         ],
     ));
-    let shown = network.run("user", &["chaincode", "show", &id]);
+    let shown = network.run("user", &["proposal", "show", &id]);
     for line in [
         format!("proposal      {id}").as_str(),
         "proposed by   provider/admin/admin",
@@ -88,7 +88,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
     let twice = network.e2l("provider", &["proposal", "approve", &id]);
     assert!(twice.status.success(), "{}", said(&twice));
     assert!(said(&twice).contains("approved before"), "{}", said(&twice));
-    let second = alone(&network, "developer", &["chaincode", "approve", &id]);
+    let second = alone(&network, "developer", &["proposal", "approve", &id]);
     assert_eq!(printed(&second), id);
     assert!(
         said(&second).contains("the proposal is open and waits for user"),
@@ -99,7 +99,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
         has_no_other_contract(&network, "user"),
         "two of three are not all"
     );
-    let last = alone(&network, "user", &["chaincode", "approve", &id]);
+    let last = alone(&network, "user", &["proposal", "approve", &id]);
     assert_eq!(printed(&last), id);
     assert!(!said(&last).contains("waits for"), "{}", said(&last));
     let shown = network.json("user", &["proposal", "show", &id]);
@@ -123,7 +123,7 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
     record(&network, "eventdb", "c2", "start");
     let done = collector.wait().unwrap();
     assert!(done.success(), "{}", network.collector_log(1));
-    let agreed = wait_until("all is final everywhere", PATIENCE, || {
+    let agreed = wait_until("all is final everywhere", TIMEOUT, || {
         let views = Network::actors().map(|actor| network.view(actor));
         let all: Option<Vec<_>> = views.into_iter().collect();
         let all = all?;
@@ -136,7 +136,10 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
     let events = network.events("user");
     let newest = events.last().unwrap()["tx_id"].as_str().unwrap().to_owned();
     let receipt = network.root().join("receipt.json");
-    network.run("user", &["receipt", &newest, "--out", text(&receipt)]);
+    network.run(
+        "user",
+        &["history", "--transaction", &newest, "--out", text(&receipt)],
+    );
     let genesis = network.root().join("genesis.json");
     let verify = ["verify", text(&receipt), "--genesis", text(&genesis)];
     assert!(network.e2l("user", &verify).status.success());
@@ -152,14 +155,14 @@ fn a_contract_is_deployed_and_limits_change_under_load_and_everything_is_proven_
         said(&output)
     );
 
-    let output = network.e2l("user", &["audit", "--replay"]);
+    let output = network.e2l("user", &["peer", "audit", "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
     // What is on the disk says the same after a restart, and without a peer.
     for actor in Network::actors() {
         network.stop_peer(actor);
     }
     let data = network.root().join("actors/user/peer/data");
-    let output = network.e2l("user", &["audit", "--data-dir", text(&data), "--replay"]);
+    let output = network.e2l("user", &["peer", "audit", "--data-dir", text(&data), "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
     for actor in Network::actors() {
         network.start_peer(actor);
@@ -183,7 +186,7 @@ fn a_peer_that_was_away_while_the_configuration_changed_catches_up() {
     assert_eq!(network.run("user", &["proposal", "approve", &id]), id);
     record(&network, "second", "c1", "start");
     network.start_peer("user");
-    wait_until("the peer that was away has caught up", PATIENCE, || {
+    wait_until("the peer that was away has caught up", TIMEOUT, || {
         let views = [network.view("user")?, network.view("provider")?];
         (views[0].state_root == views[1].state_root && views[0].final_height == views[1].final_height)
             .then_some(())

@@ -1,11 +1,11 @@
 //! A network goes on with another release, at one height and under load.
 
 use super::steps::refused;
-use e2l_tests::{Load, Members, Network, PATIENCE, binary, free_addresses, said, wait_until};
+use e2l_tests::{Load, Members, Network, TIMEOUT, binary, free_addresses, said, wait_until};
 
 /// Repeats a command until the peers have declared the engine, and returns the proposal's id.
 fn once_declared(network: &Network, actor: &str, arguments: &[&str]) -> String {
-    wait_until("the peers have declared the engine", 4 * PATIENCE, || {
+    wait_until("the peers have declared the engine", 4 * TIMEOUT, || {
         let output = network.e2l(actor, arguments);
         let id = String::from_utf8_lossy(&output.stdout).trim().to_owned();
         output.status.success().then_some(id)
@@ -37,7 +37,7 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     once_declared(&network, "user", &["proposal", "approve", &id]);
     load.progress(200).await.unwrap();
     for actor in Network::actors() {
-        wait_until("the next release has taken over", PATIENCE, || {
+        wait_until("the next release has taken over", TIMEOUT, || {
             let log = network.peer_log(actor);
             log.contains("executes with another engine").then_some(())
         });
@@ -46,14 +46,14 @@ async fn another_release_takes_over_where_its_engine_comes_into_force() {
     let (_, receipts) = load.stop().await.unwrap();
     let ledger = members.same_ledgers(&Network::actors(), 1).await.unwrap();
     ledger.check_receipts(&receipts).unwrap();
-    let output = network.e2l("user", &["audit"]);
+    let output = network.e2l("user", &["peer", "audit"]);
     assert!(output.status.success(), "{}", said(&output));
 
     // The first release hands over at each start, with the operator's options.
     network.stop_peer("user");
     let options = ["--accept-time", "2026-01-31T12:00:00Z"];
     network.try_start_peer("user", &options).unwrap();
-    wait_until("the next release has the option", PATIENCE, || {
+    wait_until("the next release has the option", TIMEOUT, || {
         let log = network.peer_log("user");
         log.contains("the operator has accepted block times")
             .then_some(())
@@ -85,7 +85,7 @@ async fn a_peer_that_is_told_to_stop_does_not_hand_over() {
     let _ = tokio::time::timeout(std::time::Duration::from_secs(3), batch).await;
     let process = nix::unistd::Pid::from_raw(network.peer_process("provider").cast_signed());
     nix::sys::signal::kill(process, nix::sys::signal::SIGTERM).unwrap();
-    wait_until("the peer has ended", PATIENCE, || {
+    wait_until("the peer has ended", TIMEOUT, || {
         (!network.is_running("provider")).then_some(())
     });
 }

@@ -1,8 +1,9 @@
 //! Limits and windows: what they do once they are in force.
 
 use super::steps::wait_until_active;
-use e2l_ledger::{Block, Canonical, Envelope, Limits};
-use e2l_tests::{Load, Members, Network, PATIENCE, event, eventually, free_addresses};
+use e2l_ledger::limits::request_expiry;
+use e2l_ledger::{Block, Canonical, Envelope};
+use e2l_tests::{Load, Members, Network, TIMEOUT, event, eventually, free_addresses};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -80,7 +81,7 @@ async fn an_event_outside_the_window_that_the_actors_set_is_late_wherever_it_is_
 
 /// What `block_timeout_ms` becomes: a transaction waits so long for its block to fill. Before, with 0, a block
 /// is cut as soon as those before it are final.
-const TIMEOUT: Duration = Duration::from_secs(2);
+const BLOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Nanoseconds that lie between two blocks then, at the least: block times are the leader's wall clock, which may be put
 /// right meanwhile.
@@ -106,7 +107,7 @@ async fn blocks_wait_as_long_as_block_timeout_says() {
         unset = collector.submit(vec![one]).await.unwrap().height;
     }
     let limits = [
-        format!("block_timeout_ms={}", TIMEOUT.as_millis()),
+        format!("block_timeout_ms={}", BLOCK_TIMEOUT.as_millis()),
         format!("block_max_transactions={BLOCK}"),
     ];
     let created = ["proposal", "create", "limits", &limits[0], &limits[1]];
@@ -123,7 +124,7 @@ async fn blocks_wait_as_long_as_block_timeout_says() {
         let answer = collector.submit(vec![one]).await.unwrap();
         assert!(answer.height >= from);
         let took = began.elapsed();
-        assert!(took >= TIMEOUT, "it was in a block after {took:?}");
+        assert!(took >= BLOCK_TIMEOUT, "it was in a block after {took:?}");
     }
     // Several that wait share a block.
     let (collector, few) = Load::start(collector, 1, 24).finish().await.unwrap();
@@ -154,54 +155,27 @@ async fn blocks_wait_as_long_as_block_timeout_says() {
 /// Most events of a batch by the first limits: two collectors then have several full blocks under way at any time.
 const LARGE_BATCH: usize = 500;
 
-/// What the limits become, one step after the other. Those on batches can only be raised.
-const STEPS: [&[&str]; 4] = [
+/// What the limits become, one step after the other.
+const STEPS: [&[&str]; 3] = [
     &["block_max_transactions=200"],
-    &["block_max_bytes=65536"],
     &[
         "clock_drift_ms=1000",
         "collection_window_ms=1000",
-        "request_lifetime_blocks=10000",
-        "fuel_per_call=30000000",
-        "contract_memory_bytes=16777216",
-        "output_max_bytes=4096",
-        "query_output_max_bytes=65536",
-        "writes_per_call=64",
-        "write_bytes_per_call=900000",
-        "component_max_bytes=1048576",
-        "migration_fuel=10000000",
+        "fuel_per_call=45000000",
         "migration_writes=1000",
-        "migration_write_bytes=1048576",
         "collector_grace_ms=0",
         "inventory_interval_ms=60000",
-        "preparation_fuel=1000000",
-        "preparation_steps=1000",
         "block_timeout_ms=60000",
     ],
     &[
         "block_max_transactions=2000",
-        "block_max_bytes=3145728",
         "block_timeout_ms=0",
-        "batch_max_transactions=1000",
-        "batch_max_bytes=4194304",
-        "argument_max_bytes=524288",
         "clock_drift_ms=10000",
         "collection_window_ms=120000",
-        "request_lifetime_blocks=200000",
         "fuel_per_call=100000000",
-        "contract_memory_bytes=67108864",
-        "output_max_bytes=131072",
-        "query_output_max_bytes=8388608",
-        "writes_per_call=512",
-        "write_bytes_per_call=2097152",
-        "component_max_bytes=8388608",
-        "migration_fuel=40000000000",
         "migration_writes=2000000",
-        "migration_write_bytes=536870912",
         "collector_grace_ms=7200000",
         "inventory_interval_ms=7200000",
-        "preparation_fuel=40000000",
-        "preparation_steps=200000",
     ],
 ];
 
@@ -249,7 +223,7 @@ async fn blocks_that_are_not_final_do_not_shorten_the_life_of_a_request() {
             .e2l_command("provider", &["proposal", "create", "labels", label])
             .spawn()
             .unwrap();
-        let executed = eventually("it is executed", PATIENCE, || async {
+        let executed = eventually("it is executed", TIMEOUT, || async {
             anyhow::ensure!(reader.status().await?.applied_height >= height);
             Ok(())
         })
@@ -264,8 +238,5 @@ async fn blocks_that_are_not_final_do_not_shorten_the_life_of_a_request() {
     let Envelope::Request(request) = &*block.proposal.envelopes[0] else {
         panic!("the block has no request");
     };
-    assert_eq!(
-        request.header.expires_at,
-        Limits::default().request_expiry(last_final + 1)
-    );
+    assert_eq!(request.header.expires_at, request_expiry(last_final + 1));
 }

@@ -1,6 +1,6 @@
 //! How many must agree.
 
-use e2l_tests::{Load, Members, Network, PATIENCE, said, wait_until};
+use e2l_tests::{Load, Members, Network, TIMEOUT, said, wait_until};
 use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
@@ -23,7 +23,7 @@ impl Heights {
     fn without(away: &str, network: &Network) -> Vec<Self> {
         let there = Network::actors().into_iter().filter(|actor| *actor != away);
         let asked = there.map(|actor| {
-            let status = network.json(actor, &["peer", "status"]);
+            let status = network.json(actor, &["status", "peer"]);
             let status = status.get(0).unwrap_or(&status);
             Self {
                 executed: status["applied_height"].as_u64().unwrap(),
@@ -47,7 +47,7 @@ fn bring_back(network: &mut Network, away: &str) {
     let without_it = Heights::without(away, network);
     network.start_peer(away);
     let reached = without_it.iter().map(|peer| peer.last_final).max();
-    wait_until("the peer that was away has caught up", PATIENCE, || {
+    wait_until("the peer that was away has caught up", TIMEOUT, || {
         let view = network.view(away)?;
         (Some(view.final_height) >= reached).then_some(())
     });
@@ -81,7 +81,7 @@ async fn finality_waits_for_all_when_the_actors_say_so_and_for_a_majority_again_
     let away = lose_one(&mut network);
     // The load goes on, as far as it can without an answer.
     let (mut seen, mut since) = (Heights::without(away, &network), Instant::now());
-    let stuck = wait_until("finality stands still, and execution is ahead", PATIENCE, || {
+    let stuck = wait_until("finality stands still, and execution is ahead", TIMEOUT, || {
         let now = Heights::without(away, &network);
         let moved = now
             .iter()
@@ -100,7 +100,7 @@ async fn finality_waits_for_all_when_the_actors_say_so_and_for_a_majority_again_
     let is_stuck = |now: &[Heights]| now.iter().all(|peer| peer.last_final <= last_final);
     // What another collector brings is ordered and executed by both, and not final.
     let mut second = Load::start(other, 1, usize::MAX);
-    wait_until("more is executed", PATIENCE, || {
+    wait_until("more is executed", TIMEOUT, || {
         let now = Heights::without(away, &network);
         assert!(is_stuck(&now), "{now:?}");
         let further = now
@@ -135,7 +135,7 @@ async fn finality_waits_for_all_when_the_actors_say_so_and_for_a_majority_again_
     let transactions = ledger.transactions().unwrap().len();
     assert_eq!(transactions, receipts.len() + 2 * 3, "lost or doubled");
     // Who knows only the genesis follows all of it.
-    let output = network.e2l("user", &["audit", "--replay"]);
+    let output = network.e2l("user", &["peer", "audit", "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
 }
 
@@ -145,7 +145,7 @@ fn a_vote_that_ordering_needs_is_not_taken_away() {
     let gone = lose_one(&mut network);
     let other = if gone == "user" { "developer" } else { "user" };
     let take_vote = ["proposal", "create", "vote", other, "no"];
-    let id = network.run("provider", &[&take_vote[..], &["--allow-absent"]].concat());
+    let id = network.run("provider", &[&take_vote[..], &["--allow=absent-peers"]].concat());
     for command in [
         &take_vote[..],
         &["peer", "remove", other],

@@ -8,6 +8,7 @@ use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, NewActor, ProposedChange, Proposing, function,
 };
+use e2l_ledger::limits::request_expiry;
 use e2l_ledger::{
     Call, Canonical, Digest, Envelope, NetworkConfig, PeerPlace, Role, SignedRequest, SigningKey, StateKey,
 };
@@ -41,7 +42,7 @@ impl Admins {
             function: function.to_owned(),
             argument,
         };
-        let expiry = self.members.config().limits.request_expiry(height);
+        let expiry = request_expiry(height);
         let nonce = self.random.u128(..).to_be_bytes();
         let request = SignedRequest::sign(self.members.digest(), 0, nonce, expiry, call, admin);
         let client = self.members.only(admin, "provider").unwrap();
@@ -173,7 +174,7 @@ async fn the_python_auditor_agrees_with_the_peers_on_random_decisions() {
     admins.round(|_, config| vec![too_many_authorities(config)]).await;
     let (thief, certificate) = stolen_admin(&network);
     admins.call(&thief, function::REJECT, Vec::new(), 0).await;
-    network.decide(&["cert", "revoke", text(&certificate)]);
+    network.decide(&["proposal", "create", "revoke", text(&certificate)]);
 
     // A voter leaves, together with a revocation. That lowers the policy, and closes its proposal.
     let left = network.run(

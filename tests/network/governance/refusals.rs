@@ -17,8 +17,8 @@ fn a_component_that_peers_refuse_and_a_proposal_that_is_rejected_change_nothing(
         said(&output)
     );
     let id = proposed(&network, component());
-    network.run("developer", &["chaincode", "reject", &id]);
-    let closed = refused(&network, "developer", &["chaincode", "approve", &id]);
+    network.run("developer", &["proposal", "reject", &id]);
+    let closed = refused(&network, "developer", &["proposal", "approve", &id]);
     assert!(closed.contains("PROPOSAL_CLOSED"), "{closed}");
     let shown = network.json("user", &["proposal", "show", &id]);
     assert_eq!(shown["status"], "rejected");
@@ -40,10 +40,10 @@ fn a_source_that_is_another_is_not_approved() {
     let other = refused(
         &network,
         "user",
-        &["chaincode", "approve", &id, "--rebuild", text(&source)],
+        &["proposal", "approve", &id, "--rebuild", text(&source)],
     );
     assert!(other.contains("nothing was approved"), "{other}");
-    network.run("user", &["chaincode", "approve", &id, "--rebuild", text(&events)]);
+    network.run("user", &["proposal", "approve", &id, "--rebuild", text(&events)]);
 }
 
 /// Proposes the events contract once more, as `second`; returns the proposal's id.
@@ -65,7 +65,7 @@ fn proposed(network: &Network, file: &Path) -> String {
 fn closed_proposals_of_one_actor_do_not_all_come_with_each_list() {
     let network = Network::start(0);
     let propose = |number: usize| {
-        let limit = format!("output_max_bytes={}", 70_000 + number);
+        let limit = format!("collector_grace_ms={}", 70_000 + number);
         network.run("user", &["proposal", "create", "limits", &limit])
     };
     let closed = Vec::from_iter((0..11).map(|number| {

@@ -4,7 +4,7 @@ use super::steps::{start_collector_of, text};
 use super::thieves::stolen_admin;
 use e2l_ledger::governance::{GOVERNANCE, function};
 use e2l_ledger::{Call, Canonical, Envelope, SignedRequest};
-use e2l_tests::{Members, Network, PATIENCE, said, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, said, wait_until};
 use std::path::PathBuf;
 
 #[test]
@@ -14,7 +14,7 @@ fn a_revoked_collector_is_cut_off_and_the_other_goes_on() {
     let mut revoked = start_collector_of(&network, 1_000_000);
     network.configure_synthetic(2, 200.0, 2000);
     let mut other = network.collector(2, &["--source", "synthetic"]);
-    wait_until("the collector has submitted", PATIENCE, || {
+    wait_until("the collector has submitted", TIMEOUT, || {
         (network.view("user")?.transactions > 500).then_some(())
     });
     let certificate: PathBuf = network.collector_home(1).join("collector.pem");
@@ -47,8 +47,11 @@ fn a_revoked_collector_is_cut_off_and_the_other_goes_on() {
         .iter()
         .find(|event| event["sender"] == "collector-1")
         .unwrap();
-    network.run("user", &["receipt", first["tx_id"].as_str().unwrap()]);
-    let output = network.e2l("user", &["audit", "--replay"]);
+    network.run(
+        "user",
+        &["history", "--transaction", first["tx_id"].as_str().unwrap()],
+    );
+    let output = network.e2l("user", &["peer", "audit", "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
 }
 
@@ -86,17 +89,17 @@ fn the_holder_of_a_revoked_key_is_told_the_cause() {
     let network = Network::start(1);
     let home = network.root().join("actors/user");
     let admin = home.join("admin/admin.pem");
-    let id = network.run("provider", &["cert", "revoke", text(&admin)]);
+    let id = network.run("provider", &["proposal", "create", "revoke", text(&admin)]);
     network.approve(&["user", "developer"], &id);
     network.wait_for_agreement(3);
     let refused = said(&network.e2l("user", &["proposal", "reject", &id]));
     assert!(refused.contains("refuse this certificate"), "{refused}");
     assert_eq!(refused.matches("revoked").count(), 1, "{refused}");
-    network.run("user", &["cert", "renew", text(&admin)]);
+    network.run("user", &["network", "cert", "renew", text(&admin)]);
 
     let peer = home.join("peer/peer.pem");
-    let id = network.run("provider", &["cert", "revoke", text(&peer)]);
-    e2l_tests::wait_until("approvers are warned", e2l_tests::PATIENCE, || {
+    let id = network.run("provider", &["proposal", "create", "revoke", text(&peer)]);
+    e2l_tests::wait_until("approvers are warned", e2l_tests::TIMEOUT, || {
         let shown = network.run("user", &["proposal", "show", &id]);
         shown.contains("is running with this key").then_some(())
     });

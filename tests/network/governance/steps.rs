@@ -1,9 +1,9 @@
 //! What several of these tests do.
 
-use e2l_client::wire::Final;
 use e2l_ledger::governance::{Change, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function};
 use e2l_ledger::{Call, Canonical, Digest, Domain, Envelope, Role, SignedRequest};
-use e2l_tests::{Members, Network, PATIENCE, component, event, made_up_id, said, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, component, event, made_up_id, said, wait_until};
+use e2l_transport::wire::Final;
 use serde_json::Value;
 use std::path::Path;
 use std::process::Child;
@@ -98,7 +98,7 @@ pub fn is_complete(events: &[Value], count: u64) {
 /// Waits until a proposal's contract is prepared and active; returns how many steps were seen at the most.
 pub fn wait_until_active(network: &Network, id: &str) -> u64 {
     let mut steps = 0;
-    wait_until("the new version is active", 2 * PATIENCE, || {
+    wait_until("the new version is active", 2 * TIMEOUT, || {
         let shown = network.json("user", &["proposal", "show", id]);
         let outcome = &shown["outcome"];
         steps = steps.max(outcome["steps"].as_u64().unwrap_or(0));

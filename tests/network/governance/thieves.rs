@@ -14,6 +14,7 @@ pub(super) fn stolen_admin(network: &Network) -> (Identity, PathBuf) {
     network.run(
         "user",
         &[
+            "network",
             "cert",
             "issue",
             "--role",
@@ -71,7 +72,10 @@ async fn an_actor_gets_a_new_authority_although_a_thief_keeps_rejecting_it() {
     let network = Network::start(1);
     let (members, (thief, _)) = (Members::of(&network).unwrap(), stolen_admin(&network));
     let home = network.root().join("actors/user");
-    network.run("user", &["cert", "authority", "--out", text(&home.join("ca-2"))]);
+    network.run(
+        "user",
+        &["network", "cert", "authority", "--out", text(&home.join("ca-2"))],
+    );
     let (old, new) = (home.join("ca/ca.pem"), home.join("ca-2/ca.pem"));
     let id = network.run(
         "provider",

@@ -2,7 +2,7 @@
 
 use super::steps::{start_collector_of, text, wait_until_active};
 use e2l_ledger::attributes::REFUSED_AT;
-use e2l_tests::{Network, PATIENCE, billing_component, component, said, wait_until};
+use e2l_tests::{Network, TIMEOUT, billing_component, component, said, wait_until};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +15,7 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
     let network = Network::start(1);
     let mut collector = start_collector_of(&network, EVENTS);
     let some_are_final = || (network.view("user")?.transactions > 200).then_some(());
-    wait_until("events are final", PATIENCE, some_are_final);
+    wait_until("events are final", TIMEOUT, some_are_final);
     // On a busy machine the collector could otherwise finish before the contract is removed.
     let process = Pid::from_raw(collector.id().cast_signed());
     kill(process, Signal::SIGSTOP).unwrap();
@@ -34,7 +34,7 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
             .contains("the ledger did not execute an event")
             .then_some(())
     };
-    wait_until("events are refused", PATIENCE, is_refused);
+    wait_until("events are refused", TIMEOUT, is_refused);
     assert!(
         collector.try_wait().unwrap().is_none(),
         "it goes on: {}",
@@ -42,7 +42,7 @@ fn events_that_no_contract_has_taken_are_there_once_there_is_one_again() {
     );
     let back = ["chaincode", "propose", text(component())];
     set("user", &["provider", "developer"], &back);
-    let ended = wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    let ended = wait_until("everything is final", TIMEOUT, || collector.try_wait().unwrap());
     assert!(ended.success(), "{ended}\n{}", network.collector_log(1));
 
     let events = network.events("developer");
@@ -107,7 +107,7 @@ fn events_that_a_broken_contract_has_rejected_are_all_named_in_gaps() {
     std::fs::write(&file, broken).unwrap();
     network.deploy_broken(&file, "eventdb");
     let mut collector = start_collector_of(&network, 2);
-    wait_until("a gap is rejected", PATIENCE, || {
+    wait_until("a gap is rejected", TIMEOUT, || {
         (network
             .collector_log(1)
             .matches("did not execute an event")
@@ -116,7 +116,7 @@ fn events_that_a_broken_contract_has_rejected_are_all_named_in_gaps() {
         .then_some(())
     });
     network.decide(&["chaincode", "propose", text(component())]);
-    wait_until("everything is final", PATIENCE, || collector.try_wait().unwrap());
+    wait_until("everything is final", TIMEOUT, || collector.try_wait().unwrap());
     assert_eq!(network.events("provider").len(), 2);
     check_first_attempts(&network);
 }

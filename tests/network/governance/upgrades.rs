@@ -2,7 +2,7 @@
 
 use super::steps::{EVENTS, is_complete, record, recorded, start_collector_of, text, wait_until_active};
 use e2l_tests::{
-    Latency, Network, PATIENCE, Probe, assert_python_audit, component, endless_component, next_component,
+    Latency, Network, Probe, TIMEOUT, assert_python_audit, component, endless_component, next_component,
     percentile, said, wait_until,
 };
 use serde_json::Value;
@@ -57,7 +57,7 @@ fn an_upgrade_under_load_is_prepared_while_events_flow_and_loses_nothing() {
     let question = ["chaincode", "query", "runningContainers", "{}"];
     let none = fails(&network, "user", &question);
     assert!(none.contains("has no function `runningContainers`"), "{none}");
-    let long = PATIENCE + Duration::from_secs(history() / 500);
+    let long = TIMEOUT + Duration::from_secs(history() / 500);
     wait_until("there is a history", long, || {
         (network.view("user")?.transactions > history()).then_some(())
     });
@@ -105,7 +105,7 @@ fn an_upgrade_under_load_is_prepared_while_events_flow_and_loses_nothing() {
     );
     network.wait_for_agreement(events + 8 + seen.len() as u64);
     is_complete(&network.events("provider"), events);
-    let output = network.e2l("user", &["audit", "--replay"]);
+    let output = network.e2l("user", &["peer", "audit", "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
 }
 
@@ -138,7 +138,7 @@ fn an_idle_network_cuts_empty_blocks_for_a_preparation_and_only_then() {
     let answer = network.run("user", &["chaincode", "query", "runningContainers", asked]);
     assert!(answer.contains(&recorded("web-1")), "{answer}");
     network.wait_for_agreement(4004);
-    let output = network.e2l("user", &["audit", "--replay"]);
+    let output = network.e2l("user", &["peer", "audit", "--replay"]);
     assert!(output.status.success(), "{}", said(&output));
 }
 
@@ -158,6 +158,6 @@ fn an_endless_preparation_is_rejected_and_both_auditors_follow_it() {
     let next = network.run("developer", &["chaincode", "propose", text(next_component())]);
     network.approve(&["provider", "user"], &next);
     wait_until_active(&network, &next);
-    network.run("user", &["audit", "--of", "user", "--replay"]);
+    network.run("user", &["peer", "audit", "--of", "user", "--replay"]);
     assert_python_audit(&network);
 }

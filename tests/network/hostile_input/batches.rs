@@ -2,14 +2,14 @@
 
 use super::stage::Stage;
 use bytes::Bytes;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::wire::submit_reply::Outcome;
 use e2l_identity::Identity;
 use e2l_ledger::{
     Algorithm, BatchHeader, Call, Canonical, Digest, Domain, Envelope, PackedCalls, PackedEnvelope, Role,
     SignedBatch, SignedRequest, pack_calls,
 };
 use e2l_tests::{Network, TestCollector, event};
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::wire::submit_reply::Outcome;
 use std::sync::Arc;
 
 /// An envelope, who submits it, and what must come of it.

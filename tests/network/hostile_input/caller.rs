@@ -2,9 +2,9 @@
 
 use anyhow::{Context, Result};
 use bytes::{BufMut, Bytes, BytesMut};
-use e2l_client::wire::refusal::Reason;
-use e2l_client::{status_refusal, wire};
-use e2l_tests::PATIENCE;
+use e2l_tests::TIMEOUT;
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::{status_refusal, wire};
 use h2::client::SendRequest;
 use http::{HeaderMap, Request};
 use prost::Message;
@@ -70,7 +70,7 @@ impl Caller {
 
     /// Calls a method with a body as it is, which is the whole request, and waits for all of the answer.
     pub async fn raw(&self, path: &str, body: Bytes) -> Result<Reply> {
-        let answer = timeout(PATIENCE, self.exchange(path, body)).await;
+        let answer = timeout(TIMEOUT, self.exchange(path, body)).await;
         answer.with_context(|| format!("{path}: no answer in time"))?
     }
 

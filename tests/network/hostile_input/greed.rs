@@ -2,10 +2,10 @@
 
 use super::caller::{Caller, frame, tls};
 use super::stage::{Stage, issue, member, valid};
-use e2l_client::wire;
 use e2l_identity::Authority;
 use e2l_ledger::{Call, Canonical, Envelope, PackedEnvelope, Role};
-use e2l_tests::{Members, Network, PATIENCE, TestCollector, event, eventually};
+use e2l_tests::{Members, Network, TIMEOUT, TestCollector, event, eventually};
+use e2l_transport::wire;
 use prost::Message;
 
 /// Growth of a peer's memory that is no sign of anything.
@@ -209,7 +209,7 @@ async fn batches_that_wait_in_the_pool_overdraw_a_quota_only_a_little() {
     // The leader has the longer log, so it leads again.
     network.start_peer(followers[0]);
     for _ in 0..WAITING {
-        tokio::time::timeout(2 * PATIENCE, stream.recv())
+        tokio::time::timeout(2 * TIMEOUT, stream.recv())
             .await
             .unwrap()
             .unwrap();
@@ -238,7 +238,7 @@ async fn a_batch_whose_certificate_expires_in_the_pool_is_not_ordered() {
     let waits = tokio::spawn(async move { collector.submit(vec![event("web", "start")]).await });
     for (actor, pooled) in [(&*leader, 1), (&*leader, 0), (follower, 0)] {
         let reader = members.reader(actor).unwrap();
-        let status = eventually("it comes and goes", PATIENCE, || async {
+        let status = eventually("it comes and goes", TIMEOUT, || async {
             let status = reader.status().await?;
             anyhow::ensure!(status.pool_envelopes == pooled, "{status:?}");
             Ok(status)

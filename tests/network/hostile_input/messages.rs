@@ -3,9 +3,9 @@
 use super::caller::{Caller, Reply, frame, framed_as};
 use super::stage::Stage;
 use bytes::Bytes;
-use e2l_client::wire;
-use e2l_client::wire::refusal::Reason;
 use e2l_ledger::Role;
+use e2l_transport::wire;
+use e2l_transport::wire::refusal::Reason;
 use prost::Message;
 use tonic::Code;
 

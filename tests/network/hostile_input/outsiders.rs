@@ -1,10 +1,10 @@
 //! Those whom TLS lets in nowhere: other networks of the same names, and certificates out of their time.
 
 use super::stage::{Stage, issue, member, valid};
-use e2l_client::ClientError;
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::Role;
 use e2l_tests::{Network, TestCollector, event};
+use e2l_transport::ClientError;
 use std::sync::Arc;
 use time::{Duration, OffsetDateTime};
 

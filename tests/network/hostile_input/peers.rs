@@ -3,8 +3,6 @@
 use super::caller::Caller;
 use super::stage::{Stage, issue, valid};
 use bytes::Bytes;
-use e2l_client::wire;
-use e2l_client::wire::refusal::Reason;
 use e2l_consensus::MESSAGE_FORMAT;
 use e2l_identity::Authority;
 use e2l_ledger::{
@@ -12,6 +10,8 @@ use e2l_ledger::{
     StateKey, Vote,
 };
 use e2l_tests::{Network, TestCollector, event};
+use e2l_transport::wire;
+use e2l_transport::wire::refusal::Reason;
 use prost::Message;
 use std::sync::Arc;
 use tonic::Code;
@@ -205,7 +205,10 @@ async fn votes_that_are_not_the_callers_do_not_count() {
         assert!(text.contains(says), "{what}: `{text}` does not say `{says}`");
         stage.is_unmoved(what).await;
     }
-    assert_eq!(stage.network.json(target, &["evidence"]), serde_json::json!([]));
+    assert_eq!(
+        stage.network.json(target, &["status", "evidence"]),
+        serde_json::json!([])
+    );
     stage.goes_on(0).await;
 }
 

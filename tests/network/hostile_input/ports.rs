@@ -3,7 +3,7 @@
 use super::caller::{Caller, tls};
 use super::stage::Stage;
 use e2l_ledger::Role;
-use e2l_tests::{Network, PATIENCE};
+use e2l_tests::{Network, TIMEOUT};
 use http::Request;
 use std::time::Instant;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
@@ -16,7 +16,7 @@ const SETTINGS: &[u8] = &[0, 0, 0, 4, 0, 0, 0, 0, 0];
 /// The peer hangs up.
 async fn ends(what: &str, mut stream: impl AsyncRead + Unpin) {
     let mut rest = Vec::new();
-    let read = timeout(PATIENCE, stream.read_to_end(&mut rest)).await;
+    let read = timeout(TIMEOUT, stream.read_to_end(&mut rest)).await;
     // Closed or reset: both are an end.
     assert!(read.is_ok(), "{what}: the peer does not hang up");
 }

@@ -2,11 +2,11 @@
 
 use super::caller::{Caller, Reply};
 use super::stage::{Stage, valid};
-use e2l_client::wire;
-use e2l_client::wire::refusal::Reason;
 use e2l_identity::Identity;
 use e2l_ledger::{Role, Signer};
 use e2l_tests::{Network, TestCollector, event};
+use e2l_transport::wire;
+use e2l_transport::wire::refusal::Reason;
 use tonic::Code;
 
 const EVERY_ROLE: [Role; 6] = [

@@ -1,10 +1,10 @@
 //! A network with something on its ledger, and a watch on whether that changes.
 
 use super::caller::Caller;
-use e2l_client::wire;
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{Member, Role};
-use e2l_tests::{Members, Network, PATIENCE, TestCollector, event, eventually};
+use e2l_tests::{Members, Network, TIMEOUT, TestCollector, event, eventually};
+use e2l_transport::wire;
 use time::OffsetDateTime;
 
 /// What must not change.
@@ -14,7 +14,7 @@ struct Standing {
     height: u64,
     state_root: Vec<u8>,
     pooled: u64,
-    alarms: Vec<e2l_client::wire::Alarm>,
+    alarms: Vec<e2l_transport::wire::Alarm>,
 }
 
 impl From<wire::StatusReply> for Standing {
@@ -28,7 +28,7 @@ impl From<wire::StatusReply> for Standing {
             alarms: status
                 .alarms
                 .into_iter()
-                .filter(|alarm| !alarm.message.contains("e2l evidence"))
+                .filter(|alarm| !alarm.message.contains("e2l status evidence"))
                 .collect(),
         }
     }
@@ -92,7 +92,7 @@ impl Stage {
         assert_eq!(ledger.transactions().unwrap().len() as u64, transactions);
         // Statuses are read one after the other: until all say the same. On a busy machine a peer may have seemed away meanwhile.
         let reader = &self.readers[0];
-        self.standing = eventually("the count of transactions", PATIENCE, || async {
+        self.standing = eventually("the count of transactions", TIMEOUT, || async {
             let standing = Standing::from(reader.status().await?);
             let is_settled = standing.transactions == transactions && standing.alarms.is_empty();
             anyhow::ensure!(is_settled, "{standing:?}");

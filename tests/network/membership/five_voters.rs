@@ -1,7 +1,7 @@
 //! Five voters can lose two peers at once if a majority makes a block final.
 
 use super::proposal;
-use e2l_tests::{Members, Network, PATIENCE, event, free_addresses, free_ports, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, event, free_addresses, free_ports, wait_until};
 
 const LOST: [&str; 2] = ["fourth", "fifth"];
 
@@ -32,7 +32,7 @@ async fn without_two() -> Network {
 async fn two_actors_that_are_gone_are_removed_together() {
     let network = without_two().await;
     network.decide(&["peer", "remove", LOST[0], LOST[1]]);
-    let peers = network.json("user", &["peer", "status", "--all"]);
+    let peers = network.json("user", &["status", "peers"]);
     assert_eq!(peers.as_array().unwrap().len(), 3, "{peers}");
     network.decide(&["proposal", "create", "labels", "team"]);
 }
@@ -45,7 +45,7 @@ async fn a_new_peer_counts_the_endorsements_of_the_one_that_it_replaces() {
     let address = &config.actor("user").unwrap().peer.as_ref().unwrap().address;
     // Only three endorse this block, and the old peer is one of them.
     proposal(&network.replace_peer("user", "peer-2", address));
-    wait_until("the old peer stops", PATIENCE, || {
+    wait_until("the old peer stops", TIMEOUT, || {
         (!network.is_running("user")).then_some(())
     });
     network.replace_peer_files("user", "peer-2");

@@ -48,7 +48,7 @@ async fn changes_in_a_row_lose_and_double_no_event() {
     let events = network.events("provider");
     is_complete(&events, "collector-1", EVENTS);
     is_complete(&events, "steady", steady);
-    network.run("user", &["audit"]);
+    network.run("user", &["peer", "audit"]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use super::{other, proposed, status};
 use e2l_ledger::proof::ConfigChange;
 use e2l_ledger::{Approval, Canonical, GenesisFile, Role};
 use e2l_tests::{
-    Line, Members, Network, Newcomer, PATIENCE, Relay, event, eventually, free_addresses, record, wait_until,
+    Line, Members, Network, Newcomer, Relay, TIMEOUT, event, eventually, free_addresses, record, wait_until,
 };
 use serde_json::Value;
 use std::net::TcpListener;
@@ -12,7 +12,11 @@ use std::path::{Path, PathBuf};
 
 /// Moves an actor's peer to another address, in the order that also works while another peer is down.
 fn move_peer(network: &mut Network, actor: &str, address: &str) {
-    proposed(network, actor, &["peer", "move", "--force", address]);
+    proposed(
+        network,
+        actor,
+        &["peer", "move", "--allow=unchecked-address", address],
+    );
     network.stop_peer(actor);
     network.listen_at(actor, address);
     network.start_peer(actor);
@@ -37,7 +41,7 @@ fn set_joined(network: &Network, address: &str) {
 fn collect(network: &Network, number: usize) {
     network.configure_synthetic(number, 0.0, 10);
     let mut collector = network.collector(number, &["--source", "synthetic"]);
-    let ended = wait_until("the collector ends", PATIENCE, || collector.try_wait().unwrap());
+    let ended = wait_until("the collector ends", TIMEOUT, || collector.try_wait().unwrap());
     assert!(ended.success(), "{}", network.collector_log(number));
 }
 
@@ -71,7 +75,7 @@ async fn a_collector_saves_changes_without_their_proofs() {
     let members = Members::of(&network).unwrap();
     let reader = members.identity("developer", Role::Client, "client").unwrap();
     let client = members.only(&reader, "developer").unwrap();
-    let both = eventually("both moves are proven", PATIENCE, || async {
+    let both = eventually("both moves are proven", TIMEOUT, || async {
         let proofs = client.config_changes(0, 0).await?.changes;
         anyhow::ensure!(proofs.len() == 2, "{} are", proofs.len());
         Ok(Vec::from_iter(proofs.into_iter().map(Vec::from)))
@@ -135,7 +139,7 @@ fn a_mistyped_address_of_a_moved_peer_lapses() {
     let height = &status(&network, "user")["final_height"];
     tell_provider_where(&network, "user", &nowhere, height);
     network.start_peer("provider");
-    wait_until("the provider's peer reaches the user's", PATIENCE, || {
+    wait_until("the provider's peer reaches the user's", TIMEOUT, || {
         (other(&network, "provider", "user")?["reachable"] == true).then_some(())
     });
 }
@@ -184,7 +188,7 @@ fn a_peer_whose_address_nobody_can_use_is_away_and_stops_nobody() {
         let alarms = status["alarms"].to_string();
         alarms.contains("no usable address of it").then_some(alarms)
     };
-    let alarm = wait_until("it is said", PATIENCE, alarm);
+    let alarm = wait_until("it is said", TIMEOUT, alarm);
     assert!(alarm.contains("the peer of user cannot be called"), "{alarm}");
 
     network.stop_peer("developer");
@@ -194,7 +198,7 @@ fn a_peer_whose_address_nobody_can_use_is_away_and_stops_nobody() {
         .position(|actor| *actor == "user")
         .unwrap();
     proposed(&network, "user", &["peer", "move", &addresses[user]]);
-    wait_until("everybody calls everybody", PATIENCE, || {
+    wait_until("everybody calls everybody", TIMEOUT, || {
         let all = Network::actors().into_iter().all(|actor| {
             let status = status(&network, actor);
             let mut peers = status["peers"].as_array().unwrap().iter();
@@ -216,7 +220,7 @@ fn a_peer_restores_its_ledger_from_a_successor_at_the_same_address() {
     network.stop_peer("provider");
     network.set_ledger_aside("provider");
     network.start_peer("provider");
-    wait_until("it says so", PATIENCE, || {
+    wait_until("it says so", TIMEOUT, || {
         network
             .peer_log("provider")
             .contains("the ledger is restored")
@@ -231,7 +235,10 @@ fn a_peer_that_the_ledger_needs_is_moved_only_to_where_it_answers() {
     network.wait_for_leader();
     let members = Members::of(&network).unwrap();
     let alias = |actor| members.address(actor).unwrap().replace("127.0.0.1", "localhost");
-    for (wrong, advice) in [("127.0.0.1:9", "--force"), (&alias("provider"), "--actor")] {
+    for (wrong, advice) in [
+        ("127.0.0.1:9", "unchecked-address"),
+        (&alias("provider"), "--actor"),
+    ] {
         let refused = network.e2l("user", &["peer", "move", wrong]);
         let said = e2l_tests::said(&refused);
         assert!(!refused.status.success() && said.contains(advice), "{said}");
@@ -321,13 +328,13 @@ async fn a_newcomer_gets_its_vote_only_when_most_can_call_it() {
     newcomer.set_actor(&actor);
     network.decide(&["peer", "join", &newcomer.file()]);
     newcomer.start_peer();
-    wait_until("the newcomer is told why it has no vote", PATIENCE, || {
+    wait_until("the newcomer is told why it has no vote", TIMEOUT, || {
         assert!(other(&network, "provider", "fourth").is_none());
         newcomer.log().contains("gets no vote until").then_some(())
     });
     assert!(firewall.answered_bytes() > 0, "not even one voter has called it");
     firewall.admit_only(None);
-    wait_until("it has its vote", PATIENCE, || {
+    wait_until("it has its vote", TIMEOUT, || {
         other(&network, "provider", "fourth")
     });
 }
@@ -362,7 +369,7 @@ fn a_correct_move_leaves_no_alarm() {
     // No leader can send this block to the user's peer.
     network.run("provider", &["proposal", "create", "labels", "team"]);
     network.run("user", &["peer", "move", &new]);
-    wait_until("the moved peer has no alarm", PATIENCE, || {
+    wait_until("the moved peer has no alarm", TIMEOUT, || {
         (status(&network, "user")["alarms"] == serde_json::json!([])).then_some(())
     });
 }

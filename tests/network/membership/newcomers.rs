@@ -4,10 +4,10 @@ use super::moves::tell_provider_where;
 use super::{approved, other, proposed, status};
 use e2l_ledger::governance::{Change, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function};
 use e2l_ledger::{Call, Canonical, Envelope, PeerPlace, Role, SignedRequest};
-use e2l_tests::{Members, Network, Newcomer, PATIENCE, said, wait_until};
+use e2l_tests::{Members, Network, Newcomer, TIMEOUT, said, wait_until};
 
 fn wait_for_vote(network: &Network) {
-    wait_until("the newcomer has its vote", PATIENCE, || {
+    wait_until("the newcomer has its vote", TIMEOUT, || {
         other(network, "provider", "fourth")
     });
 }
@@ -128,7 +128,7 @@ async fn a_peer_with_blocks_and_an_empty_raft_log_is_elected() {
         },
     )
     .await;
-    wait_until("the old peer ends", PATIENCE, || {
+    wait_until("the old peer ends", TIMEOUT, || {
         (!network.is_running("provider")).then_some(())
     });
     network.replace_peer_files("provider", "peer-2");

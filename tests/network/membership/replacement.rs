@@ -1,12 +1,12 @@
 //! A peer has lost what it has promised. It refuses to start or halts, the others go on, and its own administrator replaces it.
 
 use super::status;
-use e2l_client::ClientError;
-use e2l_client::wire::refusal::Reason;
 use e2l_tests::{
-    Members, Network, PATIENCE, TestCollector, binary, copy_dir, event, free_addresses, http_get, record,
+    Members, Network, TIMEOUT, TestCollector, binary, copy_dir, event, free_addresses, http_get, record,
     said, wait_until,
 };
+use e2l_transport::ClientError;
+use e2l_transport::wire::refusal::Reason;
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -69,7 +69,7 @@ impl Stage {
     /// It starts, halts for this reason, and takes no work.
     fn halts(&mut self, why: &str) {
         self.network.start_peer(VICTIM);
-        let alarm = wait_until("it halts", PATIENCE, || {
+        let alarm = wait_until("it halts", TIMEOUT, || {
             let status = status(&self.network, VICTIM);
             let mut alarms = status["alarms"].as_array()?.iter();
             alarms
@@ -109,14 +109,14 @@ impl Stage {
         record(network, 1, "eventdb", event("web", "die"));
         let newest = network.json("provider", &["events", "--limit", "1"]);
         assert_eq!(newest[0]["endorsed_by"], serde_json::json!(["provider", VICTIM]));
-        network.run(VICTIM, &["audit", "--of", VICTIM]);
+        network.run(VICTIM, &["peer", "audit", "--of", VICTIM]);
     }
 }
 
 fn stop_when_sealed(network: &mut Network) {
     let height = network.view("provider").unwrap().final_height;
     for actor in Network::actors() {
-        wait_until("the newest block is sealed", PATIENCE, || {
+        wait_until("the newest block is sealed", TIMEOUT, || {
             (status(network, actor)["sealed_height"].as_u64()? >= height).then_some(())
         });
     }
@@ -181,7 +181,7 @@ fn a_peer_with_the_raft_log_of_an_earlier_group_is_replaced() {
     let mut stage = Stage::set_with(|network| {
         network.decide(&["proposal", "create", "labels", "team"]);
         record(network, 1, "eventdb", event("web", "start"));
-        wait_until("it votes in the new group", PATIENCE, || {
+        wait_until("it votes in the new group", TIMEOUT, || {
             network.peer_log(VICTIM).contains("opened_at=4").then_some(())
         });
     });

@@ -4,14 +4,14 @@ use super::{anchor_from, containers, record_everywhere, resume_from_the_user, wa
 use crate::membership::other;
 use e2l_client::Verifier;
 use e2l_ledger::{Role, Signer};
-use e2l_tests::{Members, Network, Newcomer, PATIENCE, copy_dir, event, free_addresses, record, wait_until};
+use e2l_tests::{Members, Network, Newcomer, TIMEOUT, copy_dir, event, free_addresses, record, wait_until};
 use std::sync::Arc;
 
 /// Waits until a newcomer's own peer has these events.
 fn wait_until_it_has(newcomer: &Newcomer, name: &str, expected: &[&str]) {
-    wait_until(&format!("{name} has {expected:?}"), PATIENCE, || {
+    wait_until(&format!("{name} has {expected:?}"), TIMEOUT, || {
         // Another peer answers while its own does not serve.
-        let status = newcomer.json(&["peer", "status"])?;
+        let status = newcomer.json(&["status", "peer"])?;
         let is_own = status.get(0).unwrap_or(&status)["actor"] == name;
         let events = newcomer.json(&["events"])?;
         (is_own && containers(events.as_array()?) == expected).then_some(())
@@ -32,12 +32,12 @@ fn a_restored_peer_and_a_new_actor_fetch_the_ledger_across_a_resume() {
     network.start_peer("user");
     record_everywhere(&network, "restored");
     wait_for_endorsers(&network, &["developer", "provider", "user"]);
-    network.run("user", &["audit", "--of", "user"]);
+    network.run("user", &["peer", "audit", "--of", "user"]);
 
     let mut fourth = Newcomer::of(&network, "fourth", &[]);
     network.decide(&["peer", "join", &fourth.file()]);
     fourth.start_peer();
-    wait_until("four vote", PATIENCE, || other(&network, "provider", "fourth"));
+    wait_until("four vote", TIMEOUT, || other(&network, "provider", "fourth"));
     record_everywhere(&network, "joined");
     wait_for_endorsers(&network, &["developer", "fourth", "provider", "user"]);
     wait_until_it_has(&fourth, "fourth", &["before", "after", "restored", "joined"]);
@@ -62,7 +62,7 @@ fn an_auditor_follows_a_resume_and_restores_its_ledger_if_it_was_beyond_the_base
     wait_until_it_has(&auditor, "auditor", &["first", "second", "dropped"]);
     resume_from_the_user(&mut network);
     record_everywhere(&network, "third");
-    wait_until("it stops", PATIENCE, || (!auditor.is_running()).then_some(()));
+    wait_until("it stops", TIMEOUT, || (!auditor.is_running()).then_some(()));
     assert!(auditor.log().contains("the actors have resumed the ledger"));
     auditor.start_peer();
     wait_until_it_has(&auditor, "auditor", &["first", "second", "third"]);

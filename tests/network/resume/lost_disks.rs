@@ -3,7 +3,7 @@
 use super::{anchor_from, containers, record_everywhere, resume_from_the_user, wait_for_endorsers};
 use crate::membership::other;
 use e2l_tests::{
-    CollectorProcess, Network, PATIENCE, binary, free_addresses, made_up_id, now_nano, said, wait_until,
+    CollectorProcess, Network, TIMEOUT, binary, free_addresses, made_up_id, now_nano, said, wait_until,
 };
 use nix::sys::stat::Mode;
 use serde_json::{Value, json};
@@ -54,7 +54,7 @@ impl Host {
     /// Waits until its last event is final. Then each of its events is on the ledger once, in order, and it has sent nothing else.
     fn wait_until_complete(&self, network: &Network) {
         let last = self.started.last().unwrap().as_str();
-        let events = wait_until(&format!("{last} is final"), PATIENCE, || {
+        let events = wait_until(&format!("{last} is final"), TIMEOUT, || {
             let mut events = network.events("provider");
             events.retain(|event| event["sender"] == self.sender);
             let has_last = containers(&events).contains(&last);
@@ -86,7 +86,7 @@ async fn two_of_three_disks_are_destroyed_under_load_and_every_event_is_on_the_l
     network.stop_peer("user");
     idle.start_containers(5);
     idle.wait_until_complete(&network);
-    let before = wait_until("the stream goes on without the user", PATIENCE, || {
+    let before = wait_until("the stream goes on without the user", TIMEOUT, || {
         let events = network.events("provider");
         (events.last()?["sender"] == "collector-1").then_some(events)
     });
@@ -115,12 +115,18 @@ async fn two_of_three_disks_are_destroyed_under_load_and_every_event_is_on_the_l
     assert!(height > resumed_at);
     network.wait_until_final(height);
     let receipt = network.root().join("receipt.json");
-    network.run("developer", &["receipt", id, "--out", receipt.to_str().unwrap()]);
-    network.run("user", &["audit"]);
-    network.run("user", &["audit", "--replay", "--of", "developer"]);
+    network.run(
+        "developer",
+        &["history", "--transaction", id, "--out", receipt.to_str().unwrap()],
+    );
+    network.run("user", &["peer", "audit"]);
+    network.run("user", &["peer", "audit", "--replay", "--of", "developer"]);
     network.stop_peer("provider");
     let data = network.root().join("actors/provider/peer/data");
-    network.run("provider", &["audit", "--data-dir", data.to_str().unwrap()]);
+    network.run(
+        "provider",
+        &["peer", "audit", "--data-dir", data.to_str().unwrap()],
+    );
     let mut verify = Command::new(binary("e2l"));
     verify.arg("verify").arg(receipt);
     verify.arg("--genesis").arg(network.root().join("genesis.json"));
@@ -145,7 +151,7 @@ async fn a_sole_voter_resumes_without_its_raft_log_and_two_voters_resume_again_w
     assert_eq!(containers(&network.events("provider")), ["first", "second"]);
 
     network.run("provider", &["proposal", "create", "vote", "developer", "yes"]);
-    wait_until("two vote", PATIENCE, || other(&network, "provider", "developer"));
+    wait_until("two vote", TIMEOUT, || other(&network, "provider", "developer"));
     record_everywhere(&network, "third");
     // The provider's new ledger is fetched across the first resume.
     network.destroy_disk("provider");
@@ -156,5 +162,5 @@ async fn a_sole_voter_resumes_without_its_raft_log_and_two_voters_resume_again_w
     let events = network.events("provider");
     assert_eq!(containers(&events), ["first", "second", "third", "fourth"]);
     assert_eq!(anchor_from(&network, "provider").await.newest().epoch, 2);
-    network.run("developer", &["audit", "--replay"]);
+    network.run("developer", &["peer", "audit", "--replay"]);
 }

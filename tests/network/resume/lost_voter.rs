@@ -2,7 +2,7 @@
 
 use super::{containers, record_everywhere, wait_for_endorsers};
 use e2l_tests::{
-    Members, Network, PATIENCE, ResumeFiles, assert_python_audit, event, eventually, free_addresses, said,
+    Members, Network, ResumeFiles, TIMEOUT, assert_python_audit, event, eventually, free_addresses, said,
 };
 
 const LEFT: [&str; 2] = ["provider", "user"];
@@ -17,7 +17,7 @@ async fn stuck_network() -> Network {
     let mut collector = members.collector(1, "provider").unwrap().resumed().await.unwrap();
     let readers = LEFT.map(|actor| members.reader(actor).unwrap());
     for (height, container) in [(2, "unfinal"), (3, "base")] {
-        let executed = eventually("both execute the block", PATIENCE, || async {
+        let executed = eventually("both execute the block", TIMEOUT, || async {
             for reader in &readers {
                 let status = reader.status().await?;
                 anyhow::ensure!(
@@ -61,7 +61,7 @@ async fn the_others_drop_it_and_their_unfinal_blocks_become_final() {
         containers(&network.events("user")),
         ["final", "unfinal", "base", "new"]
     );
-    network.run("user", &["audit"]);
+    network.run("user", &["peer", "audit"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -3,7 +3,7 @@
 use super::{containers, record_everywhere, wait_for_endorsers};
 use e2l_ledger::governance::{Decision, GOVERNANCE, function};
 use e2l_ledger::{Call, Canonical, Digest, Envelope, Role, SignedRequest};
-use e2l_tests::{Members, Network, PATIENCE, ResumeFiles, event, record, said, wait_until};
+use e2l_tests::{Members, Network, ResumeFiles, TIMEOUT, event, record, said, wait_until};
 
 /// A network whose peers have the same block, and are stopped.
 fn stopped_network() -> Network {
@@ -47,8 +47,8 @@ fn a_retired_peer_signs_nothing_until_a_resume_is_finished() {
     assert!(signed.status.success(), "{}", said(&signed));
     let retired = std::fs::read(&signer_file).unwrap();
     network.start_peers();
-    wait_until("it says what to do", PATIENCE, || {
-        let status = network.json("user", &["peer", "status"]).to_string();
+    wait_until("it says what to do", TIMEOUT, || {
+        let status = network.json("user", &["status", "peer"]).to_string();
         status.contains("e2l network resume finish").then_some(())
     });
     record(&network, 1, "eventdb", event("second", "start"));

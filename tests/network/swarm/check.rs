@@ -1,6 +1,6 @@
 //! Whether the ledgers have what each engine emitted, as independent recordings have it: once, in that engine's order.
 
-use super::stage::{PATIENCE, Scene};
+use super::stage::{Scene, TIMEOUT};
 use e2l_tests::{Network, wait_until};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ impl Scene {
             .collect();
         let expected: usize = recorded.iter().map(Vec::len).sum();
         for actor in Network::actors() {
-            wait_until("every event is on the ledger", PATIENCE, || {
+            wait_until("every event is on the ledger", TIMEOUT, || {
                 let events = self.network.events(actor);
                 (of_engines(&events).count() >= expected).then_some(())
             });

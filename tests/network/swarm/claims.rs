@@ -1,6 +1,6 @@
 //! What a container's labels claim of tasks, and what the manager says.
 
-use super::stage::{PATIENCE, SERVICE, Scene};
+use super::stage::{SERVICE, Scene, TIMEOUT};
 use e2l_tests::wait_until;
 use serde_json::Value;
 
@@ -22,7 +22,7 @@ fn claim_of(scene: &Scene, container: &str) -> Option<(String, String)> {
 }
 
 fn wait_for_claim(scene: &Scene, container: &str, verdict: &str) -> String {
-    wait_until(&format!("{container} is {verdict}"), PATIENCE, || {
+    wait_until(&format!("{container} is {verdict}"), TIMEOUT, || {
         claim_of(scene, container).and_then(|(found, why)| (found == verdict).then_some(why))
     })
 }
@@ -36,7 +36,7 @@ fn a_container_is_the_task_that_its_labels_claim_if_the_manager_says_so() {
     };
     for number in 1..=3 {
         scene.network.configure_collector(number, |text| {
-            format!("tasks_every_s = 1\ninventory_every_s = 10\nreconcile_every_s = 5\n{text}")
+            format!("testing.tasks_every_s = 1\ntesting.inventory_every_s = 10\ntesting.reconcile_every_s = 5\n{text}")
         });
     }
     // The workers' collectors alone: nobody knows what the manager would say.
@@ -142,6 +142,6 @@ fn a_statement_names_the_forgery(scene: &Scene, forged: &str) {
     }
     network.run(
         "user",
-        &["statement", "accept", "provider/shop/1", "--allow-unconfirmed"],
+        &["statement", "accept", "provider/shop/1", "--allow=unconfirmed"],
     );
 }

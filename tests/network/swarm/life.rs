@@ -1,6 +1,6 @@
 //! What engines tell of a service while it lives: it is on every ledger.
 
-use super::stage::{LABEL, PATIENCE, SERVICE, Scene};
+use super::stage::{LABEL, SERVICE, Scene, TIMEOUT};
 use e2l_tests::wait_until;
 use serde_json::Value;
 
@@ -28,7 +28,7 @@ fn the_life_of_a_service_is_on_every_ledger_as_its_engines_told_it() {
         "--reserve-memory=16M",
         SERVICE,
     ]);
-    wait_until("the reservations are recorded", PATIENCE, || {
+    wait_until("the reservations are recorded", TIMEOUT, || {
         let tasks = scene
             .network
             .json("user", &["events", "--type", "collector", "--action", "tasks"]);
@@ -84,16 +84,16 @@ fn a_collector_killed_while_a_service_scales_loses_nothing_and_repeats_nothing()
     let seen = |scene: &Scene, action| scene.recordings[worker].count("container", action);
     scene.create_service();
     scene.service(&["scale", "--detach", &format!("{SERVICE}=12")]);
-    wait_until("the worker's engine has begun", PATIENCE, || {
+    wait_until("the worker's engine has begun", TIMEOUT, || {
         (seen(&scene, "create") > 0).then_some(())
     });
     scene.kill_collector(worker);
-    wait_until("all replicas have started", PATIENCE, || {
+    wait_until("all replicas have started", TIMEOUT, || {
         (scene.started() >= 12).then_some(())
     });
     scene.start_collector(worker);
     scene.service(&["scale", "--detach", &format!("{SERVICE}=3")]);
-    wait_until("the worker's engine stops containers", PATIENCE, || {
+    wait_until("the worker's engine stops containers", TIMEOUT, || {
         (seen(&scene, "die") > 0).then_some(())
     });
     scene.kill_collector(worker);

@@ -1,6 +1,6 @@
 //! What more than one manager tells of a service.
 
-use super::stage::{PATIENCE, SERVICE, Scene};
+use super::stage::{SERVICE, Scene, TIMEOUT};
 use e2l_tests::wait_until;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ fn what_two_managers_tell_of_a_service_occurs_once_and_has_a_witness() {
     let second = &scene.swarm.all()[1];
     let id = second.run(&["info", "--format", "{{.Swarm.NodeID}}"]);
     scene.swarm.manager().run(&["node", "promote", &id]);
-    wait_until("the second manager has joined", PATIENCE, || {
+    wait_until("the second manager has joined", TIMEOUT, || {
         (second.run(&["info", "--format", "{{.Swarm.ControlAvailable}}"]) == "true").then_some(())
     });
     scene.create_service();
@@ -24,7 +24,7 @@ fn what_two_managers_tell_of_a_service_occurs_once_and_has_a_witness() {
         + scene.recordings[0].count("service", "remove");
     assert!(told >= 3, "the first manager told {told} times of the service");
 
-    let services = wait_until("both managers' reports are on the ledger", PATIENCE, || {
+    let services = wait_until("both managers' reports are on the ledger", TIMEOUT, || {
         let events = ["events", "--type", "service", "--any-code", "--limit", "1000"];
         let events = scene.network.json("user", &events).as_array().unwrap().clone();
         (events.len() == 2 * told).then_some(events)

@@ -1,7 +1,7 @@
 //! What happens to services while the manager's collector is away and its engine forgets: it is inferred from the Swarm's
 //! store when the collector is back, once, with the store's times, and gaps say what cannot be known.
 
-use super::stage::{PATIENCE, Scene};
+use super::stage::{Scene, TIMEOUT};
 use e2l_tests::{now_nano, wait_until};
 use serde_json::{Value, json};
 use time::OffsetDateTime;
@@ -121,7 +121,7 @@ fn nano(event: &Value, name: &str) -> i64 {
 
 /// The ledger once the collector, started for the `start`th time, has compared states so many times since.
 fn wait_for_comparisons(scene: &Scene, start: usize, times: usize) -> Vec<Value> {
-    wait_until("the collector has compared states", PATIENCE, || {
+    wait_until("the collector has compared states", TIMEOUT, || {
         let ledger = on_ledger(scene);
         // It says at each start what it reads, and what runs when a comparison has come to its end.
         let started = *statements(&ledger, "engine").get(start - 1)?;
@@ -214,7 +214,9 @@ fn what_became_of_services_that_nobody_watched_is_inferred_once_with_the_times_o
         return;
     };
     scene.network.configure_collector(1, |text| {
-        format!("reconcile_every_s = 2\ninventory_every_s = 1\ntasks_every_s = 0\n{text}")
+        format!(
+            "testing.reconcile_every_s = 2\ntesting.inventory_every_s = 1\ntesting.tasks_every_s = 0\n{text}"
+        )
     });
     // The manager's alone.
     scene.start_collector(0);
@@ -224,7 +226,7 @@ fn what_became_of_services_that_nobody_watched_is_inferred_once_with_the_times_o
     let image = scene.swarm.image();
     let container = ["create", "--network", "none", image, "/bin/sleep", "1"];
     let container = scene.swarm.manager().run(&container);
-    let before = wait_until("what is there is on the ledger", PATIENCE, || {
+    let before = wait_until("what is there is on the ledger", TIMEOUT, || {
         let ledger = on_ledger(&scene);
         let all = [&scaled, &removed, &container];
         let all = all
@@ -250,7 +252,7 @@ fn what_became_of_services_that_nobody_watched_is_inferred_once_with_the_times_o
     scene.service(&["update", "--detach", "--label-add", "changed=yes", CHANGED]);
     let fleeting = create(&scene, FLEETING, "0");
     scene.service(&["rm", REMOVED, FLEETING]);
-    wait_until("the engine has told all that", PATIENCE, || {
+    wait_until("the engine has told all that", TIMEOUT, || {
         let told = |action| scene.recordings[0].count("service", action);
         (told("create") == 5 && told("update") == 3 && told("remove") == 2).then_some(())
     });
@@ -304,7 +306,7 @@ fn what_became_of_services_that_nobody_watched_is_inferred_once_with_the_times_o
     // From now on it is read again, and what was inferred is not said once more: neither then nor by another start.
     scene.service(&["scale", "--detach", &format!("{SCALED}=1")]);
     scene.service(&["rm", CREATED]);
-    let ledger = wait_until("what is read again is on the ledger", PATIENCE, || {
+    let ledger = wait_until("what is read again is on the ledger", TIMEOUT, || {
         let ledger = on_ledger(&scene);
         let both = ends_with(&ledger, &scaled, ("observed", "update"))
             && ends_with(&ledger, &created, ("observed", "remove"));

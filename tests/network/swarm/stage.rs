@@ -4,7 +4,7 @@ use e2l_tests::{CollectorProcess, Network, Recording, Swarm, wait_until};
 use std::time::Duration;
 
 /// How long two busy cores may take for what takes free ones seconds.
-pub const PATIENCE: Duration = Duration::from_secs(180);
+pub const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The service of most tests.
 pub const SERVICE: &str = "billed";
@@ -74,7 +74,7 @@ impl Scene {
     /// Removes the service, and waits until every engine has said the last that it had to say.
     pub fn remove_service(&self) {
         self.service(&["rm", SERVICE]);
-        wait_until("service and containers are gone", PATIENCE, || {
+        wait_until("service and containers are gone", TIMEOUT, || {
             let gone = self.swarm.all().iter().all(|host| host.containers() == 0);
             let said = |recording: &Recording| {
                 recording.count("container", "create") == recording.count("container", "destroy")

@@ -3,9 +3,9 @@
 
 use crate::edits::{Kinds, edit};
 use crate::stage::{Records, Stage};
-use e2l_client::wire::Incident;
 use e2l_store::{Intruder, RawRecord};
 use e2l_tests::wait_until;
+use e2l_transport::wire::Incident;
 use fastrand::Rng;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
@@ -27,7 +27,7 @@ const KEPT: [&[u8]; 3] = [b"incident/", b"evidence/", b"quarantine/"];
 /// Edits before the files are opened again.
 const AT_ONCE: u64 = 60;
 /// How long mending may take.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// What an edit must have damaged.
 #[derive(Default)]
@@ -150,7 +150,7 @@ fn find_and_mend(stage: &Stage, expected: &Expected) {
         expected.blocks
     );
     assert!(
-        victim.scrub_until_clean(PATIENCE),
+        victim.scrub_until_clean(TIMEOUT),
         "not mended: {:?}, {:?}",
         victim.peer.failure(),
         victim.status()
@@ -162,7 +162,7 @@ fn find_and_mend(stage: &Stage, expected: &Expected) {
         read.refused
     );
     // What was damaged through something else can be noted as mended a moment after all of it holds.
-    wait_until("every incident is closed", PATIENCE, || {
+    wait_until("every incident is closed", TIMEOUT, || {
         let incidents = victim.incidents();
         incidents
             .iter()

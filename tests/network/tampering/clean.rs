@@ -4,7 +4,7 @@ use crate::stage::Stage;
 use std::time::Duration;
 
 /// How long a walk over everything may take.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Opens the files so often, and reads everything: as long with all that is read in place, and as is done at a start.
 pub fn run(stage: &Stage, in_place: u64, at_start: u64) {
@@ -16,7 +16,7 @@ pub fn run(stage: &Stage, in_place: u64, at_start: u64) {
         let read = stage.truth.compare(&victim, stage.height);
         let unchecked = |why: &String| !why.contains("has not checked yet");
         assert!(!read.refused.iter().any(unchecked), "{:?}", read.refused);
-        assert!(victim.scrub_until_clean(PATIENCE), "a false alarm");
+        assert!(victim.scrub_until_clean(TIMEOUT), "a false alarm");
         let read = stage.truth.compare(&victim, stage.height);
         assert!(read.refused.is_empty(), "{:?}", read.refused);
         let incidents = victim.incidents();

@@ -15,7 +15,7 @@ use std::time::Duration;
 /// Kinds of files.
 const FILES: [&str; 5] = ["sst", "log", "MANIFEST", "CURRENT", "OPTIONS"];
 /// How long mending may take.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Makes so many edits, each with a start of its own; returns how many.
 pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> u64 {
@@ -66,7 +66,7 @@ fn ledger(stage: &Stage, what: &str) -> usize {
         victim.close();
         return 1;
     }
-    if victim.scrub_until_clean(PATIENCE) {
+    if victim.scrub_until_clean(TIMEOUT) {
         let again = stage.truth.compare(&victim, height);
         assert!(
             again.refused.is_empty(),

@@ -4,7 +4,7 @@ use crate::edits::{Kinds, Older, edit};
 use crate::stage::Stage;
 use crate::victim::Victim;
 use e2l_store::{Intruder, RawRecord, wait_until_closed};
-use e2l_tests::{PATIENCE, copy_dir};
+use e2l_tests::{TIMEOUT, copy_dir};
 use fastrand::Rng;
 
 /// Makes so many edits, each with a start of its own; returns how many.
@@ -55,7 +55,7 @@ pub fn is_used(stage: &Stage) -> bool {
                 said.contains("Raft log") && said.contains("e2l peer replace"),
                 "{said}"
             );
-            assert!(wait_until_closed(PATIENCE), "a database stays open");
+            assert!(wait_until_closed(TIMEOUT), "a database stays open");
             false
         }
     }

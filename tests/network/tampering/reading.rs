@@ -2,12 +2,13 @@
 
 use crate::stage::CONTAINERS;
 use crate::victim::Victim;
-use e2l_client::{Verifier, wire};
+use e2l_client::Verifier;
 use e2l_ledger::event::Day;
 use e2l_ledger::event::logs::{Index, Recording, days, of_day, recorded};
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
 use e2l_ledger::{Block, Canonical, Digest, LogEntry, Member, SenderHead, SignedVote};
 use e2l_tests::{Members, made_up_id, now_nano};
+use e2l_transport::wire;
 use futures::TryStreamExt;
 use serde_json::Value;
 use std::collections::{BTreeSet, HashMap};

@@ -5,7 +5,7 @@ use crate::reading::Truth;
 use crate::victim::Victim;
 use e2l_peer::PeerOptions;
 use e2l_store::{Intruder, RawRecord};
-use e2l_tests::{Members, Network, PATIENCE, TestCollector, copy_dir, event, wait_until};
+use e2l_tests::{Members, Network, TIMEOUT, TestCollector, copy_dir, event, wait_until};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
@@ -55,8 +55,8 @@ impl Stage {
         // One repair, so that there are an incident and records that are kept aside.
         damage(&data, 3);
         network.start_peer(VICTIM);
-        wait_until("a repair", PATIENCE, || {
-            let incidents = network.json(VICTIM, &["incidents"]);
+        wait_until("a repair", TIMEOUT, || {
+            let incidents = network.json(VICTIM, &["status", "incidents"]);
             incidents
                 .to_string()
                 .contains("\"repaired_from\":\"")

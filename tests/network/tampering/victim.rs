@@ -1,16 +1,16 @@
 //! The peer whose files are edited. It runs in this process without ordering, and is called as a member would call it.
 
-use e2l_client::wire::ledger_client::LedgerClient;
-use e2l_client::wire::{
-    EventsReply, EventsRequest, GetAncestryRequest, GetBlockReply, GetBlockRequest, GetLogPageRequest,
-    GetReceiptRequest, HeightRange, Incident, IncidentsRequest, QueryRequest, SenderHeadRequest, StatusReply,
-    StatusRequest,
-};
 use e2l_identity::CurrentIdentity;
 use e2l_ledger::proof::{AncestryProof, LogPageProof, Receipt, SenderHeadProof};
 use e2l_ledger::{Canonical, Certificate, Digest, Member, Signer};
 use e2l_peer::{Peer, PeerOptions, ScrubOptions, System};
 use e2l_store::wait_until_closed;
+use e2l_transport::wire::ledger_client::LedgerClient;
+use e2l_transport::wire::{
+    EventsReply, EventsRequest, GetAncestryRequest, GetBlockReply, GetBlockRequest, GetLogPageRequest,
+    GetReceiptRequest, HeightRange, Incident, IncidentsRequest, QueryRequest, SenderHeadRequest, StatusReply,
+    StatusRequest,
+};
 use futures::TryStreamExt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,10 +18,7 @@ use tokio::runtime::{Builder, Runtime};
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 
-const SCRUB: ScrubOptions = ScrubOptions {
-    cpu_percent: 100.0,
-    rest_seconds: 0,
-};
+const SCRUB: ScrubOptions = ScrubOptions { cpu_percent: 100.0 };
 /// How long tasks may take to end, and databases to close.
 pub const CLOSING: Duration = Duration::from_secs(20);
 

@@ -1,8 +1,8 @@
 //! Reading costs what it shows, and what was verified once is not fetched again.
 
 use super::Scene;
-use e2l_client::wire::GetLogPageRequest;
 use e2l_tests::{LyingPeer, Members, event, log_of, made_up_id};
+use e2l_transport::wire::GetLogPageRequest;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 

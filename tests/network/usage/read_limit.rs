@@ -47,7 +47,7 @@ fn expect(scene: &Scene, limit: &str, command: &str, (code, parts): (i32, &[&str
 #[track_caller]
 fn expect_little_memory(scene: &Scene, limit: &str, command: &str) {
     let peak = |command: &str| peak_memory(scene, limit, &command.split(' ').collect::<Vec<_>>());
-    let (least, taken) = (peak("collectors"), peak(command));
+    let (least, taken) = (peak("status collectors"), peak(command));
     assert!(taken < least + 64, "{command}: {taken} MiB, against {least} MiB");
 }
 

@@ -84,7 +84,7 @@ impl Simulation {
         std::fs::write(files.path().join("genesis.json"), serde_json::to_vec(&genesis)?)?;
         // With a short Raft log, peers that were away get snapshots.
         let keep = 1 << random.u8(..8);
-        let settings = format!("raft = {{ keep = {keep}, purge_after = {} }}", 2 * keep);
+        let settings = format!("testing.raft = {{ keep = {keep}, purge_after = {} }}", 2 * keep);
         tracing::warn!(actors, voters = genesis.genesis.config.voters().count(), %finality, keep);
 
         let network = Network::new(random.fork());

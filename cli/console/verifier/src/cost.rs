@@ -7,7 +7,7 @@ use crate::reading::Desk;
 use e2l_billing::contract::{Calendar, Deed, Exchange};
 use e2l_billing::{CHAINCODE, CostGroup, Record, State, TariffName, Terms, exact, fixed, shortened, unit_name};
 use e2l_ledger::event::Day;
-use e2l_reader::{DAY, Interval};
+use e2l_usage::{DAY, Interval};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

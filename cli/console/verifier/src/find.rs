@@ -6,10 +6,8 @@ use crate::reading::Desk;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::{Index, Recording, of_day, recorded};
 use e2l_ledger::event::{Subject, is_probe};
-use e2l_reader::{
-    EVENTS_CONTRACT, EventRecord, Histories, Match, Object, SwarmCheck, SwarmLog, Unproven, actor_of, is_by,
-    decoded_size, is_image,
-};
+use e2l_usage::{EVENTS_CONTRACT, Histories, Match, Object, SwarmCheck, SwarmLog, is_image};
+use e2l_reader::{EventRecord, Unproven, actor_of, is_by, decoded_size};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
@@ -82,7 +80,7 @@ impl Histories for Read<'_> {
     type Error = Failure;
 
     async fn log(&mut self, log: &[u8]) -> Result<SwarmLog, Failure> {
-        self.0.verifier.swarm_log(EVENTS_CONTRACT, log, None).await
+        SwarmLog::read(&self.0.verifier, EVENTS_CONTRACT, log, None).await
     }
 
     fn now(&self) -> Duration {

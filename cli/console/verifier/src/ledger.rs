@@ -122,7 +122,7 @@ fn transaction_object(result: &TransactionResult, sender: Option<&String>, call:
 /// Describes a call in `words`. These follow the name of a `container` or collector, or precede that of a `tariff`.
 fn describe(call: &Call) -> Value {
     let (chaincode, function) = (call.chaincode.as_str(), call.function.as_str());
-    if (chaincode, function) == (e2l_reader::EVENTS_CONTRACT, "createEvent")
+    if (chaincode, function) == (e2l_usage::EVENTS_CONTRACT, "createEvent")
         && let Ok(event) = Event::decode(&call.argument)
     {
         return json!({ "container": event.actor_id, "name": event.attributes.get("name"), "words": event_in_words(&event.action) });

@@ -5,7 +5,8 @@ use crate::question::milliseconds;
 use crate::reading::Desk;
 use e2l_billing::contract::{Deed, Exchange, logs};
 use e2l_billing::{Biller, BillingError, CHAINCODE, Record, Said, State, TariffName, deed_in_words, sort_by_container};
-use e2l_reader::{EVENTS_CONTRACT, actors_of};
+use e2l_usage::EVENTS_CONTRACT;
+use e2l_reader::actors_of;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,7 +4,8 @@ use crate::page_source::Failure;
 use crate::reading::Desk;
 use crate::{cost, find, ledger, money, usage};
 use e2l_ledger::{Digest, StateKey};
-use e2l_reader::{Interval, Unproven};
+use e2l_usage::Interval;
+use e2l_reader::Unproven;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 use crate::page_source::Failure;
 use crate::question::{milliseconds, nanoseconds};
 use crate::reading::Desk;
-use e2l_reader::{Container, End, Filter, Gathered, HostGap, Interval, Key, NewestGaps, Question, Run, line_object};
+use e2l_usage::{Container, End, Filter, Gathered, HostGap, Interval, Key, NewestGaps, Question, Run, line_object};
 use serde_json::{Value, json};
 
 /// Most lines of usage that the page gets.
@@ -121,7 +121,7 @@ pub async fn lines(
     let bounds: Vec<i64> = bounds.iter().copied().map(nanoseconds).collect();
     let times = usage.run_times(&bounds);
     let lines = usage.lines();
-    let mut total = e2l_reader::Measured::default();
+    let mut total = e2l_usage::Measured::default();
     lines.iter().for_each(|line| total += &line.measured);
     let mut total_times = vec![0.0; bounds.len().saturating_sub(1)];
     for of_group in times.values() {
@@ -137,7 +137,7 @@ pub async fn lines(
         object
     });
     Ok(json!({
-        "lines": shown.collect::<Vec<_>>(), "groups": lines.len(), "total": e2l_reader::measured_fields(&total),
+        "lines": shown.collect::<Vec<_>>(), "groups": lines.len(), "total": e2l_usage::measured_fields(&total),
         "times": total_times, "gaps": gaps, "began": began, "has_kubernetes": has_kubernetes, "is_kubernetes": is_kubernetes,
     }))
 }

@@ -11,14 +11,14 @@ use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, Record, TariffName,
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_usage::EVENTS_CONTRACT;
 use std::collections::BTreeSet;
 
 /// Decimals of a number in JSON and CSV listings. Spreadsheets cannot read a fraction.
 pub const DATA_DECIMALS: u8 = 12;
 
 /// How the actors get this release's contract.
-const DEPLOY: &str = "deploy this release's contract together: `e2l chaincode propose billing`, then each other actor `e2l chaincode approve ID`";
+const DEPLOY: &str = "deploy this release's contract together: `e2l chaincode propose billing`, then each other actor `e2l proposal approve ID`";
 
 impl From<BillingError<VerifyError>> for CliError {
     fn from(error: BillingError<VerifyError>) -> Self {

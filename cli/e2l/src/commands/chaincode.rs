@@ -18,17 +18,17 @@ pub use developer::DeveloperCommand;
 pub use diff::{DiffArgs, diff_proposal};
 
 use crate::commands::argument::{ArgumentArgs, Encoding};
-use crate::commands::proposal::{self, DecideArgs, Lifetime, LocalTrial, ShowArgs};
+use crate::commands::proposal::Lifetime;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
-use e2l_client::wire;
 use e2l_ledger::Role;
+use e2l_transport::wire;
 use invoke::invoke;
 use list::{active, list};
 use query::query;
 use std::path::PathBuf;
 
-/// What to do with chaincode.
+/// Subcommands of `e2l chaincode`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum ChaincodeCommand {
     /// Active chaincodes and their functions
@@ -51,15 +51,6 @@ pub enum ChaincodeCommand {
     /// Every peer refuses what is no contract. It replaces the active contract of that name when enough actors have
     /// approved it, and when its preparation is done, if it has one.
     Propose(ProposeArgs),
-    /// Approve a proposal in the name of the actor, signed by its admin
-    ///
-    /// With --rebuild the proposed component is built from source here first, and approved only if that gives the same
-    /// bytes: then the actor approves code that it has read.
-    Approve(ApproveArgs),
-    /// Reject a proposal in the name of the actor, signed by its admin
-    Reject(DecideArgs),
-    /// One proposal: what it changes, who has decided what, and what became of it; proven against the genesis
-    Show(ShowArgs),
     /// Build, test and deploy a contract to a network on this machine each time that its source is saved
     ///
     /// Without a network (--network, E2L_NETWORK, ./e2l-demo) one is started as `e2l demo` does it, in target/e2l-network of the
@@ -106,27 +97,13 @@ pub struct ProposeArgs {
     pub name: Option<String>,
     #[command(flatten)]
     pub(crate) life: Lifetime,
-    #[command(flatten)]
-    pub(crate) trial: LocalTrial,
-}
-
-/// Which proposal is approved, and how it is checked before.
-#[derive(Debug, Clone, clap::Args)]
-pub struct ApproveArgs {
-    #[command(flatten)]
-    pub(crate) proposal: DecideArgs,
-    /// Build this source first, and approve only if it gives the proposed component
-    #[arg(long, value_name = "SOURCE_DIR")]
-    pub rebuild: Option<PathBuf>,
-    #[command(flatten)]
-    pub(crate) trial: LocalTrial,
 }
 
 impl ChaincodeCommand {
     /// The role in which the call is made.
     pub fn role(&self) -> Role {
         match self {
-            Self::Invoke(_) | Self::Propose(_) | Self::Approve(_) | Self::Reject(_) => Role::Admin,
+            Self::Invoke(_) | Self::Propose(_) => Role::Admin,
             _ => Role::Client,
         }
     }
@@ -142,12 +119,6 @@ pub async fn run(session: &Session, command: &ChaincodeCommand) -> CliResult<()>
         ChaincodeCommand::Invoke(args) => invoke(session, args).await,
         ChaincodeCommand::Query(args) => query(session, args).await,
         ChaincodeCommand::Propose(args) => propose::propose(session, args).await,
-        ChaincodeCommand::Approve(args) => propose::approve(session, args).await,
-        ChaincodeCommand::Reject(args) => proposal::reject(session, &args.proposal).await,
-        ChaincodeCommand::Show(args) => {
-            let id = proposal::resolve(session, &args.proposal).await?;
-            proposal::show(session, &id).await
-        }
         ChaincodeCommand::Dev(_) => Err(CliError::usage(
             "the loop finds or starts a network by itself",
             "report this as a defect",

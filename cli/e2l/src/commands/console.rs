@@ -7,7 +7,7 @@ use crate::error::CliResult;
 use crate::output::{Style, Terminal};
 use crate::say;
 use crate::session::Session;
-use e2l_client::CaughtSignal;
+use e2l_daemon::CaughtSignal;
 use std::net::SocketAddr;
 use tokio::signal::unix::SignalKind;
 

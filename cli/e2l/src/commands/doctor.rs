@@ -4,7 +4,7 @@ use crate::daemon::sibling;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use crate::settings::Settings;
-use e2l_client::Checkup;
+use e2l_daemon::Checkup;
 use e2l_ledger::Role;
 use std::io::Write;
 use std::path::{Path, PathBuf};

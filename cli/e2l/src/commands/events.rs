@@ -15,9 +15,9 @@ use crate::output::{Terminal, parse_moment, stamp};
 use crate::session::Session;
 use crate::swarm_check::swarm_check;
 use crate::unix_now_nano;
-use e2l_client::wire;
 use e2l_ledger::event::Subject;
 use e2l_reader::{EventRecord, decoded_size};
+use e2l_transport::wire;
 use first_block::first_block;
 use futures::StreamExt;
 use futures::stream::BoxStream;
@@ -148,7 +148,7 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
     {
         return Err(CliError::usage(
             format!("`{actor}` is an actor, and --collector takes one collector"),
-            format!("write --collector {actor}/NAME; `e2l collectors` lists the names"),
+            format!("write --collector {actor}/NAME; `e2l status collectors` lists the names"),
         ));
     }
     let listed_up_to = of_container::height(session, args).await?;

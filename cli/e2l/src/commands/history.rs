@@ -2,6 +2,7 @@
 
 mod compare;
 mod find;
+pub mod receipt;
 
 use crate::collector_name::collector_name;
 use crate::error::{CliError, CliResult};
@@ -31,18 +32,27 @@ const MAX_OF_ACTOR: usize = 10;
 /// Collectors that are named where one must be chosen.
 const MAX_NAMED: usize = 20;
 
-/// Whose life.
+/// Arguments of `e2l history`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct HistoryArgs {
     /// Id, name, or unique beginning of an id of a container or service; a pod or workload; or a collector, as ACTOR/collector/NAME
+    #[arg(
+        required_unless_present = "transaction",
+        default_value = "",
+        hide_default_value = true
+    )]
     pub id: String,
+    /// Prove one transaction instead, by its id or first 8 digits: TRANSACTION in a history, `tx_id` in JSON
+    #[arg(long, value_name = "TX_ID", value_parser = receipt::TransactionStart::parse)]
+    #[arg(conflicts_with_all = ["id", "collector", "chaincode", "no_verify"])]
+    pub transaction: Option<receipt::TransactionStart>,
     /// Only what this collector has recorded, or all collectors of an actor; each has a history of its own
     #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
     pub collector: Option<String>,
     /// The chaincode that keeps it; may be left out where only one is active
     #[arg(long, value_name = "NAME")]
     pub chaincode: Option<String>,
-    /// Write the history's proof to this file, for `e2l verify`
+    /// Write the proof to this file, for `e2l verify`
     #[arg(long, value_name = "FILE", conflicts_with = "no_verify")]
     pub out: Option<PathBuf>,
     /// Take the peer's word, also for what a name stands for, instead of checking against the genesis that nothing is
@@ -56,6 +66,9 @@ pub struct HistoryArgs {
 /// # Errors
 /// Nothing of that name is on the ledger, or several are; the answer is incomplete; no peer answers.
 pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
+    if let Some(transaction) = &args.transaction {
+        return receipt::run(session, transaction, args.out.as_deref()).await;
+    }
     let chaincode = chaincode(session, args).await?;
     let mut reader = Reader::new(session, &chaincode, !args.no_verify);
     if args.out.is_some() {
@@ -192,7 +205,8 @@ async fn note_gaps(session: &Session, of: Option<(&str, &[History])>) {
         _ => session.client().collectors().await,
     };
     let Ok(reply) = reply else {
-        return session.note("whether collectors have missed events is not known: see `e2l collectors`");
+        return session
+            .note("whether collectors have missed events is not known: see `e2l status collectors`");
     };
     let matters = |member: &String| match (&senders, of) {
         (Some(senders), Some((id, _))) => senders.contains(member) && member != id,

@@ -1,7 +1,10 @@
-//! `e2l network`: founding a network, joining one, and making one for a trial.
+//! `e2l network`: planning, founding, joining and resuming a network, and giving members access.
 
+pub mod cert;
 pub mod found;
+pub mod plan;
 pub mod resume;
+pub mod token;
 
 use crate::commands::proposal::{parse_finality, parse_policy};
 use crate::contract_file::ContractFile;
@@ -17,9 +20,11 @@ use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-/// What to do with networks.
+/// Subcommands of `e2l network`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum NetworkCommand {
+    /// Estimate the disk, memory and spool to provide, before anything is installed
+    Plan(plan::PlanArgs),
     /// Founding, step 1: make the keys of --actor, and a public file for the other actors
     ///
     /// Each actor runs this on its own machine. With --genesis the actor joins a network that exists, and needs no further step.
@@ -34,6 +39,12 @@ pub enum NetworkCommand {
     Finish(found::FinishArgs),
     /// For trials only: make a whole network, with every actor's keys, on this machine
     Init(InitArgs),
+    /// Let collectors enrol: create, list and withdraw tokens
+    #[command(subcommand)]
+    Token(token::TokenCommand),
+    /// Issue and renew certificates
+    #[command(subcommand)]
+    Cert(cert::CertCommand),
     /// Go on after a fork, a lying peer or lost disks: two thirds of the voting actors sign together
     ///
     /// Each administrator stops its peer, and runs the three steps on that machine. The files that they exchange hold nothing secret.

@@ -1,15 +1,13 @@
-//! `e2l peer`: what a peer knows of itself and of the others, and which peers the network has.
+//! `e2l peer`: backups and audits of peers, and which peers the network has.
 
+mod audit;
 mod backup;
 mod relocate;
 mod replace;
-mod status;
-mod view;
 
 pub(crate) use relocate::answers;
-pub use status::objects;
 
-use crate::commands::proposal::{AbsentVoters, Lifetime, authority_digest, propose, propose_removal};
+use crate::commands::proposal::{Lifetime, authority_digest, propose, propose_removal};
 use crate::error::{CliError, CliResult};
 use crate::network_dir::ActorFile;
 use crate::peer_address::peer_address;
@@ -19,18 +17,13 @@ use e2l_ledger::Role;
 use e2l_ledger::governance::{Change, NewActor};
 use std::path::{Path, PathBuf};
 
-/// What to ask of peers.
+/// Subcommands of `e2l peer`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum PeerCommand {
-    /// Heights, leader, roots and alarms, as a peer sees them
+    /// Check and compare whole ledgers: hashes, signatures, certificates, sequences and endorsements
     ///
-    /// With --all every actor's peer is asked, and their headers are compared: exit code 1 if two peers
-    /// contradict each other, 2 if one does not answer.
-    Status {
-        /// Ask every actor's peer, not only one
-        #[arg(long)]
-        all: bool,
-    },
+    /// With --checkpoint it also records the newest checked block in that file.
+    Audit(audit::AuditArgs),
     /// Propose that an actor joins, with its peer: the file is what `e2l network prepare --genesis` made there
     ///
     /// Proposing counts as your approval, so take the file from the new actor itself, and not through another actor.
@@ -55,13 +48,11 @@ pub enum PeerCommand {
         #[arg(long, value_name = "CERTIFICATE")]
         revoke: Vec<String>,
         #[command(flatten)]
-        absent: AbsentVoters,
-        #[command(flatten)]
         life: Lifetime,
     },
     /// Replace the actor's own peer by a new one with an empty disk and a new signing key; needs no other actor's approval
     ///
-    /// First issue the new peer's certificate under another name: `e2l cert issue --role peer`. If the old peer still runs, let it
+    /// First issue the new peer's certificate under another name: `e2l network cert issue --role peer`. If the old peer still runs, let it
     /// stop by itself. Revoke its key when the new peer has caught up. The steps are in docs/how-to/restore.md.
     Replace {
         /// Name in the new peer's certificate
@@ -86,9 +77,6 @@ pub enum PeerCommand {
         /// The address at which the other peers call it from now on, host:port
         #[arg(value_name = "ADDRESS", value_parser = peer_address)]
         address: String,
-        /// Do not check the address; a wrong one stops a ledger that needs this peer
-        #[arg(long)]
-        force: bool,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -114,7 +102,7 @@ impl PeerCommand {
     /// The role in which it is run.
     pub fn role(&self) -> Role {
         match self {
-            Self::Status { .. } | Self::Backup { .. } => Role::Client,
+            Self::Audit(_) | Self::Backup { .. } => Role::Client,
             _ => Role::Admin,
         }
     }
@@ -123,11 +111,10 @@ impl PeerCommand {
 /// Runs the command.
 ///
 /// # Errors
-/// A peer does not answer, or two contradict each other.
+/// A peer does not answer, an audit fails, or the ledger refuses.
 pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
     match command {
-        PeerCommand::Status { all: false } => status::one(session).await,
-        PeerCommand::Status { all: true } => status::every(session).await,
+        PeerCommand::Audit(args) => audit::run(session, args).await,
         PeerCommand::Join { file, life } => {
             let actor = new_actor(session, file)?;
             session.note(&actor.to_string());
@@ -142,9 +129,8 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
         PeerCommand::Remove {
             leaving,
             revoke,
-            absent,
             life,
-        } => propose_removal(session, leaving, revoke, *absent, life).await,
+        } => propose_removal(session, leaving, revoke, life).await,
         PeerCommand::Replace {
             name,
             address,
@@ -152,7 +138,7 @@ pub async fn run(session: &Session, command: &PeerCommand) -> CliResult<()> {
             life,
         } => replace::run(session, name, address, signing_key, life).await,
         PeerCommand::Backup { dir } => backup::run(session, dir).await,
-        PeerCommand::Move { address, force, life } => relocate::run(session, address, *force, life).await,
+        PeerCommand::Move { address, life } => relocate::run(session, address, life).await,
     }
 }
 

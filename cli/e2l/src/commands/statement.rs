@@ -15,14 +15,14 @@ pub use reconcile::{ReconcileArgs, run as reconcile};
 pub use verify::verify_statement;
 
 use crate::commands::billing::{Whose, biller, say};
-use crate::commands::verify::VerifyArgs;
 use crate::error::{CliError, CliResult};
 use crate::output::{quoted, sanitise, short_id};
+use crate::overrides::Override;
 use crate::session::Session;
 use e2l_billing::contract::Deed;
 use e2l_billing::{Biller, BillingError, Record, State, Statement, TariffName, shortened, sort_by_container};
 use e2l_ledger::Role;
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_usage::EVENTS_CONTRACT;
 use file::OutFile;
 use issue::{DraftArgs, Purpose, draft, reader};
 use list::list;
@@ -37,18 +37,9 @@ pub enum StatementCommand {
     /// Compute the next statement of a tariff, without issuing it
     Draft(DraftArgs),
     /// Compute the next statement and put its digest on the ledger, as the tariff's issuer
-    Issue {
-        /// What it bills.
-        #[command(flatten)]
-        draft: DraftArgs,
-        /// Issue it even if it counts events that you have asked to exclude
-        #[arg(long)]
-        allow_unexcluded: bool,
-    },
+    Issue(DraftArgs),
     /// Compute a statement again from the ledger, and see what was said of it
     Show(ShowArgs),
-    /// Check a statement's file with no peer, as `e2l verify` does
-    Verify(VerifyArgs),
     /// See which statements you have issued or are to pay, and what is open
     List(Whose),
     /// Take back the last statement, as the issuer, before it is accepted: its time is billed again
@@ -60,15 +51,6 @@ pub enum StatementCommand {
     Accept {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
-        /// Accept it even if it bills containers that no Swarm manager confirms as tasks
-        #[arg(long)]
-        allow_unconfirmed: bool,
-        /// Accept it even if it counts events that you have asked to exclude
-        #[arg(long)]
-        allow_unexcluded: bool,
-        /// Accept it even if a witness contradicts it
-        #[arg(long)]
-        allow_contradicted: bool,
     },
     /// Object to a line of a statement, as the customer
     Dispute {
@@ -156,15 +138,8 @@ impl StatementCommand {
 pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()> {
     let (name, deed) = match command {
         StatementCommand::Draft(args) => return draft(session, args, Purpose::Draft).await,
-        StatementCommand::Issue {
-            draft: args,
-            allow_unexcluded,
-        } => {
-            let allow_unexcluded = *allow_unexcluded;
-            return draft(session, args, Purpose::Issue { allow_unexcluded }).await;
-        }
+        StatementCommand::Issue(args) => return draft(session, args, Purpose::Issue).await,
         StatementCommand::Show(args) => return show_one(session, args).await,
-        StatementCommand::Verify(_) => unreachable!("`dispatch` runs it without a session"),
         StatementCommand::List(whose) => return list(session, *whose).await,
         StatementCommand::Cancel { statement } => (
             statement,
@@ -172,19 +147,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
                 statement: statement.number,
             },
         ),
-        StatementCommand::Accept {
-            statement,
-            allow_unconfirmed,
-            allow_unexcluded,
-            allow_contradicted,
-        } => {
-            let allowed = Allowed {
-                unconfirmed: *allow_unconfirmed,
-                unexcluded: *allow_unexcluded,
-                contradicted: *allow_contradicted,
-            };
-            return accept(session, statement, allowed).await;
-        }
+        StatementCommand::Accept { statement } => return accept(session, statement).await,
         StatementCommand::Dispute { line, reason } => {
             check_line(session, &line.statement, line.line).await?;
             let deed = Deed::Dispute {
@@ -214,14 +177,6 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
     note_state(session, name, "").await
 }
 
-/// The refusals of `accept` that the customer overrides.
-#[derive(Clone, Copy)]
-struct Allowed {
-    unconfirmed: bool,
-    unexcluded: bool,
-    contradicted: bool,
-}
-
 /// Refuses a statement that a witness contradicts by now.
 async fn check_witnesses(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
     let found = biller(session)?
@@ -243,25 +198,23 @@ async fn check_witnesses(session: &Session, record: &Record, statement: &Stateme
             quoted(&first.name)
         ),
         format!(
-            "compare them with `e2l history {}`; then dispute the statement, or repeat this command with --allow-contradicted",
+            "compare them with `e2l history {}`; then dispute the statement, or repeat this command with --allow contradicted",
             short_id(&first.container)
         ),
     ))
 }
 
 /// Accepts a statement if the ledger gives it, and withdraws the objections that were answered.
-async fn accept(session: &Session, name: &StatementName, allowed: Allowed) -> CliResult<()> {
+async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
     let computed = computed(session, name).await?;
     is_as_issued(name, &computed)?;
     let (record, statement) = &computed;
     check_earlier(session, name, record).await?;
-    if !allowed.contradicted {
+    if !session.allows(Override::Contradicted) {
         check_witnesses(session, record, statement).await?;
     }
-    if !allowed.unexcluded {
-        check_excluded(session, record, statement)?;
-    }
-    if !allowed.unconfirmed && warn_of_unconfirmed(session, record, statement).await? {
+    check_excluded(session, record, statement)?;
+    if !session.allows(Override::Unconfirmed) && warn_of_unconfirmed(session, record, statement).await? {
         return Err(not_accepted());
     }
     if let Some(State::Answered(lines)) = record.state_of(name.number) {

@@ -15,9 +15,10 @@ use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::labels::is_always_recorded;
-use e2l_reader::{
-    EVENTS_CONTRACT, Filter, Gathered, Interval, Key, MemoryUse, Question, Recorder, actor_of, label_days,
-    line_object, run_fields, run_object,
+use e2l_reader::{MemoryUse, actor_of};
+use e2l_usage::{
+    EVENTS_CONTRACT, Filter, Gathered, Interval, Key, Question, Recorder, label_days, line_object,
+    run_fields, run_object,
 };
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -118,7 +119,7 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
                 "{name} has recorded nothing of this, as of height {}",
                 gathered.height
             ),
-            "`e2l collectors` shows the whole names of all collectors",
+            "`e2l status collectors` shows the whole names of all collectors",
         ));
     }
     // Nothing is proven while quiet containers may be missing.

@@ -80,7 +80,7 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) 
     if global.checkpoint.is_some() {
         return Err(CliError::usage(
             "`e2l verify` takes --checkpoint only for a statement",
-            "leave it out, or ask a peer anew: `e2l history` and `e2l receipt` take it",
+            "leave it out, or ask a peer anew: `e2l history` takes it",
         ));
     }
     if let Some(manifest) = export_at(&args.file)? {
@@ -224,7 +224,7 @@ fn read_text(path: &Path) -> CliResult<String> {
                 "{} has {length} bytes, at most {MAX_FILE} are read",
                 path.display()
             ),
-            "name a file that `e2l receipt` or `e2l history --out` has written",
+            "name a file that `e2l history --out` has written",
         ));
     }
     std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))
@@ -235,7 +235,7 @@ fn read(args: &VerifyArgs) -> CliResult<ProofFile> {
     strict_json::read(&read_text(path)?).map_err(|error| {
         CliError::usage(
             format!("{} is not a proof file: {}", path.display(), quoted(error)),
-            "name a file that `e2l receipt` or `e2l history --out` has written",
+            "name a file that `e2l history --out` has written",
         )
     })
 }

@@ -3,7 +3,8 @@
 use super::Console;
 use crate::commands::events::read;
 use crate::commands::statement::bill_html;
-use crate::commands::{collectors, incidents, peer, usage};
+use crate::commands::status::{collectors, incidents, peers};
+use crate::commands::usage;
 use crate::error::{CliError, Exit};
 use crate::output::parse_moment;
 use crate::unix_now_nano;
@@ -15,8 +16,9 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
-use e2l_client::wire::EventsRequest;
-use e2l_reader::{DAY, EventRecord, Filter, Interval, Key, rfc3339};
+use e2l_reader::{EventRecord, rfc3339};
+use e2l_transport::wire::EventsRequest;
+use e2l_usage::{DAY, Filter, Interval, Key};
 use futures::{Stream, StreamExt};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -114,7 +116,7 @@ pub(super) fn question<T>(asked: Asked<T>) -> Result<T, String> {
 /// What each peer says of itself.
 #[utoipa::path(get, path = "/api/v1/status", responses((status = 200, body = [Value])))]
 async fn status(State(console): State<Console>) -> Json<Vec<Value>> {
-    Json(peer::objects(console.session()).await)
+    Json(peers::objects(console.session()).await)
 }
 
 /// The collectors, as the caller's peer knows them.

@@ -14,7 +14,7 @@ use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
-use e2l_client::serve_http;
+use e2l_daemon::serve_http;
 use rand::Rng;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

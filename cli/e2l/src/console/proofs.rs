@@ -2,7 +2,7 @@
 
 use super::Console;
 use super::api::{Asked, Problem, failed, question, wrong};
-use crate::commands::receipt::TransactionStart;
+use crate::commands::history::receipt::TransactionStart;
 use crate::error::{CliError, CliResult, Exit};
 use crate::proof_file::ProofFile;
 use axum::extract::State;
@@ -12,10 +12,10 @@ use axum::routing::get;
 use axum::{Json, Router};
 use bytes::Bytes;
 use e2l_client::LedgerClient;
-use e2l_client::wire::GetLogPageRequest;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Canonical, StateKey};
 use e2l_reader::{Heights, Source, Unproven};
+use e2l_transport::wire::GetLogPageRequest;
 use futures::{StreamExt, TryStreamExt};
 use serde::Deserialize;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -104,9 +104,9 @@ impl Fleet {
     ///
     /// # Errors
     /// One of them ended or stays silent.
-    pub async fn ready(&mut self, patience: Duration) -> CliResult<()> {
+    pub async fn ready(&mut self, max_wait: Duration) -> CliResult<()> {
         let all = self.slots.iter_mut().filter_map(|slot| match &mut slot.state {
-            State::Running(daemon) => Some(daemon.ready(patience)),
+            State::Running(daemon) => Some(daemon.ready(max_wait)),
             _ => None,
         });
         for answer in join_all(all).await {

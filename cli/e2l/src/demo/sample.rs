@@ -66,7 +66,16 @@ impl Sample<'_> {
     pub async fn enrol(&self) -> CliResult<()> {
         self.run(
             ISSUER,
-            &["cert", "issue", "--role", "collector", "--name", NAME, "--out"],
+            &[
+                "network",
+                "cert",
+                "issue",
+                "--role",
+                "collector",
+                "--name",
+                NAME,
+                "--out",
+            ],
             Some(self.collector_dir()),
         )
         .await

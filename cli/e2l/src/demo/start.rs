@@ -15,8 +15,8 @@ use crate::output::Style;
 use crate::ports::free_addresses;
 use crate::session::{Session, say_wrapped};
 use crate::settings::{Global, Place, Settings, Surroundings};
-use e2l_client::wire::StatusReply;
 use e2l_ledger::Role;
+use e2l_transport::wire::StatusReply;
 use std::fs::{File, TryLockError};
 use std::net::TcpListener;
 use std::path::Path;
@@ -108,6 +108,7 @@ pub(super) fn settings(network: &NetworkDir, global: &Global) -> CliResult<Setti
         timeout: Duration::from_secs(5),
         checkpoint: None,
         read_limit: global.read_limit(&around)?,
+        allowed: Vec::new(),
     })
 }
 

@@ -8,10 +8,11 @@ use crate::network_dir::NetworkDir;
 use crate::output::{Style, Terminal, quoted, short_id};
 use crate::session::Session;
 use crate::settings::{DEMO_DIR, Global};
-use e2l_client::wire::IncidentsRequest;
-use e2l_client::{ClientError, LedgerClient, Verifier, wire};
+use e2l_client::{LedgerClient, Verifier};
 use e2l_event::Event;
 use e2l_ledger::{Canonical, Digest, Envelope, Role, ValidationCode};
+use e2l_transport::wire::IncidentsRequest;
+use e2l_transport::{ClientError, wire};
 use futures::TryStreamExt;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -305,7 +306,7 @@ async fn repaired(victim: &LedgerClient, since: i64, height: u64) -> CliResult<w
             None if Instant::now() > deadline => {
                 return Err(CliError::refused(
                     "the damage is not repaired yet",
-                    "look at `e2l incidents` and at the peer's log",
+                    "look at `e2l status incidents` and at the peer's log",
                 ));
             }
             None => tokio::time::sleep(EVERY).await,
@@ -424,7 +425,7 @@ impl Story {
         self.step(
             5,
             Style::Good,
-            "The peer has repaired itself; `e2l incidents` has the details",
+            "The peer has repaired itself; `e2l status incidents` has the details",
             &lines,
         )
     }

@@ -1,7 +1,8 @@
 //! Looks at the peers all the time, to tell what changes.
 
 use crate::error::{CliError, CliResult};
-use e2l_client::{LedgerClient, wire::StatusReply};
+use e2l_client::LedgerClient;
+use e2l_transport::wire::StatusReply;
 use futures::future::join_all;
 use std::collections::BTreeMap;
 use std::time::Duration;

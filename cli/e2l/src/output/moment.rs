@@ -1,6 +1,6 @@
 //! Moments and durations: as people type them, and as they read them. All output is in UTC; what is typed may be in another time zone.
 
-use e2l_reader::DAY;
+use e2l_usage::DAY;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use std::time::Duration;

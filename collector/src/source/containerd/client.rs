@@ -282,12 +282,12 @@ fn with_resources(mut container: Container) -> (Container, Option<Resources>) {
 /// Whether somebody answers at a socket.
 ///
 /// # Errors
-/// Nobody does within `patience`.
-pub async fn is_there(socket: PathBuf, patience: Duration) -> Result<(), String> {
+/// Nobody does within `max_wait`.
+pub async fn is_there(socket: PathBuf, max_wait: Duration) -> Result<(), String> {
     let asked = async { Client::connect(&socket).await?.version().await };
-    match timeout(patience, asked).await {
+    match timeout(max_wait, asked).await {
         Ok(answer) => answer.map(|_| ()).map_err(|error| error.to_string()),
-        Err(_) => Err(format!("version: no answer within {} s", patience.as_secs_f32())),
+        Err(_) => Err(format!("version: no answer within {} s", max_wait.as_secs_f32())),
     }
 }
 

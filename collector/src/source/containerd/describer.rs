@@ -15,7 +15,7 @@ use tokio::time::timeout;
 /// Most containers that are remembered; beyond, all are asked for again.
 const MOST: usize = 4096;
 /// Longest wait for an answer; the event is recorded without it then.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// Attributes that containerd says itself. A label of such a name is dropped.
 const OWN: [&str; 7] = [
     "execID",
@@ -81,7 +81,7 @@ impl Describer {
             self.known.remove(&name);
         }
         if may_ask && event.action != "destroy" && !self.known.contains_key(&name) {
-            match timeout(PATIENCE, self.ask(&name, event)).await {
+            match timeout(TIMEOUT, self.ask(&name, event)).await {
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => {
                     tracing::debug!(container = %name, %error, "not described");

@@ -1,7 +1,7 @@
 //! Where the engine is, and how it is spoken to.
 
 use super::super::SourceError;
-use super::raw::PATIENCE;
+use super::raw::TIMEOUT;
 use super::tls;
 use bollard::errors::Error;
 use bollard::{API_DEFAULT_VERSION, BollardRequest, Docker};
@@ -113,7 +113,7 @@ impl Endpoint {
 
     /// A client; connects at each request. A missing socket is an error here, and may be there later.
     pub fn client(&self) -> Result<Docker, Error> {
-        let (url, version, seconds) = (&*self.url, API_DEFAULT_VERSION, PATIENCE.as_secs());
+        let (url, version, seconds) = (&*self.url, API_DEFAULT_VERSION, TIMEOUT.as_secs());
         if self.is_local() {
             return Docker::connect_with_unix(url, seconds, version);
         }

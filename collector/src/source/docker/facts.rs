@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 /// Longest wait for an inspection; the event is recorded without it then, and later inspected again.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// An engine tells of a start or an end so long after it at most, also when it was stopped meanwhile; nanoseconds.
 const TOLD_WITHIN: i64 = 600_000_000_000;
 /// How often an answer is asked for again that cannot be read: what Podman does after a death takes seconds on a busy machine.
@@ -41,8 +41,8 @@ pub fn are_wanted_of(action: &[u8]) -> bool {
 /// # Errors
 /// The engine refuses, or is slow: the event is recorded without facts, and the container inspected again later.
 pub async fn ask(engine: &Endpoint, id: &str) -> Result<Option<Inspected>, EngineError> {
-    let answer = timeout(PATIENCE, inspect_until_settled(engine, id)).await;
-    match answer.unwrap_or_else(|_| Err(Fault::Silent(PATIENCE).of(&path_of(id)))) {
+    let answer = timeout(TIMEOUT, inspect_until_settled(engine, id)).await;
+    match answer.unwrap_or_else(|_| Err(Fault::Silent(TIMEOUT).of(&path_of(id)))) {
         Ok(seen) => Ok(Some(seen)),
         // With `--rm` that is a race.
         Err(error) if error.is_no_such_container() => Ok(None),

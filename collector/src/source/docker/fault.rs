@@ -1,6 +1,6 @@
 //! Why an engine does not say what it is asked.
 
-use super::raw::PATIENCE;
+use super::raw::TIMEOUT;
 use crate::causes::{of_the_system, whole};
 use crate::source::LineError;
 use bollard::errors::Error;
@@ -58,7 +58,7 @@ impl From<Error> for Fault {
                 status: StatusCode::from_u16(status_code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),
                 message,
             },
-            Error::RequestTimeoutError => Self::Silent(PATIENCE),
+            Error::RequestTimeoutError => Self::Silent(TIMEOUT),
             Error::IOError { err } => Self::Connection(err),
             Error::SocketNotFoundError(path) => Self::Connection(io::Error::new(
                 io::ErrorKind::NotFound,

@@ -60,11 +60,11 @@ impl Following {
     /// # Errors
     /// As [`Tail::next`], or something else comes than events.
     pub fn read(&mut self, first: Duration, later: Duration) -> Result<Stopped, Fault> {
-        let mut patience = first;
+        let mut max_wait = first;
         loop {
-            match self.tail.next(self.gathered.patience().unwrap_or(patience)) {
+            match self.tail.next(self.gathered.max_wait().unwrap_or(max_wait)) {
                 Ok(Next::Line(text)) => {
-                    patience = later;
+                    max_wait = later;
                     let received_nano = now_nano();
                     let line = ReadLine { text, received_nano };
                     if self.gathered.add(line, Instant::now()) {
@@ -72,7 +72,7 @@ impl Following {
                     }
                 }
                 // For another one that they could have been taken with.
-                Ok(Next::Quiet) if self.gathered.patience().is_some() => self.take_all()?,
+                Ok(Next::Quiet) if self.gathered.max_wait().is_some() => self.take_all()?,
                 other => {
                     // Before an error, too: they were read.
                     self.take_all()?;

@@ -58,7 +58,7 @@ impl Gathered {
     }
 
     /// How long to wait for another line before what waits is taken; `None` if nothing does.
-    pub fn patience(&self) -> Option<Duration> {
+    pub fn max_wait(&self) -> Option<Duration> {
         (!self.lines.is_empty()).then_some(self.within)
     }
 
@@ -95,14 +95,14 @@ mod tests {
         };
         assert_eq!(add(&mut gathered, "rename", 0), Some(vec![0]), "the first");
         assert_eq!(add(&mut gathered, "rename", 10), None);
-        assert_eq!(gathered.patience(), Some(Duration::from_millis(50)));
+        assert_eq!(gathered.max_wait(), Some(Duration::from_millis(50)));
         assert_eq!(add(&mut gathered, "rename", 20), None);
         assert_eq!(
             add(&mut gathered, "rename", 50),
             Some(vec![10, 20, 50]),
             "long enough"
         );
-        assert_eq!(gathered.patience(), None);
+        assert_eq!(gathered.max_wait(), None);
         assert_eq!(add(&mut gathered, "rename", 60), None);
         assert_eq!(
             add(&mut gathered, "die", 61),

@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 /// Longest wait for an answer, or for it to go on.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const TIMEOUT: Duration = Duration::from_secs(30);
 /// Longest answer that is read as a whole, bytes, after it was trimmed.
 const MAX_ANSWER: usize = 64 << 20;
 /// Longest error message, bytes.
@@ -98,9 +98,9 @@ pub async fn next(body: &mut Incoming) -> Result<Option<Bytes>, Fault> {
 /// # Errors
 /// It took longer, or what was asked failed.
 pub async fn within<T>(asked: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
-    timeout(PATIENCE, asked)
+    timeout(TIMEOUT, asked)
         .await
-        .unwrap_or(Err(Fault::Silent(PATIENCE)))
+        .unwrap_or(Err(Fault::Silent(TIMEOUT)))
 }
 
 async fn refusal(mut answer: Response<Incoming>) -> Fault {

@@ -4,7 +4,7 @@
 use super::endpoint::Wire;
 use super::fault::Fault;
 use super::lines::Lines;
-use super::raw::{self, PATIENCE};
+use super::raw::{self, TIMEOUT};
 use bytes::{Buf, BytesMut};
 use hyper::Request;
 use hyper::StatusCode;
@@ -36,7 +36,7 @@ pub enum Next {
 /// A stream of events.
 pub struct Tail {
     wire: Wire,
-    patience: Option<Duration>,
+    max_wait: Option<Duration>,
     answer: Answer,
     /// Read from the connection and not looked at.
     input: BytesMut,
@@ -76,7 +76,7 @@ impl Tail {
         let mut call = Call::new(request).map_err(io::Error::other)?.proceed();
         let mut piece = vec![0; PIECE].into_boxed_slice();
         let length = call.write(&mut piece).map_err(io::Error::other)?;
-        wire.socket.set_write_timeout(Some(PATIENCE))?;
+        wire.socket.set_write_timeout(Some(TIMEOUT))?;
         wire.stream.write_all(&piece[..length])?;
         wire.stream.flush()?;
         let Ok(Some(SendRequestResult::RecvResponse(call))) = call.proceed() else {
@@ -84,7 +84,7 @@ impl Tail {
         };
         Ok(Self {
             wire,
-            patience: None,
+            max_wait: None,
             answer: Answer::Head(call),
             input: BytesMut::new(),
             piece,
@@ -104,7 +104,7 @@ impl Tail {
     ///
     /// # Errors
     /// The engine refuses, the connection breaks, or what comes is no HTTP.
-    pub fn next(&mut self, patience: Duration) -> Result<Next, Fault> {
+    pub fn next(&mut self, max_wait: Duration) -> Result<Next, Fault> {
         let began = Instant::now();
         loop {
             if let Some(line) = self.lines.next()? {
@@ -114,17 +114,17 @@ impl Tail {
                 return Ok(self.lines.last().map_or(Next::Ended, Next::Line));
             }
             // What comes in drops is no line for as long, too.
-            if began.elapsed() >= patience || !self.read(patience)? {
+            if began.elapsed() >= max_wait || !self.read(max_wait)? {
                 return Ok(Next::Quiet);
             }
         }
     }
 
     /// Waits for bytes; whether some came, or the end.
-    fn read(&mut self, patience: Duration) -> Result<bool, Fault> {
-        if self.patience != Some(patience) {
-            self.wire.socket.set_read_timeout(Some(patience))?;
-            self.patience = Some(patience);
+    fn read(&mut self, max_wait: Duration) -> Result<bool, Fault> {
+        if self.max_wait != Some(max_wait) {
+            self.wire.socket.set_read_timeout(Some(max_wait))?;
+            self.max_wait = Some(max_wait);
         }
         let length = match self.wire.stream.read(&mut self.piece) {
             Ok(length) => length,
@@ -198,7 +198,7 @@ impl Tail {
         self.answer = answer;
         // It is in the same packet, or follows it.
         while self.lines.rest().is_empty() && !matches!(self.answer, Answer::Ended) {
-            if !matches!(self.read(PATIENCE), Ok(true)) {
+            if !matches!(self.read(TIMEOUT), Ok(true)) {
                 break;
             }
         }

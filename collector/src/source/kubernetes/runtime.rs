@@ -22,6 +22,10 @@ pub struct PodContainer {
 
 impl PodContainer {
     /// Its id on the ledger: 64 hexadecimal digits (docs/spec/event.md, "Kubernetes").
+    #[allow(
+        clippy::disallowed_methods,
+        reason = "an id that anybody can compute with b3sum"
+    )]
     pub fn id(&self) -> String {
         let text = format!("{}/{}", self.pod_uid, self.qualified_name());
         blake3::hash(text.as_bytes()).to_hex().to_string()

@@ -6,7 +6,7 @@ use crate::reconcile::{self, Context, Inventory, Known};
 use e2l_ledger::attributes::MISSING;
 use e2l_ledger::event::labels::{Placement, RELABEL_ACTION, WORKLOAD};
 use e2l_ledger::event::{Facts, Observation};
-use e2l_reader::{Interval, Life, Measured, Watch};
+use e2l_usage::{Interval, Life, Measured, Watch};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;

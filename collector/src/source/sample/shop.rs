@@ -9,7 +9,7 @@ use e2l_ledger::Domain;
 use e2l_ledger::event::labels::{COMPOSE_PROJECT, COMPOSE_SERVICE, RELABEL_ACTION};
 use e2l_ledger::event::report::{EngineReport, Inventory, RunningContainer};
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Resources};
-use e2l_reader::{DAY, time_of};
+use e2l_usage::{DAY, time_of};
 use std::collections::BTreeMap;
 
 const PROJECT: &str = "sample-shop";

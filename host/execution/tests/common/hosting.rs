@@ -13,7 +13,8 @@ use e2l_ledger::{
     Canonical, ChaincodeDefinition, Digest, Domain, Envelope, Limits, SigningKey, StateKey, ValidationCode,
     Vote,
 };
-use e2l_reader::{DAY, EVENTS_CONTRACT, Source, Unproven, Verifier};
+use e2l_reader::{Source, Unproven, Verifier};
+use e2l_usage::{DAY, EVENTS_CONTRACT};
 use futures::executor::block_on;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -7,6 +7,7 @@ use e2l_ledger::governance::{
     Change, Decision, GOVERNANCE, GovernanceProposal, ProposalIndex, ProposalRecord, ProposedChange,
     Proposing, function,
 };
+use e2l_ledger::limits::request_expiry;
 use e2l_ledger::{
     Call, Canonical, ChaincodeDefinition, Digest, Domain, Envelope, Limits, SignedProposal, StateKey,
     ValidationCode,
@@ -39,7 +40,7 @@ impl<'a> Stage<'a> {
 
     pub fn signed(&mut self, admin: &Identity, call: Call) -> Envelope {
         self.nonce += 1;
-        let expires_at = self.peers[0].config().limits.request_expiry(self.height());
+        let expires_at = request_expiry(self.height());
         self.orderer.request_by(admin, self.nonce, expires_at, call)
     }
 

@@ -15,15 +15,11 @@ fn what_would_make_no_sense_cannot_be_proposed() {
         let bytes = component("hostile");
         let actor = "nobody".to_owned();
         let authorities = Vec::new();
-        let cases: [(&str, Vec<Change>); 8] = [
+        let cases: [(&str, Vec<Change>); 7] = [
             ("nothing changes", vec![Change::Limits(Limits::default())]),
             (
                 "a limit out of range",
                 vec![limits(|limits| limits.block_max_transactions = 0)],
-            ),
-            (
-                "a limit that holds batches",
-                vec![limits(|limits| limits.batch_max_bytes = 2048)],
             ),
             ("no such actor", vec![Change::Authorities { actor, authorities }]),
             (
@@ -47,13 +43,13 @@ fn what_would_make_no_sense_cannot_be_proposed() {
         }
         let proposal = stage.proposal([], 40);
         assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::BadPayload);
-        let proposal = stage.proposal([limits(|limits| limits.preparation_steps = 5)], 2_000_000);
+        let proposal = stage.proposal([limits(|limits| limits.migration_writes = 5)], 2_000_000);
         assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::BadPayload);
         for number in 1..=8 {
-            let proposal = stage.proposal([limits(|limits| limits.preparation_steps = number)], 40);
+            let proposal = stage.proposal([limits(|limits| limits.migration_writes = number)], 40);
             assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
         }
-        let proposal = stage.proposal([limits(|limits| limits.preparation_steps = 9)], 40);
+        let proposal = stage.proposal([limits(|limits| limits.migration_writes = 9)], 40);
         assert_eq!(
             stage.propose(&proposal, Vec::new()).0,
             ValidationCode::TooManyProposals

@@ -1,10 +1,10 @@
 //! Contracts that the actors approve, and what is none.
 
-use super::decide;
 use crate::common::members::Members;
 use crate::common::stage::{Stage, approve, component, deploy, limits};
 use crate::common::{count, deep};
 use e2l_ledger::governance::{ProposalIndex, ProposalStatus};
+use e2l_ledger::limits::COMPONENT_MAX_BYTES;
 use e2l_ledger::{Call, Canonical, Limits, StateKey, ValidationCode};
 
 #[test]
@@ -64,13 +64,10 @@ fn a_contract_that_all_actors_approve_runs_from_the_next_height_on() {
 #[test]
 fn what_is_no_contract_is_refused_with_a_code_of_its_own() {
     deep(|| {
-        let members = Members::new(Limits {
-            component_max_bytes: 100_000,
-            ..Limits::default()
-        });
+        let members = Members::new(Limits::default());
         let mut stage = Stage::new(&members);
-        let large = component("eventdb");
-        assert!(large.len() > 100_000);
+        let mut large = component("eventdb");
+        large.resize(COMPONENT_MAX_BYTES as usize + 1, 0);
         let cases = [
             (b"junk".to_vec(), ValidationCode::NotAComponent),
             (large, ValidationCode::ComponentLimit),
@@ -96,39 +93,6 @@ fn what_is_no_contract_is_refused_with_a_code_of_its_own() {
             stage.propose(&proposal, vec![bytes]).0,
             ValidationCode::BadPayload
         );
-    });
-}
-
-#[test]
-fn a_component_that_was_accepted_stays_so_when_the_limit_is_lowered_and_a_peer_starts_anew() {
-    deep(|| {
-        let members = Members::new(Limits::default());
-        let mut stage = Stage::new(&members);
-        let bytes = component("hostile");
-        let proposal = stage.proposal([deploy("counter", "1.0.0", &bytes)], 40);
-        let id = proposal.id();
-        assert_eq!(
-            stage.propose(&proposal, vec![bytes.clone()]).0,
-            ValidationCode::Valid
-        );
-        let lower = limits(|limits| limits.component_max_bytes = 1024);
-        decide(&mut stage, vec![lower], Vec::new());
-        assert_eq!(stage.peers[0].config().limits.component_max_bytes, 1024);
-        // One that has compiled it and one that has not come to the same.
-        stage.peers[1].restart();
-        stage.approved(id);
-        let from_height = stage.height() + 1;
-        assert_eq!(stage.record(&id).outcome, ProposalStatus::Active { from_height });
-        // Nothing larger than the limit is taken now, though every peer has it ready.
-        let again = stage.proposal([deploy("another", "1.0.0", &bytes)], 40);
-        assert_eq!(
-            stage.propose(&again, vec![bytes]).0,
-            ValidationCode::ComponentLimit
-        );
-        for peer in &mut stage.peers {
-            peer.restart();
-            assert_eq!(peer.query("counter", "count", "").unwrap(), "0");
-        }
     });
 }
 

@@ -188,8 +188,8 @@ fn a_proposal_expires_and_what_replaces_the_same_supersedes_it() {
             other => panic!("{other:?}"),
         }
         // One that was made before, and is decided after.
-        let late = stage.proposal([limits(|limits| limits.preparation_steps = 5)], 40);
-        let early = stage.proposal([limits(|limits| limits.preparation_steps = 6)], 40);
+        let late = stage.proposal([limits(|limits| limits.migration_writes = 5)], 40);
+        let early = stage.proposal([limits(|limits| limits.migration_writes = 6)], 40);
         for proposal in [&late, &early] {
             assert_eq!(stage.propose(proposal, Vec::new()).0, ValidationCode::Valid);
         }

@@ -7,6 +7,7 @@ use crate::common::stage::{Stage, approve, component, deploy, limits};
 use crate::common::{create_event, event};
 use e2l_ledger::event::Event;
 use e2l_ledger::governance::{Change, ProposalStatus};
+use e2l_ledger::limits::ARGUMENT_MAX_BYTES;
 use e2l_ledger::{Digest, Envelope, Limits, ValidationCode};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -30,10 +31,10 @@ fn lowest() -> Map<String, Value> {
     least.collect()
 }
 
-/// The event that says the most, as its collector would send it under these limits: many small labels cost a contract more than a
+/// The event that says the most, as its collector would send it: many small labels cost a contract more than a
 /// long one.
-fn largest(limits: &Limits, container: &str, sequence: u64) -> Event {
-    let room = limits.argument_max_bytes.min(limits.batch_max_bytes - 1024) as usize;
+fn largest(container: &str, sequence: u64) -> Event {
+    let room = ARGUMENT_MAX_BYTES as usize;
     let long = "x".repeat(300);
     let mut largest = event(container, sequence);
     largest.attributes = BTreeMap::from(
@@ -56,7 +57,7 @@ fn largest(limits: &Limits, container: &str, sequence: u64) -> Event {
 /// Sends the largest event, and changes a limit.
 fn goes_on(stage: &mut Stage<'_>, what: &str) {
     let now = stage.peers[0].config().limits.clone();
-    let sent = create_event(&largest(&now, &format!("{what} {}", stage.height()), 1));
+    let sent = create_event(&largest(&format!("{what} {}", stage.height()), 1));
     let batch = stage.orderer.batch(vec![sent]);
     let (code, why) = stage.block(vec![batch]).remove(0);
     assert_eq!(code, ValidationCode::Valid, "{what}: {why}");
@@ -71,7 +72,11 @@ fn goes_on(stage: &mut Stage<'_>, what: &str) {
 #[test]
 fn with_every_limit_at_its_lowest_events_and_changes_find_room() {
     deep(|| {
-        let members = Members::new(serde_json::from_value(lowest().into()).unwrap());
+        // The lowest fuel is too little for the largest event, and never comes into force.
+        let members = Members::new(Limits {
+            fuel_per_call: Limits::default().fuel_per_call,
+            ..serde_json::from_value(lowest().into()).unwrap()
+        });
         let mut stage = Stage::new(&members);
         goes_on(&mut stage, "all at their lowest");
         // Also if others have much to say before it is approved.
@@ -101,7 +106,7 @@ fn a_limit_that_would_keep_events_off_the_ledger_does_not_come_into_force() {
             let id = proposal.id();
             match stage.propose(&proposal, Vec::new()).0 {
                 ValidationCode::Valid => {}
-                // These limits hold batches, or have that value already.
+                // It has that value already.
                 ValidationCode::BadConfiguration => continue,
                 other => panic!("{name}: {other}"),
             }
@@ -123,7 +128,7 @@ fn a_limit_that_would_keep_events_off_the_ledger_does_not_come_into_force() {
             });
             decide(&mut stage, vec![back], Vec::new());
         }
-        assert_eq!(refused, ["fuel_per_call", "write_bytes_per_call"]);
+        assert_eq!(refused, ["fuel_per_call"]);
     });
 }
 
@@ -132,31 +137,23 @@ fn the_lowest_limits_that_pass_also_take_the_costliest_events() {
     deep(|| {
         let members = Members::new(Limits::default());
         let mut stage = Stage::new(&members);
-        let fields: [fn(&mut Limits) -> &mut u64; 2] = [
-            |limits| &mut limits.fuel_per_call,
-            |limits| &mut limits.write_bytes_per_call,
-        ];
-        for field in fields {
-            let mut limits = stage.peers[0].config().limits.clone();
-            let mut passes = *field(&mut limits);
-            let mut fails = passes / 8;
-            for _ in 0..13 {
-                let between = passes.midpoint(fails);
-                *field(&mut limits) = between;
-                let proposal = stage.proposal([Change::Limits(limits.clone())], 40);
-                stage.propose(&proposal, Vec::new());
-                stage.approved(proposal.id());
-                match stage.peers[0].config().limits == limits {
-                    true => passes = between,
-                    false => fails = between,
-                }
+        let mut passes = Limits::default().fuel_per_call;
+        let mut fails = passes / 8;
+        for _ in 0..13 {
+            let between = passes.midpoint(fails);
+            let proposal = stage.proposal([limits(|limits| limits.fuel_per_call = between)], 40);
+            stage.propose(&proposal, Vec::new());
+            stage.approved(proposal.id());
+            match stage.peers[0].config().limits.fuel_per_call == between {
+                true => passes = between,
+                false => fails = between,
             }
         }
         // The longest id, and as many labels as fit with short names.
-        let mut costly = largest(&Limits::default(), "costly", 1);
+        let mut costly = largest("costly", 1);
         costly.actor_id = format!("n/{}", "a".repeat(254));
         costly.attributes.retain(|_, value| !value.is_empty());
-        let room = Limits::default().argument_max_bytes as usize - costly.encode().len();
+        let room = ARGUMENT_MAX_BYTES as usize - costly.encode().len();
         let letter = |number: usize| char::from(b'0' + (number % 64) as u8);
         let names = (0..room / 11).map(|number| [number, number >> 6, number >> 12].map(letter));
         costly
@@ -195,38 +192,12 @@ fn the_last_approver_cannot_make_the_trial_cheaper() {
 }
 
 #[test]
-fn longer_events_need_more_of_the_other_limits() {
-    deep(|| {
-        let members = Members::new(Limits::default());
-        let mut stage = Stage::new(&members);
-        let longer = limits(|limits| limits.argument_max_bytes = 1 << 20);
-        let proposal = stage.proposal([longer], 40);
-        assert_eq!(stage.propose(&proposal, Vec::new()).0, ValidationCode::Valid);
-        stage.approved(proposal.id());
-        let ProposalStatus::Failed { why, .. } = stage.record(&proposal.id()).outcome else {
-            panic!("events are longer than a call may write");
-        };
-        assert!(why.contains("eventdb") && why.contains("is too low"), "{why}");
-        let with_them = limits(|limits| {
-            limits.argument_max_bytes = 1 << 20;
-            limits.batch_max_bytes = 2 << 20;
-            limits.fuel_per_call *= 8;
-            limits.contract_memory_bytes *= 8;
-            limits.write_bytes_per_call *= 8;
-        });
-        decide(&mut stage, vec![with_them], Vec::new());
-        goes_on(&mut stage, "longer events");
-    });
-}
-
-#[test]
 #[ignore = "long"]
 fn a_new_contract_is_tried_too_and_one_that_fails_already_holds_up_nothing() {
     deep(|| {
-        // So long events that the contract has no memory for them.
+        // Too little for the largest event.
         let members = Members::new(Limits {
-            argument_max_bytes: 4 << 20,
-            batch_max_bytes: 8 << 20,
+            fuel_per_call: 1_000_000,
             ..Limits::default()
         });
         let mut stage = Stage::new(&members);

@@ -51,7 +51,7 @@ fn a_resume_drops_an_actor_with_its_proposals_and_revokes_a_key() {
         let mut stage = Stage::new(&members);
         let [of_user, of_provider] = [(&members.others[1], 1), (&members.admin, 2)].map(|(admin, steps)| {
             let proposing = Proposing {
-                proposal: stage.proposal([limits(|limits| limits.preparation_steps = steps)], 40),
+                proposal: stage.proposal([limits(|limits| limits.migration_writes = steps)], 40),
                 components: Vec::new(),
             };
             let (code, why) = stage.call(admin, governance(function::PROPOSE, proposing.encode()));

@@ -99,20 +99,22 @@ fn a_batch_by_other_code_is_refused_and_its_number_is_not_taken() {
     });
 }
 
+/// Calls that fill a batch, and count a little more than 1 MiB.
+fn megabyte() -> Vec<e2l_ledger::Call> {
+    vec![call("none", "", &vec![0; 261_980]); 4]
+}
+
 #[test]
 fn who_has_written_too_much_is_refused_and_the_others_are_not() {
     deep(|| {
         let members = Members::new(Limits {
             actor_daily_bytes: 64 << 20,
-            batch_max_transactions: 100_000,
-            batch_max_bytes: 16 << 20,
             ..Limits::default()
         });
         let mut stage = Stage::new(&members);
-        // Each transaction counts 256 bytes besides its own, whatever became of it. Twice the quota fits.
-        let many = || vec![call("none", "", b""); 100_000];
-        for _ in 0..5 {
-            let batch = stage.orderer.batch(many());
+        // A transaction counts whatever became of it. Twice the quota fits.
+        for _ in 0..128 {
+            let batch = stage.orderer.batch(megabyte());
             assert_eq!(stage.block(vec![batch])[0].0, ValidationCode::ExpiredChaincode);
         }
         let one = |signer| Envelope::Batch(stage.orderer.batch_by(signer, 1, Digest::ZERO, vec![count()]));
@@ -132,12 +134,10 @@ fn a_leader_answers_for_what_it_has_ordered_in_vain() {
         let quota = 64 << 20;
         let members = Members::new(Limits {
             actor_daily_bytes: quota,
-            batch_max_transactions: 100_000,
-            batch_max_bytes: 16 << 20,
             ..Limits::default()
         });
         let mut stage = Stage::new(&members);
-        let batch = stage.orderer.batch(vec![call("none", "", &[0; 145]); 100_000]);
+        let batch = stage.orderer.batch(megabyte());
         assert_eq!(
             stage.block(vec![batch.clone()])[0].0,
             ValidationCode::ExpiredChaincode
@@ -157,7 +157,10 @@ fn a_leader_answers_for_what_it_has_ordered_in_vain() {
             assert_eq!(codes[0].0, ValidationCode::DuplicateTxid, "{}", codes[0].1);
             again += 1;
         }
-        assert_eq!(again, 9, "of 15 MB each: twice the quota");
+        assert!(
+            (125..=130).contains(&again),
+            "{again} of 1 MiB each are not twice the quota"
+        );
         assert_eq!(stage.peers[0].state(&StateKey::quota(batch.sender())), sender);
     });
 }

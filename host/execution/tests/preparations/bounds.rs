@@ -7,38 +7,25 @@ use crate::common::stage::reject;
 #[test]
 fn all_steps_together_write_no_more_than_a_migration() {
     deep(|| {
-        // A step writes one key, which has 16 bytes with its value.
-        let few_writes = Limits {
+        // A step writes one key.
+        let members = Members::new(Limits {
             migration_writes: 3,
             ..Limits::default()
-        };
-        let few_bytes = Limits {
-            migration_write_bytes: 1024,
-            ..Limits::default()
-        };
-        for (limits, name, fitting) in [
-            (few_writes, "`migration_writes`", 3),
-            (few_bytes, "`migration_write_bytes`", 64),
-        ] {
-            let members = Members::new(limits);
-            let mut stage = Stage::new(&members);
-            let id = begun(&mut stage, &["prepare=1000"]);
-            for _ in 0..fitting {
-                empty(&mut stage);
-            }
-            let (code, why) = code(&stage, &id);
-            assert_eq!((code, own(&stage)), (ValidationCode::WriteLimit, fitting));
-            assert!(why.contains(name), "{why}");
+        });
+        let mut stage = Stage::new(&members);
+        let id = begun(&mut stage, &["prepare=1000"]);
+        for _ in 0..3 {
             empty(&mut stage);
-            assert!(own(&stage) == 0 && !is_preparing(&stage));
-            // The next preparation counts from zero.
-            begun(&mut stage, &["prepare=1"]);
-            assert_eq!(version(&stage), "2.0.0");
-            // A replay compiles the contracts again for each block.
-            if fitting == 3 {
-                assert_replays(&stage);
-            }
         }
+        let (code, why) = code(&stage, &id);
+        assert_eq!((code, own(&stage)), (ValidationCode::WriteLimit, 3));
+        assert!(why.contains("`migration_writes`"), "{why}");
+        empty(&mut stage);
+        assert!(own(&stage) == 0 && !is_preparing(&stage));
+        // The next preparation counts from zero.
+        begun(&mut stage, &["prepare=1"]);
+        assert_eq!(version(&stage), "2.0.0");
+        assert_replays(&stage);
     });
 }
 

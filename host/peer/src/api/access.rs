@@ -2,9 +2,9 @@
 
 use crate::chain::Chain;
 use crate::sync::Peers;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::{caller, refusal, refusal_status};
 use e2l_ledger::{Certificate, InForce, Member, Role};
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::{caller, refusal, refusal_status};
 use tonic::{Request, Status};
 
 /// What a call does.

@@ -4,13 +4,13 @@ use super::access::{Action, authorize};
 use crate::chain::Chain;
 use crate::enrolment::{Enrolment, Refusal, TokenRecord};
 use crate::integrity::Backups;
-use e2l_client::caller;
-use e2l_client::wire::administration_server::Administration;
-use e2l_client::wire::{
+use e2l_ledger::{Certificate, Digest};
+use e2l_transport::caller;
+use e2l_transport::wire::administration_server::Administration;
+use e2l_transport::wire::{
     BackupReply, BackupRequest, CreateTokenReply, EnrolReply, EnrolRequest, ListTokensRequest, Token,
     TokensReply, WithdrawTokenRequest,
 };
-use e2l_ledger::{Certificate, Digest};
 use futures::stream::{BoxStream, StreamExt, TryStreamExt};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};

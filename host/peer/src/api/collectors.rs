@@ -3,8 +3,8 @@
 use crate::chain::Executed;
 use crate::reading::{CollectorState, collectors};
 use crate::watch::Monitor;
-use e2l_client::wire::{CollectorStatus, CollectorsReply};
 use e2l_store::StoreError;
+use e2l_transport::wire::{CollectorStatus, CollectorsReply};
 
 /// The collectors of an actor as of a final height. An empty `actor` means all actors.
 ///

@@ -5,10 +5,10 @@ use crate::chain::{Chain, NoProof, Unsound, sound_block};
 use crate::evidence::{check_ledger_batch, executed_batch};
 use crate::intake::{Intake, Pooled, answers, complete};
 use crate::integrity::{Damage, Damaged, Integrity};
-use e2l_client::refusal;
-use e2l_client::wire::refusal::Reason;
 use e2l_ledger::{BatchHeader, Block, Envelope};
 use e2l_store::StoreError;
+use e2l_transport::refusal;
+use e2l_transport::wire::refusal::Reason;
 
 /// The original answer.
 ///

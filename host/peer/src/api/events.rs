@@ -4,10 +4,10 @@
 use super::ledger::unsound;
 use crate::chain::{Finalized, Unsound, sound_block};
 use crate::integrity::Integrity;
-use e2l_client::wire::{EventFilter, EventsReply, EventsRequest, LedgerEvent};
 use e2l_client::{FoundEvents, block_events};
 use e2l_reader::Endorsers;
 use e2l_store::StoreError;
+use e2l_transport::wire::{EventFilter, EventsReply, EventsRequest, LedgerEvent};
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
 use std::collections::VecDeque;

@@ -2,11 +2,11 @@
 
 use crate::evidence::check_ledger_batch;
 use crate::intake::{Intake, Pooled, RawEnvelope, Taken, add_to_pool, check_submission};
-use e2l_client::refusal;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::wire::{ForwardedEnvelope, Refusal};
 use e2l_ledger::{Certificate, Envelope, SignedBatch};
 use e2l_store::StoreError;
+use e2l_transport::refusal;
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::wire::{ForwardedEnvelope, Refusal};
 use std::sync::Arc;
 
 /// Bytes of calls in one message at which no more of it is taken: several times what a peer sends.

@@ -2,11 +2,11 @@
 
 use crate::evidence::EvidencePool;
 use crate::integrity::{Incident, Integrity, readable_incidents, report_records};
-use e2l_client::wire;
-use e2l_client::wire::{EvidenceReply, IncidentsReply, IncidentsRequest};
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::Evidence;
 use e2l_store::{Kept, LedgerStore, StoreError};
+use e2l_transport::wire;
+use e2l_transport::wire::{EvidenceReply, IncidentsReply, IncidentsRequest};
 
 /// Incidents in an answer.
 const PAGE: usize = 500;

@@ -17,9 +17,11 @@ use crate::reading::{
 use crate::sync::Peers;
 use crate::watch::{Monitor, status};
 use bytes::Bytes;
-use e2l_client::wire::ledger_server::Ledger;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::wire::{
+use e2l_execution::QueryCall;
+use e2l_ledger::{Canonical, Digest, Envelope, InvalidName, Member, SenderHead, StateKey};
+use e2l_transport::wire::ledger_server::Ledger;
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::wire::{
     Chaincode, ChaincodeFunction, ChaincodesReply, ChaincodesRequest, CollectorCodeReply,
     CollectorCodeRequest, CollectorsReply, CollectorsRequest, ConfigChangesReply, ConfigChangesRequest,
     EventsReply, EventsRequest, EvidenceReply, EvidenceRequest, GetAncestryReply, GetAncestryRequest,
@@ -27,9 +29,7 @@ use e2l_client::wire::{
     GetStateReply, GetStateRequest, IncidentsReply, IncidentsRequest, QueryReply, QueryRequest,
     SenderHeadReply, SenderHeadRequest, StatusReply, StatusRequest, SubmitReply, SubmitRequest,
 };
-use e2l_client::{refusal, refusal_status, spawn_for_call};
-use e2l_execution::QueryCall;
-use e2l_ledger::{Canonical, Digest, Envelope, InvalidName, Member, SenderHead, StateKey};
+use e2l_transport::{refusal, refusal_status, spawn_for_call};
 use futures::stream::BoxStream;
 use std::sync::Arc;
 use std::time::Duration;
@@ -191,7 +191,7 @@ fn no_proof(error: NoProof) -> Status {
     match error {
         NoProof::NotFinal(_) => refusal_status(&refusal(
             Reason::Unavailable,
-            format!("{error}: `e2l peer status --all` shows whom it waits for"),
+            format!("{error}: `e2l status peers` shows whom it waits for"),
         )),
         NoProof::NotEndorsed(_) | NoProof::NotProven { .. } | NoProof::IndexUnchecked => {
             refusal_status(&refusal(Reason::Unavailable, error.to_string()))
@@ -474,7 +474,7 @@ impl Ledger for LedgerApi {
     }
 
     async fn get_state(&self, request: Request<GetStateRequest>) -> Result<Response<GetStateReply>, Status> {
-        let caller = e2l_client::caller(&request)?;
+        let caller = e2l_transport::caller(&request)?;
         let GetStateRequest { key, newest } = request.into_inner();
         let key = StateKey::from_bytes(key.to_vec());
         // A collector may read its own quota, and nothing else.

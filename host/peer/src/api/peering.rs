@@ -9,16 +9,16 @@ use crate::intake::{Intake, MAX_FORWARDED};
 use crate::integrity::Integrity;
 use crate::ordering::Ordering;
 use crate::sync::Peers;
-use e2l_client::wire::peering_server::Peering;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::wire::{
-    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
-    ForwardRequest, GetBlockReply, RaftReply, RaftRequest,
-};
-use e2l_client::{caller, outside_call, refusal, refusal_status};
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind};
 use e2l_identity::LogLimit;
 use e2l_ledger::{Canonical, KeyPrefix, StateKey};
+use e2l_transport::wire::peering_server::Peering;
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::wire::{
+    AnnounceReply, AnnounceRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest, ForwardReply,
+    ForwardRequest, GetBlockReply, RaftReply, RaftRequest,
+};
+use e2l_transport::{caller, outside_call, refusal, refusal_status};
 use futures::StreamExt;
 use futures::stream::{BoxStream, try_unfold};
 use std::sync::Arc;

@@ -5,7 +5,7 @@
 //!
 //! A cause names at most an actor, so the configuration bounds the number of alarms.
 
-use e2l_client::wire::Alarm;
+use e2l_transport::wire::Alarm;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 

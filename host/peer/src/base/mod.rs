@@ -21,8 +21,8 @@ pub use options::{
 pub use platform::{Connection, JobQueue, Platform};
 
 use alarms::Alarms;
-use e2l_client::Thread;
 use e2l_consensus::{Stopped, run_blocking};
+use e2l_transport::Thread;
 use shutdown::Shutdown;
 use std::sync::Arc;
 use std::time::Duration;

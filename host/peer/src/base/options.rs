@@ -1,15 +1,20 @@
 //! A peer's settings: `peer.toml`, and the variables `E2L_PEER_*`.
 
 use super::engine::Engine;
-use e2l_client::{IncomingLimits, MetricsOptions, SettingsError, load_settings};
+use e2l_daemon::{MetricsOptions, SettingsError, load_settings};
 use e2l_identity::{
     ENROLMENT_KEY_FILE, Identity, IdentityError, IdentityOrigin, SIGNING_KEY_FILE, WorkloadOptions,
 };
 use e2l_ledger::Genesis;
 use e2l_store::StoreOptions;
+use e2l_transport::IncomingLimits;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
+
+/// Longest pause of the scrubber: a day.
+const MAX_REST: Duration = Duration::from_secs(86_400);
 
 /// Settings of a peer. Relative paths start at the directory of the file.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -40,18 +45,17 @@ pub struct PeerOptions {
     pub listen: String,
     /// Log filter, as `RUST_LOG` has it.
     pub log: String,
-    /// Ordering.
-    pub raft: RaftSettings,
     /// The background check of the whole ledger.
     pub scrub: ScrubOptions,
     /// Metrics and health for monitoring.
     pub metrics: MetricsOptions,
-    /// Bounds of the pool.
+    /// Bounds of the pool: no setting.
+    #[serde(skip)]
     pub pool: PoolOptions,
     /// Bounds on connections.
     pub connections: ConnectionOptions,
-    /// Memory and threads of the ledger's database.
-    pub store: StoreSettings,
+    /// What only tests change.
+    pub testing: TestingOptions,
     /// What this program executes contracts with: no setting.
     #[serde(skip)]
     pub engine: Arc<Engine>,
@@ -76,21 +80,29 @@ impl Default for PeerOptions {
             listen: "0.0.0.0:7051".to_owned(),
             // openraft logs errors at every normal start and change of the configuration. The peer itself logs what needs attention.
             log: "info,openraft=off".to_owned(),
-            raft: RaftSettings::default(),
             scrub: ScrubOptions::default(),
             metrics: MetricsOptions::default(),
             pool: PoolOptions::default(),
             connections: ConnectionOptions::default(),
-            store: StoreSettings::default(),
+            testing: TestingOptions::default(),
             engine: Arc::default(),
             accept_time_nano: None,
         }
     }
 }
 
-/// Bounds of the pool.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+/// The section `[testing]`. It is not for operators, and may change in any release.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
+pub struct TestingOptions {
+    /// Raft's timeouts and log. The timeouts must be equal on all peers.
+    pub raft: RaftSettings,
+    /// Bytes of RocksDB's write buffers.
+    pub write_buffer_bytes: Option<usize>,
+}
+
+/// Bounds of the pool.
+#[derive(Debug, Clone)]
 pub struct PoolOptions {
     /// Most bytes of envelopes. One sender may hold as many as are free, so that there is always room for
     /// another: alone it fills half, of two each fills a third. All senders of one actor may hold three times as many as are free.
@@ -118,17 +130,18 @@ impl Default for PoolOptions {
 pub struct ScrubOptions {
     /// Percent of one core that it takes on average, at most 100. 0 turns the scrubber off.
     pub cpu_percent: f64,
-    /// Seconds between the end of one walk over everything and the next, so that a small ledger is not read all the time;
-    /// at least 1.
-    pub rest_seconds: u32,
 }
 
 impl Default for ScrubOptions {
     fn default() -> Self {
-        Self {
-            cpu_percent: 0.1,
-            rest_seconds: 600,
-        }
+        Self { cpu_percent: 0.1 }
+    }
+}
+
+impl ScrubOptions {
+    /// The pause between two passes, so that a small ledger is not read all the time. By default it is ten minutes.
+    pub fn rest(&self) -> Duration {
+        Duration::try_from_secs_f64(60.0 / self.cpu_percent).map_or(MAX_REST, |rest| rest.min(MAX_REST))
     }
 }
 
@@ -138,62 +151,22 @@ impl Default for ScrubOptions {
 pub struct ConnectionOptions {
     /// Of all members. Each takes a file descriptor and some 100 KB.
     pub total: usize,
-    /// Of one member: who opens too many shuts out itself.
-    pub per_member: usize,
 }
 
 impl Default for ConnectionOptions {
     fn default() -> Self {
-        let limits = IncomingLimits::default();
         Self {
-            total: limits.connections,
-            per_member: limits.connections_per_member,
+            total: IncomingLimits::default().connections,
         }
     }
 }
 
 impl ConnectionOptions {
-    /// As the door wants them.
+    /// All bounds on incoming connections.
     pub fn limits(&self) -> IncomingLimits {
         IncomingLimits {
             connections: self.total,
-            connections_per_member: self.per_member,
             ..IncomingLimits::default()
-        }
-    }
-}
-
-/// What the ledger's database may use.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct StoreSettings {
-    /// Bytes of blocks, indexes and filters kept for reading.
-    pub cache_bytes: usize,
-    /// Bytes of new records in memory before they become files; twice as much while files are written.
-    pub write_buffer_bytes: usize,
-    /// Threads that write and merge files.
-    pub background_jobs: u16,
-}
-
-impl Default for StoreSettings {
-    fn default() -> Self {
-        let options = StoreOptions::default();
-        Self {
-            cache_bytes: options.block_cache_bytes,
-            write_buffer_bytes: options.write_buffer_bytes,
-            background_jobs: options.background_jobs,
-        }
-    }
-}
-
-impl StoreSettings {
-    /// As the store wants them.
-    pub fn options(&self) -> StoreOptions {
-        StoreOptions {
-            block_cache_bytes: self.cache_bytes,
-            write_buffer_bytes: self.write_buffer_bytes,
-            background_jobs: self.background_jobs,
-            ..StoreOptions::default()
         }
     }
 }
@@ -261,6 +234,18 @@ impl PeerOptions {
             *path = base.join(&path);
         }
         Ok(options)
+    }
+
+    /// Memory and threads of the ledger's database.
+    pub fn store(&self) -> StoreOptions {
+        let usual = StoreOptions::default();
+        StoreOptions {
+            write_buffer_bytes: self
+                .testing
+                .write_buffer_bytes
+                .unwrap_or(usual.write_buffer_bytes),
+            ..usual
+        }
     }
 
     /// Where this peer's identity comes from.

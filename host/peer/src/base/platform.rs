@@ -1,7 +1,7 @@
 //! Clock, threads and network.
 
-use e2l_client::{Target, connect, connect_lazy};
 use e2l_consensus::{Job, Scheduler, System};
+use e2l_transport::{Target, connect, connect_lazy};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use std::io;

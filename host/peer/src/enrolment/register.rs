@@ -12,7 +12,7 @@ const MAX_TOKENS: usize = 1000;
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// No token, or several, have an id that begins so.
-    #[error("that is the id of {0} tokens, and must be of one: see `e2l token list`")]
+    #[error("that is the id of {0} tokens, and must be of one: see `e2l network token list`")]
     Unknown(usize),
     /// The pattern is not a name with stars.
     #[error("`{0}` is no pattern of names: use lower-case letters, digits, hyphens and `*`")]
@@ -24,7 +24,7 @@ pub enum Refusal {
     NotAdded,
     /// The name does not match the token's pattern.
     #[error(
-        "the token enrols `{names}`, and not `{name}`: set the collector's `name`, or run `e2l token create --names {name}`"
+        "the token enrols `{names}`, and not `{name}`: set the collector's `name`, or run `e2l network token create --names {name}`"
     )]
     OtherName {
         /// The pattern.
@@ -33,11 +33,11 @@ pub enum Refusal {
         name: String,
     },
     /// The token has no use left.
-    #[error("the token is used up: make another with `e2l token create`")]
+    #[error("the token is used up: make another with `e2l network token create`")]
     UsedUp,
     /// Another key has the name.
     #[error(
-        "another collector is named `{0}`: set another `name`, or replace that collector with a token from `e2l token create --names {0}`"
+        "another collector is named `{0}`: set another `name`, or replace that collector with a token from `e2l network token create --names {0}`"
     )]
     NameTaken(String),
     /// The collector's key is revoked.
@@ -45,7 +45,7 @@ pub enum Refusal {
     RevokedKey,
     /// The caller is neither a token's holder nor an enrolled collector.
     #[error(
-        "only a token, or an enrolled collector with its own key, gets a certificate: use `e2l token create`"
+        "only a token, or an enrolled collector with its own key, gets a certificate: use `e2l network token create`"
     )]
     NotEnrolled,
     /// The peer lacks the authority's key.

@@ -251,7 +251,7 @@ pub fn convict(evidence_pool: &EvidencePool, evidence: &Evidence) -> Result<(), 
         let what = evidence_pool.book.against(&actor);
         evidence_pool.process.alarms.raise(
             Cause::Evidence(actor),
-            format!("{what}: `e2l evidence` shows the proof"),
+            format!("{what}: `e2l status evidence` shows the proof"),
         );
     }
     Ok(())

@@ -6,16 +6,17 @@ use super::waiters::reason_of;
 use crate::chain::{Chain, HeadError};
 use crate::evidence::check_batches;
 use bytes::Bytes;
-use e2l_client::refusal;
-use e2l_client::wire::Refusal;
-use e2l_client::wire::refusal::Reason;
 use e2l_ledger::governance::{decided_by, function};
+use e2l_ledger::limits::{BATCH_MAX_BYTES, REQUEST_LIFETIME_BLOCKS, REQUEST_MAX_BYTES};
 use e2l_ledger::{
     BatchHeader, Canonical, Certificate, Envelope, InspectedProposal, Inspection, Limits, NetworkConfig,
     PackedEnvelope, PackedProposal, PackedProposalError, Role, SignatureError, StateKey, check_code,
     check_envelope, over_quota,
 };
 use e2l_store::StoreError;
+use e2l_transport::refusal;
+use e2l_transport::wire::Refusal;
+use e2l_transport::wire::refusal::Reason;
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -56,11 +57,11 @@ impl RawEnvelope {
     }
 
     /// Bytes that it may have. What cannot be compressed is a little longer when it is packed.
-    fn limit(&self, limits: &Limits, sender: Role) -> u64 {
+    fn limit(&self, sender: Role) -> u64 {
         let limit = match sender {
             // A proposal to change the network brings components.
-            Role::Admin => limits.request_bytes(),
-            _ => limits.batch_max_bytes.max(limits.argument_max_bytes),
+            Role::Admin => REQUEST_MAX_BYTES,
+            _ => BATCH_MAX_BYTES,
         } + 4096;
         match self {
             Self::Plain(_) => limit,
@@ -69,7 +70,7 @@ impl RawEnvelope {
     }
 
     /// Reads and inspects it.
-    fn read(&self, limits: &Limits) -> Result<(Envelope, Inspection), String> {
+    fn read(&self) -> Result<(Envelope, Inspection), String> {
         match self {
             Self::Plain(bytes) => {
                 let envelope = Envelope::decode(bytes).map_err(|error| error.to_string())?;
@@ -78,9 +79,7 @@ impl RawEnvelope {
             }
             Self::Packed(bytes) => {
                 let packed = PackedEnvelope::decode(bytes).map_err(|error| error.to_string())?;
-                let envelope = packed
-                    .unpack(limits)
-                    .map_err(|why| format!("packed envelope: {why}"))?;
+                let envelope = packed.unpack().map_err(|why| format!("packed envelope: {why}"))?;
                 let inspection = Inspection::with_groups(&envelope, packed.groups);
                 Ok((envelope, inspection))
             }
@@ -104,8 +103,7 @@ pub fn check_submission(
         ));
     }
     let config = chain.config();
-    let limits = &config.limits;
-    let limit = raw.limit(limits, certificate.member().role);
+    let limit = raw.limit(certificate.member().role);
     if raw.len() as u64 > limit {
         let message = format!(
             "the envelope has {} bytes, at most {limit} are accepted",
@@ -113,7 +111,7 @@ pub fn check_submission(
         );
         return Err(refusal(Reason::Malformed, message));
     }
-    let read = raw.read(limits);
+    let read = raw.read();
     let (envelope, inspection) = read.map_err(|why| refusal(Reason::Malformed, why))?;
     let network = &chain.network;
     check_envelope(
@@ -134,7 +132,7 @@ pub fn check_submission(
     }
     if let Envelope::Request(request) = &envelope {
         let height = chain.newest().header.height;
-        let latest = height + limits.request_lifetime_blocks;
+        let latest = height + REQUEST_LIFETIME_BLOCKS;
         if request.header.expires_at <= height || request.header.expires_at > latest {
             let message = format!(
                 "its last height is {}; the ledger stands at {height}, and a request may reach to {latest}",

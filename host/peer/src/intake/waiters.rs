@@ -1,10 +1,10 @@
 //! Callers that wait for their envelope to be final.
 
 use bytes::Bytes;
-use e2l_client::refusal;
-use e2l_client::wire::refusal::Reason;
-use e2l_client::wire::{Final, Refusal};
 use e2l_ledger::{Block, Digest, Envelope, EnvelopeSource, ValidationCode};
+use e2l_transport::refusal;
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::wire::{Final, Refusal};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use tokio::sync::oneshot;

@@ -5,7 +5,7 @@
 use crate::base::PeerOptions;
 use crate::chain::Chain;
 use anyhow::{Context, Result};
-use e2l_client::wire::BackupReply;
+use e2l_transport::wire::BackupReply;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use std::io;
 use std::path::{Path, PathBuf};

@@ -101,7 +101,7 @@ impl Opening<'_> {
         }
         let why = self.set_aside(&dir, why)?;
         tracing::error!(%why, "the ledger is damaged: a new one is begun");
-        let store = LedgerStore::open(&dir, &self.options.store.options())?;
+        let store = LedgerStore::open(&dir, &self.options.store())?;
         store.set_restoring(Some(&why))?;
         drop(store);
         self.try_open(&open_log(&raft)?)?.prepared()
@@ -134,7 +134,7 @@ impl Opening<'_> {
 
     fn try_open(&self, log: &RaftLog) -> Result<OpenLedger, ExecutionError> {
         let dir = self.options.data_dir.join("ledger");
-        let store = LedgerStore::open(&dir, &self.options.store.options())?;
+        let store = LedgerStore::open(&dir, &self.options.store())?;
         // A crash or a full disk may have ended the last start between creating the ledger and marking it.
         let has_run_before = log.group()?.is_some() || !what_is_aside(&aside(self.options))?.is_empty();
         if store.genesis().is_err() && store.restoring()?.is_none() && has_run_before {

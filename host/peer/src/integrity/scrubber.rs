@@ -74,7 +74,7 @@ pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
         return;
     }
     let mut scrubber = Scrubber::new(integrity, options.cpu_percent);
-    let rest = Duration::from_secs(u64::from(options.rest_seconds.max(1)));
+    let rest = options.rest();
     loop {
         let Ok(clean) = scrubber.pass().await else {
             return;

@@ -1,4 +1,4 @@
-//! Work on ledgers without a peer, in processes of their own that `e2l audit` starts: one reads a stopped peer's files
+//! Work on ledgers without a peer, in processes of their own that `e2l peer audit` starts: one reads a stopped peer's files
 //! and writes what it finds to standard output, one executes blocks from standard input again.
 
 mod reader;

@@ -2,7 +2,7 @@
 
 use super::read_genesis;
 use crate::chain::{change_of, know_configs, stored_proof};
-use e2l_client::pipe::{Frame, write_frame};
+use e2l_daemon::pipe::{Frame, write_frame};
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
 use e2l_store::{LedgerStore, StateCheck, StoreError, StoreOptions, View, copy_for_reading};
@@ -48,7 +48,7 @@ pub enum OfflineError {
     Io(#[from] io::Error),
     /// What comes through the pipe.
     #[error(transparent)]
-    Frame(#[from] e2l_client::pipe::FrameError),
+    Frame(#[from] e2l_daemon::pipe::FrameError),
 }
 
 /// Writes all blocks of the ledger in `data_dir` with their proofs to `pipe`, and then what does not hold of its state,

@@ -2,7 +2,7 @@
 
 use super::{OfflineError, read_genesis};
 use crate::base::{ComponentDirectory, Engine};
-use e2l_client::pipe::{Frame, read_frame, write_frame};
+use e2l_daemon::pipe::{Frame, read_frame, write_frame};
 use e2l_execution::{ExecutionError, Executor, is_preparing};
 use e2l_ledger::{Block, Canonical, Genesis, Header, InForce, InspectedProposal};
 use e2l_runtime::Runtime;

@@ -8,15 +8,16 @@ use super::proposal_cache::{CachedProposal, has_request};
 use crate::chain::Chain;
 use crate::intake::{Intake, Load, Pooled, is_request_on_ledger, refuse, without_stale};
 use bytes::Bytes;
-use e2l_client::refusal;
-use e2l_client::wire::refusal::Reason;
 use e2l_consensus::{Leadership, RaftNode};
 use e2l_core::{Group, WINDOW};
 use e2l_execution::is_preparing;
+use e2l_ledger::limits::BLOCK_MAX_BYTES;
 use e2l_ledger::{
     Canonical, Digest, Envelope, InspectedProposal, PackedProposal, ProposalHeader, SignedProposal, Signer,
     request_fits,
 };
+use e2l_transport::refusal;
+use e2l_transport::wire::refusal::Reason;
 use futures::stream::{FuturesUnordered, StreamExt};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -274,7 +275,7 @@ fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut 
     let final_height = chain.agreement.final_height();
     let limit = Load {
         transactions: limits.block_max_transactions,
-        bytes: limits.block_max_bytes,
+        bytes: BLOCK_MAX_BYTES,
     };
     if head.height.saturating_sub(final_height) >= WINDOW {
         return Cut::Soon;
@@ -299,40 +300,30 @@ fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut 
 
 /// Drops the envelopes that became invalid while they waited in the pool.
 fn still_valid(intake: &Intake, next: Next, cut: Vec<Pooled>) -> Cut {
-    let cut = without_outgrown(intake, next.height, without_stale(intake, cut, next.time_nano));
+    let cut = without_inadmissible(intake, next.height, without_stale(intake, cut, next.time_nano));
     if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
 }
 
-/// Refuses requests that were within the limits when they were taken, and are not any more: no peer accepts a proposal with
-/// one. Limits on batches are never lowered.
-fn without_outgrown(intake: &Intake, height: u64, mut cut: Vec<Pooled>) -> Vec<Pooled> {
-    let limits = &intake.chain.config().limits;
+/// Refuses the requests that no peer would accept in a block at this height.
+fn without_inadmissible(intake: &Intake, height: u64, mut cut: Vec<Pooled>) -> Vec<Pooled> {
     cut.retain(|pooled| {
-        if let Some(why) = is_over(&intake.chain, &pooled.envelope, height) {
-            refuse(intake, pooled, &refusal(Reason::Malformed, why));
-            return false;
-        }
-        let fits = match &*pooled.envelope {
-            Envelope::Batch(_) => true,
-            Envelope::Request(request) => {
-                pooled.envelope.is_within(limits) && request_fits(&request.call, limits)
-            }
+        let Some(why) = inadmissible(&intake.chain, &pooled.envelope, height) else {
+            return true;
         };
-        if !fits {
-            let why =
-                "it is larger than the network's limits allow by now: make it smaller, or raise them first";
-            refuse(intake, pooled, &refusal(Reason::Malformed, why));
-        }
-        fits
+        refuse(intake, pooled, &refusal(Reason::Malformed, why));
+        false
     });
     cut
 }
 
 /// Why a request would be refused at this height. What is refused stays on the ledger, and counts against the leader's quota.
-fn is_over(chain: &Chain, envelope: &Envelope, height: u64) -> Option<&'static str> {
+fn inadmissible(chain: &Chain, envelope: &Envelope, height: u64) -> Option<&'static str> {
     let Envelope::Request(request) = envelope else {
         return None;
     };
+    if !request_fits(&request.call) {
+        return Some("it is too large for a block: make it smaller");
+    }
     if request.header.expires_at < height {
         return Some("its last height has passed while it waited: sign it anew");
     }

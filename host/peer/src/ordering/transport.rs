@@ -2,9 +2,9 @@
 
 use crate::sync::Peers;
 use bytes::Bytes;
-use e2l_client::wire::RaftRequest;
 use e2l_consensus::{MESSAGE_FORMAT, MessageKind, Transport, TransportError};
 use e2l_core::Group;
+use e2l_transport::wire::RaftRequest;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use std::sync::Arc;

@@ -1,11 +1,12 @@
 //! Runs contract queries on threads with the stack they need, a few at a time.
 
 use crate::chain::{Chain, Executed};
-use e2l_client::wire::refusal::Reason;
-use e2l_client::{Thread, refusal, refusal_status};
 use e2l_execution::{QueryCall, QueryError, QueryRunner, Reads};
+use e2l_ledger::limits::ARGUMENT_MAX_BYTES;
 use e2l_ledger::{ChaincodeDefinition, Member};
 use e2l_runtime::RuntimeError;
+use e2l_transport::wire::refusal::Reason;
+use e2l_transport::{Thread, refusal, refusal_status};
 use std::sync::Arc;
 use tokio::sync::{Semaphore, oneshot};
 use tonic::Status;
@@ -43,10 +44,10 @@ impl QueryThreads {
         call: QueryCall,
     ) -> Result<(Result<Vec<u8>, QueryError>, Reads), Status> {
         let config = self.chain.anchor.config_at(at.header.height.saturating_add(1));
-        let limit = config.limits.argument_max_bytes;
         let length = call.argument.len();
-        if length as u64 > limit {
-            let message = format!("the argument has {length} bytes, at most {limit} are accepted");
+        if length as u64 > ARGUMENT_MAX_BYTES {
+            let message =
+                format!("the argument has {length} bytes, at most {ARGUMENT_MAX_BYTES} are accepted");
             return Err(refusal_status(&refusal(Reason::Malformed, message)));
         }
         // It ends soon after whoever waits for it has gone.

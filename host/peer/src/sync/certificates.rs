@@ -77,7 +77,7 @@ pub async fn watch_for_fork(peers: Arc<Peers>, link: Arc<Link>) {
             continue;
         };
         let alarm = format!(
-            "the peer of {actor} has endorsed another block at height {height} than this peer has: compare the ledgers with `e2l audit`"
+            "the peer of {actor} has endorsed another block at height {height} than this peer has: compare the ledgers with `e2l peer audit`"
         );
         peers.process.alarms.raise(cause.clone(), alarm);
         if !is_proven && let Ok(proof) = fetch_proof(&peers.chain, &link, height).await {

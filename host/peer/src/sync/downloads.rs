@@ -3,7 +3,7 @@
 //! Several peers may send a large block at once. If each copy had to be fast by itself, all would be given up on a slow line.
 //! Each further copy also slows the others down, so a busy line gets only two at first.
 
-use e2l_client::Target;
+use e2l_transport::Target;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};

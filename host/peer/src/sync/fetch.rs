@@ -5,9 +5,9 @@ use super::first_good::first_good;
 use super::link::{BLOCK_TIMEOUT, Fetch, Link};
 use crate::base::off_workers;
 use crate::chain::{Chain, check_certificates, check_signer_was_known, leader_fault};
-use e2l_client::wire::GetBlockReply;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Canonical, Digest};
+use e2l_transport::wire::GetBlockReply;
 use std::sync::Arc;
 
 /// Fetches a block with its proof. The first valid answer is used. `except` is not asked.

@@ -76,18 +76,18 @@ mod tests {
     #[tokio::test]
     async fn a_failure_is_followed_by_the_next_at_once() {
         let bad = |name| (name, Some(Duration::ZERO), false);
-        let patience = || sleep(Duration::from_secs(60));
+        let max_wait = || sleep(Duration::from_secs(60));
         let found = first_good(
             [bad(1), bad(2), (3, Some(Duration::ZERO), true)],
-            patience,
+            max_wait,
             answer,
         )
         .await;
         assert_eq!(found, Ok(3));
         assert_eq!(
-            first_good([bad(1), bad(2)], patience, answer).await,
+            first_good([bad(1), bad(2)], max_wait, answer).await,
             Err(vec![1, 2])
         );
-        assert_eq!(first_good([], patience, answer).await, Err(vec![]));
+        assert_eq!(first_good([], max_wait, answer).await, Err(vec![]));
     }
 }

@@ -1,6 +1,6 @@
 //! When the other actors' peers have last answered, and when they have last called.
 
-use e2l_client::wire::Outlook;
+use e2l_transport::wire::Outlook;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;

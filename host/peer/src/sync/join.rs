@@ -54,7 +54,7 @@ pub async fn join(peers: &Arc<Peers>, check_key: impl Fn() -> Result<()>) -> Res
 /// What a peer says that the network has no more since a height.
 pub fn no_peer_since(chain: &Chain, from: u64) -> String {
     format!(
-        "{} is not a peer of the network any more since height {from}: its ledger up to there can be read with `e2l audit \
+        "{} is not a peer of the network any more since height {from}: its ledger up to there can be read with `e2l peer audit \
          --data-dir`",
         chain.me.member()
     )

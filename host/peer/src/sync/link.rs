@@ -3,15 +3,15 @@
 use super::downloads::{Arrival, Downloads};
 use crate::base::{Connection, Platform};
 use bytes::Bytes;
-use e2l_client::wire::ledger_client::LedgerClient;
-use e2l_client::wire::peering_client::PeeringClient;
-use e2l_client::wire::submit_reply::Outcome;
-use e2l_client::wire::{
+use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
+use e2l_transport::wire::ledger_client::LedgerClient;
+use e2l_transport::wire::peering_client::PeeringClient;
+use e2l_transport::wire::submit_reply::Outcome;
+use e2l_transport::wire::{
     AnnounceReply, AnnounceRequest, ConfigChangesRequest, FetchBlocksRequest, FetchLogReply, FetchLogRequest,
     ForwardReply, ForwardRequest, GetBlockReply, RaftReply, RaftRequest, SubmitRequest,
 };
-use e2l_client::{MAX_MESSAGE_BYTES, Target, Threads};
-use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
+use e2l_transport::{MAX_MESSAGE_BYTES, Target, Threads};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;

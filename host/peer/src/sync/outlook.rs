@@ -2,7 +2,7 @@
 //! others who it is: the ledger goes on without it, and it must not say that nobody leads.
 
 use super::Peers;
-use e2l_client::wire::Outlook;
+use e2l_transport::wire::Outlook;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::time::Instant;

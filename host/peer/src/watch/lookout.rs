@@ -147,7 +147,7 @@ pub async fn tell_expiry(chain: Arc<Chain>) {
         if expiry.is_urgent(now) {
             let when = EndsIn { ends, now };
             let alarm = format!(
-                "this peer's certificate {when}: renew it with `e2l cert renew`, or the others hang up"
+                "this peer's certificate {when}: renew it with `e2l network cert renew`, or the others hang up"
             );
             chain.process.alarms.raise(Cause::CertificateExpires, alarm);
         } else {

@@ -4,8 +4,9 @@ use super::Monitor;
 use super::status::status;
 use crate::base::{ConnectionOptions, Kind, PoolOptions};
 use crate::integrity::readable_incidents;
-use e2l_client::wire::{PeerStatus, Storage, StorageShare};
-use e2l_client::{Metrics, Monitored, OpenConnections};
+use e2l_daemon::{Metrics, Monitored};
+use e2l_transport::OpenConnections;
+use e2l_transport::wire::{PeerStatus, Storage, StorageShare};
 use std::sync::Arc;
 use tokio::time::Instant;
 
@@ -32,7 +33,7 @@ impl Monitored for Watched {
         // An auditor's peer never does.
         let votes = config.is_voting_peer(me) || config.is_staging_peer(me);
         if chain.agreement.is_halted() {
-            return Err("this peer finalizes nothing more: see its alarms with `e2l peer status`".to_owned());
+            return Err("this peer finalizes nothing more: see its alarms with `e2l status peer`".to_owned());
         }
         if votes && self.monitor.ordering.running().is_none() {
             return Err("this peer does not take part in ordering yet".to_owned());
@@ -95,9 +96,9 @@ fn gather(watched: &Watched) -> Result<String, String> {
         ("store_cache_bytes", "The ledger's block cache", memory.cache),
         ("scrub_height", "Block that the integrity check has reached", status.scrubbed_height),
         ("scrub_pass_timestamp_seconds", "End of the last full check; 0 for never", unsigned(status.scrub_pass_nano / 1_000_000_000)),
-        ("incidents", "Damage found: see e2l incidents", incidents.len() as u64),
+        ("incidents", "Damage found: see e2l status incidents", incidents.len() as u64),
         ("incidents_open", "Damage that is not repaired yet", open.count() as u64),
-        ("evidence", "Proven contradictions: see e2l evidence", evidence.len() as u64),
+        ("evidence", "Proven contradictions: see e2l status evidence", evidence.len() as u64),
     ];
     for (name, help, value) in gauges {
         metrics.gauge(name, help, value as f64);
@@ -113,7 +114,7 @@ fn gather(watched: &Watched) -> Result<String, String> {
     });
     metrics.gauges(
         "alarms",
-        "Active alarms: see e2l peer status",
+        "Active alarms: see e2l status peer",
         ["code", "severity"],
         alarms,
     );

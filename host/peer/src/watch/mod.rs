@@ -26,7 +26,7 @@ use crate::intake::Intake;
 use crate::integrity::Integrity;
 use crate::ordering::Ordering;
 use crate::sync::Peers;
-use e2l_client::wire::Storage;
+use e2l_transport::wire::Storage;
 use parking_lot::Mutex;
 use silence::SilentCollectors;
 use situation::Situation;

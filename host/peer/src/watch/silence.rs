@@ -154,7 +154,7 @@ pub async fn watch_silence(monitor: Arc<Monitor>) {
 fn report_unwatched(chain: &Chain, actor: &str) {
     if chain.config().actor(actor).is_some() {
         let alarm = format!(
-            "unwatched collectors of {actor}: only its first {MOST_SENDERS} senders by name are watched, and shown by e2l collectors"
+            "unwatched collectors of {actor}: only its first {MOST_SENDERS} senders by name are watched, and shown by e2l status collectors"
         );
         chain
             .process
@@ -187,7 +187,7 @@ fn words(actor: &str, members: &[&Member]) -> String {
         others => format!(" and {others} more"),
     };
     format!(
-        "silent collectors of {actor}: {}{others}; what happens on their hosts is not recorded, see e2l collectors",
+        "silent collectors of {actor}: {}{others}; what happens on their hosts is not recorded, see e2l status collectors",
         named.join(", ")
     )
 }

@@ -3,9 +3,9 @@
 use super::Monitor;
 use super::situation::ALARM_DELAY;
 use crate::chain::Chain;
-use e2l_client::wire::{PeerStatus, StatusReply};
 use e2l_identity::{Expiry, unix_now};
 use e2l_ledger::Signer;
+use e2l_transport::wire::{PeerStatus, StatusReply};
 use tokio::time::Instant;
 
 /// The status now.

@@ -2,8 +2,8 @@
 
 use super::Monitor;
 use crate::base::Cause;
-use e2l_client::wire::{Storage, StorageShare};
 use e2l_store::{StoreSizes, Totals};
+use e2l_transport::wire::{Storage, StorageShare};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ const INTERVAL_SECONDS: u32 = 10;
 /// The alarm comes so many days before the disk is full.
 const WARNING_DAYS: u64 = 30;
 const WARNING: &str =
-    "the ledger fills this peer's disk within 30 days: see `e2l storage`, and enlarge the disk";
+    "the ledger fills this peer's disk within 30 days: see `e2l status storage`, and enlarge the disk";
 const DAY_SECONDS: u64 = 86_400;
 
 /// Runs until the process ends.

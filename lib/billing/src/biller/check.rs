@@ -9,7 +9,8 @@ use crate::statement::Statement;
 use crate::terms::Terms;
 use billing_terms::Unit;
 use e2l_ledger::attributes::IMAGE_LABELS;
-use e2l_reader::{End, Interval, Key, Source};
+use e2l_reader::Source;
+use e2l_usage::{End, Interval, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The result of checking a tariff against the recorded usage.

@@ -7,7 +7,8 @@ use crate::lines::{RunPart, amount, parts, parts_of, priced};
 use crate::money::{Exact, fixed, whole};
 use crate::record::Record;
 use crate::statement::{Correction, LateRun};
-use e2l_reader::{Gathered, Interval, Source};
+use e2l_reader::Source;
+use e2l_usage::{Gathered, Interval};
 use std::collections::BTreeMap;
 
 /// What a statement says about earlier ones.

@@ -9,7 +9,8 @@ use crate::money::{Exact, fixed, round};
 use crate::record::Record;
 use crate::statement::{CostGroup, ServiceAmount};
 use billing_terms::{Rate, Rounding};
-use e2l_reader::{Filter, Interval, Key, Source, actor_of};
+use e2l_reader::{Source, actor_of};
+use e2l_usage::{Filter, Interval, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Decimals of the cost of a step, which may be far below one cent.

@@ -4,7 +4,8 @@ use crate::book::{Book, scopes};
 use crate::lines::RunPart;
 use crate::statement::LateRun;
 use crate::terms::Terms;
-use e2l_reader::{Interval, merged, rfc3339};
+use e2l_reader::rfc3339;
+use e2l_usage::{Interval, merged};
 use std::collections::BTreeMap;
 
 /// The late parts of runs within `time`, and those of earlier periods that were recorded above `previous`, the height of the statement before.

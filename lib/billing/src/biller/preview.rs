@@ -7,7 +7,8 @@ use crate::lines::{amount, parts, priced};
 use crate::money::{Exact, fixed};
 use crate::record::Record;
 use billing_terms::Exclusion;
-use e2l_reader::{Interval, Source};
+use e2l_reader::Source;
+use e2l_usage::Interval;
 use std::collections::BTreeMap;
 
 /// What all usage of a tariff costs so far, billed or not. Each pair has the cost with some events, and then without them.

@@ -5,7 +5,8 @@ use crate::error::BillingError;
 use crate::record::Record;
 use crate::terms::Terms;
 use billing_terms::Exclusion;
-use e2l_reader::{Excluded, Filter, Gathered, Gatherer, Interval, Question, Source, actor_of};
+use e2l_reader::{Source, actor_of};
+use e2l_usage::{Excluded, Filter, Gathered, Gatherer, Interval, Question};
 use std::collections::BTreeSet;
 
 /// Which events count.

@@ -10,7 +10,8 @@ use crate::statement::Statement;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::labels::SWARM_SERVICE_ID;
 use e2l_ledger::event::logs::{Index, Recording};
-use e2l_reader::{Container, Excluded, Gathered, Interval, Key, Source};
+use e2l_reader::Source;
+use e2l_usage::{Container, Excluded, Gathered, Interval, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl<S: Source> Biller<'_, S> {
@@ -103,7 +104,7 @@ impl<S: Source> Biller<'_, S> {
             .filter(|subject| matches!(subject, Subject::Service(_)));
         let logs = Vec::from_iter(services.map(|service| Recording::by(actor, "", service).log()));
         let mut containers: Option<BTreeSet<String>> = None;
-        for read in self.verifier.swarm_logs(self.events, &logs, excluded).await? {
+        for read in e2l_usage::SwarmLog::read_all(self.verifier, self.events, &logs, excluded).await? {
             let tasks = read.tasks(actor);
             if tasks.has_statements() {
                 containers

@@ -5,7 +5,8 @@ use crate::error::BillingError;
 use crate::money::parse;
 use crate::record::Record;
 use crate::statement::Statement;
-use e2l_reader::{Recorder, Source, rfc3339};
+use e2l_reader::{Source, rfc3339};
+use e2l_usage::Recorder;
 
 impl<S: Source> Biller<'_, S> {
     /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.

@@ -5,7 +5,8 @@ use crate::book::{Book, Ran, Scope, scopes};
 use crate::error::BillingError;
 use crate::record::Record;
 use crate::statement::{Contradiction, Statement};
-use e2l_reader::{Container, Gathered, Interval, Recorder, Source, Watch, decimal, merged};
+use e2l_reader::Source;
+use e2l_usage::{Container, Gathered, Interval, Recorder, Watch, decimal, merged};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -5,7 +5,7 @@ use crate::lines::RunPart;
 use crate::money::{Exact, number, whole};
 use crate::statement::{Line, Statement};
 use billing_terms::Unit;
-use e2l_reader::SHORT_ID;
+use e2l_usage::SHORT_ID;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A line of the tariff in all its versions; or all lines of usage together, if the bill does not tell them apart.

@@ -1,7 +1,8 @@
 //! Rows of another system's bill.
 
 use crate::money::{Exact, exact, parse};
-use e2l_reader::{Interval, nano_of, rfc3339};
+use e2l_reader::{nano_of, rfc3339};
+use e2l_usage::Interval;
 use serde::{Deserialize, Serialize};
 
 /// Another system's bill.

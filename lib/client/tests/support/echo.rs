@@ -1,6 +1,6 @@
 //! The `Ledger` service without a ledger: it says back what it hears, and misbehaves on request.
 
-use e2l_client::{caller, refusal, refusal_status, wire};
+use e2l_transport::{caller, refusal, refusal_status, wire};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -261,7 +261,7 @@ impl Ledger for EchoLedger {
         request: Request<wire::StatusRequest>,
     ) -> Result<Response<wire::StatusReply>, Status> {
         let is_developer =
-            e2l_client::caller(&request).is_ok_and(|caller| caller.member().actor == "developer");
+            e2l_transport::caller(&request).is_ok_and(|caller| caller.member().actor == "developer");
         while is_developer && self.behaviour.is_stuck.load(Ordering::SeqCst) {
             self.behaviour.calls.fetch_add(1, Ordering::SeqCst);
             std::thread::sleep(std::time::Duration::from_millis(10));

@@ -20,7 +20,7 @@ pub fn options() -> ClientOptions {
     ClientOptions {
         read_timeout: Duration::from_secs(5),
         submit_timeout: Duration::from_secs(5),
-        patience: Duration::from_secs(5),
+        failover_timeout: Duration::from_secs(5),
         ..ClientOptions::default()
     }
 }

@@ -2,7 +2,8 @@
 
 use super::echo::{Behaviour, EchoLedger};
 use super::identities::Network;
-use e2l_client::{IncomingLimits, PeerAddress, TlsIncoming, ledger_server, serve};
+use e2l_client::PeerAddress;
+use e2l_transport::{IncomingLimits, TlsIncoming, ledger_server, serve};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;

@@ -41,7 +41,7 @@ pub async fn shake(server: Arc<ServerConfig>, client: Arc<ClientConfig>) -> Shak
     }
 }
 
-/// As e2l-client shows it: rustls itself shows the structure of what the verifier says.
+/// As e2l-transport shows it: rustls itself shows the structure of what the verifier says.
 fn in_words(error: &io::Error) -> String {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>());
     match inner {

@@ -1,11 +1,11 @@
 use super::GOVERNANCE;
 use crate::address::check_address;
 use crate::config::{
-    ActorConfig, ChaincodeDefinition, ConfigError, EngineProfile, Limits, NetworkConfig, PeerConfig,
-    PeerPlace,
+    ActorConfig, ChaincodeDefinition, ConfigError, EngineProfile, NetworkConfig, PeerConfig, PeerPlace,
 };
 use crate::hash::{Digest, Domain};
 use crate::in_force::InForce;
+use crate::limits::Limits;
 use crate::policy::Policy;
 use crate::suffrage::Suffrage;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -152,7 +152,6 @@ impl Change {
                 }
             }
             Self::Limits(limits) => {
-                keeps_batches(&config.limits, limits)?;
                 config.limits = limits.clone();
             }
             Self::Revoke(keys) => in_force.revoke(keys),
@@ -246,30 +245,6 @@ impl NewActor {
             },
         );
         Ok(())
-    }
-}
-
-/// A collector has signed what is in its spool, and no smaller batch can take its place: what was small enough when it
-/// was signed must stay so.
-fn keeps_batches(now: &Limits, then: &Limits) -> Result<(), ConfigError> {
-    let bounds = [
-        (
-            "batch_max_transactions",
-            now.batch_max_transactions,
-            then.batch_max_transactions,
-        ),
-        ("batch_max_bytes", now.batch_max_bytes, then.batch_max_bytes),
-        (
-            "argument_max_bytes",
-            now.argument_max_bytes,
-            then.argument_max_bytes,
-        ),
-    ];
-    match bounds.into_iter().find(|(_, now, then)| then < now) {
-        None => Ok(()),
-        Some((name, now, then)) => Err(ConfigError::Missing(format!(
-            "limit `{name}` cannot be lowered from {now} to {then}: collectors have signed batches that are within it"
-        ))),
     }
 }
 

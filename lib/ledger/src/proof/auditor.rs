@@ -7,6 +7,7 @@ use crate::governance::Resume;
 use crate::hash::Digest;
 use crate::in_force::InForce;
 use crate::inspection::Inspection;
+use crate::limits::REQUEST_LIFETIME_BLOCKS;
 use crate::member::Member;
 use crate::proposal::{Envelope, EnvelopeSource};
 use std::collections::{BTreeMap, BTreeSet};
@@ -254,7 +255,7 @@ impl<'a> Auditor<'a> {
             }
             Envelope::Request(request) => {
                 let (height, expires_at) = (block.header.height, request.header.expires_at);
-                let latest = height.saturating_add(config.limits.request_lifetime_blocks);
+                let latest = height.saturating_add(REQUEST_LIFETIME_BLOCKS);
                 if !(height..=latest).contains(&expires_at) {
                     return Err(format!(
                         "a request was executed at height {height} whose last height is {expires_at}: it must be from \

@@ -162,11 +162,7 @@ fn refused(config: &InForce) -> Value {
         ("the same limits", limits(&|_| ())),
         (
             "a limit out of its range",
-            limits(&|limits| limits.block_max_bytes = 1),
-        ),
-        (
-            "a limit that is never lowered",
-            limits(&|limits| limits.batch_max_bytes -= 1),
+            limits(&|limits| limits.clock_drift_ms = 1),
         ),
         ("the name of the governance", vec![Change::Chaincode(governance)]),
         (

@@ -31,7 +31,7 @@ impl<S: Source> Verifier<S> {
     ///
     /// # Errors
     /// There is no answer, it is not proven, or entries are missing.
-    pub(crate) async fn start_of_range(
+    pub async fn start_of_range(
         &self,
         chaincode: &str,
         log: &[u8],

@@ -8,7 +8,7 @@ const SHORT_LOG: u32 = 16;
 /// No further logs are asked for once the answers have so many bytes.
 const MOST_BYTES: usize = 8 << 20;
 /// Logs in one request. A peer answers for no more.
-pub(crate) const SHORT_LOGS_AT_ONCE: usize = 64;
+pub const SHORT_LOGS_AT_ONCE: usize = 64;
 
 impl<S: Source> Verifier<S> {
     /// Reads those of these logs that have at most 16 entries. The result has `None` for a longer log, for one that the source has left

@@ -3,7 +3,7 @@
 use super::source::Source;
 use super::unproven::Unproven;
 use super::verifier::{LogRead, Verifier};
-use crate::read_limit::ENTRY;
+use crate::read_limit::ENTRY_BYTES;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{Domain, LogEntry, LogHead};
@@ -20,7 +20,7 @@ pub trait Shelf: Sync {
 }
 
 /// What a reader keeps of a log.
-pub(crate) trait Summary: Default + BorshSerialize + BorshDeserialize {
+pub trait Summary: Default + BorshSerialize + BorshDeserialize {
     /// Name and version on the shelf. Raise the version when the encoding or the meaning changes.
     const NAME: &str;
     /// Logs with fewer entries are kept only if they are [`LARGE`].
@@ -67,7 +67,7 @@ impl<S: Source> Verifier<S> {
 
     /// Brings the shelf's summary of a log up to date, and returns it with the log's head as of a block. The last page proves that the
     /// log still begins with the kept entries.
-    pub(crate) async fn summary<T: Summary>(
+    pub async fn summary<T: Summary>(
         &self,
         chaincode: &str,
         log: &[u8],
@@ -118,7 +118,7 @@ impl<S: Source> Verifier<S> {
 }
 
 /// Whether `wanted` names this member as `actor/name`, or its actor.
-pub(crate) fn is_sender(wanted: &str, actor: &str, name: &str) -> bool {
+pub fn is_sender(wanted: &str, actor: &str, name: &str) -> bool {
     wanted == actor || wanted.split_once('/') == Some((actor, name))
 }
 
@@ -132,7 +132,7 @@ impl Summary for Entries {
     const SHORTEST: u64 = 64;
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
-        let size = ENTRY + entry.value.len() as u64;
+        let size = ENTRY_BYTES + entry.value.len() as u64;
         self.0.push(entry);
         Ok(size)
     }

@@ -10,7 +10,7 @@ use tokio::net::UnixStream;
 use tokio::time::timeout;
 
 /// Longest wait for an answer: a busy engine takes seconds for a start.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest answer, bytes.
 const MOST: usize = 1 << 20;
 /// The image of the benchmark's containers: a static busybox.
@@ -150,7 +150,7 @@ impl Engine {
     }
 
     async fn ask(&mut self, method: &str, path: &str, body: &[u8]) -> CliResult<Answer> {
-        let asked = timeout(PATIENCE, self.exchange(method, path, body)).await;
+        let asked = timeout(TIMEOUT, self.exchange(method, path, body)).await;
         let answer = asked.unwrap_or_else(|_| Err(std::io::ErrorKind::TimedOut.into()));
         answer.map_err(|error| {
             self.connection = None;

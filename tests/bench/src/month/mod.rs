@@ -143,7 +143,7 @@ async fn write_after(
             match stream.recv().await? {
                 Some((_, Outcome::Final(done))) if !done.has_failures() => under_way -= 1,
                 Some((_, Outcome::Refusal(refusal))) => {
-                    return Err(e2l_client::ClientError::refused(&refusal).into());
+                    return Err(e2l_transport::ClientError::refused(&refusal).into());
                 }
                 _ => return Err(CliError::refused("a batch was not taken", "see the peers' logs")),
             }

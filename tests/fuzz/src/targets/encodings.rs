@@ -52,9 +52,9 @@ pub const DECODERS: [fn(&[u8]); 25] = [
 /// What unpacks is packed again to the same content, however it was compressed.
 fn packed_envelope(bytes: &[u8]) {
     one_encoding::<PackedEnvelope>(bytes);
-    let unpacked = PackedEnvelope::decode(bytes).map(|packed| packed.unpack(&Limits::default()));
+    let unpacked = PackedEnvelope::decode(bytes).map(|packed| packed.unpack());
     if let Ok(Ok(envelope)) = unpacked {
-        let again = PackedEnvelope::pack(&envelope).unpack(&Limits::default());
+        let again = PackedEnvelope::pack(&envelope).unpack();
         assert!(
             again.as_ref() == Ok(&envelope),
             "an envelope does not survive packing"

@@ -24,7 +24,7 @@ impl Lines {
                 let body = Bytes::from_static(&[0]);
                 Ok(self.raft(*target, self.raft_id, MessageKind::Poll, body).await?)
             };
-            eventually("the honest peers vote", PATIENCE, poll).await.unwrap();
+            eventually("the honest peers vote", TIMEOUT, poll).await.unwrap();
         }
     }
 

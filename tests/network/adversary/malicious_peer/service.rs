@@ -39,7 +39,7 @@ impl Peering for Service {
         &self,
         request: Request<Streaming<AnnounceRequest>>,
     ) -> Result<Response<Self::AnnounceStream>, Status> {
-        let actor = e2l_client::caller(&request)?.member().actor.clone();
+        let actor = e2l_transport::caller(&request)?.member().actor.clone();
         let (key, lies) = (self.signing_key.clone(), self.lies.clone());
         let answers = request
             .into_inner()

@@ -3,7 +3,7 @@
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::session::Session;
-use e2l_client::wire;
+use e2l_transport::wire;
 use serde::Serialize;
 
 #[derive(Debug, Serialize)]

@@ -53,13 +53,13 @@ fn disagreement(error: AgreementError) -> CliError {
                 .collect();
             CliError::refused(
                 format!("{what}:{lines}"),
-                "rely on neither before `e2l audit` has compared their ledgers; `e2l incidents` lists what a peer has \
+                "rely on neither before `e2l peer audit` has compared their ledgers; `e2l status incidents` lists what a peer has \
                  found of itself",
             )
         }
         AgreementError::TooFew { .. } | AgreementError::Apart(_) => CliError::not_proven(
             what,
-            "run it again when more peers answer (`e2l peer status --all`), or take one peer's word with --no-verify",
+            "run it again when more peers answer (`e2l status peers`), or take one peer's word with --no-verify",
         ),
     }
 }

@@ -5,10 +5,12 @@ use crate::error::CliResult;
 use crate::history_read::Reader;
 use crate::lookup::Wanted;
 use crate::session::Session;
-use e2l_client::{log_events, says_gap, wire};
+use e2l_client::{log_events, says_gap};
 use e2l_ledger::event::Event;
 use e2l_ledger::{COLLECTOR, Member};
-use e2l_reader::{EVENTS_CONTRACT, Endorsers, Recorder};
+use e2l_reader::Endorsers;
+use e2l_transport::wire;
+use e2l_usage::{EVENTS_CONTRACT, Recorder};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 

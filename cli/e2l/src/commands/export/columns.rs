@@ -1,7 +1,7 @@
 //! What exported rows have in each column.
 
 use e2l_reader::EVENT_FIELDS;
-use e2l_reader::{CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, run_fields};
+use e2l_usage::{CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, run_fields};
 
 /// What a column holds. Every value may be missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,9 +6,9 @@ use super::manifest::Manifest;
 use crate::commands::usage::reasons;
 use crate::error::{CliError, CliResult};
 use e2l_ledger::event::Day;
-use e2l_reader::{
-    Endorsers, EventRecord, Gathered, Gatherer, Key, Question, Source, Unproven, Usage, Verifier,
-    container_fields, measured_fields, run_object, time_of,
+use e2l_reader::{Endorsers, EventRecord, Source, Unproven, Verifier};
+use e2l_usage::{
+    Gathered, Gatherer, Key, Question, Usage, container_fields, measured_fields, run_object, time_of,
 };
 use serde_json::Value;
 use std::fs::File;

@@ -82,7 +82,7 @@ async fn of_whole_id(
     if matches!(subject, Subject::Collector { .. }) {
         return Err(CliError::refused(
             format!("no collector {id} has said anything about itself"),
-            "`e2l collectors` shows the whole names of all collectors",
+            "`e2l status collectors` shows the whole names of all collectors",
         ));
     }
     let recordings = Recordings::read(reader, id, subject).await?;
@@ -136,7 +136,7 @@ async fn collector(
                 sanitise(text),
                 several.len()
             ),
-            "name one that `e2l collectors` shows",
+            "name one that `e2l status collectors` shows",
         )),
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::commands::proposal::{Lifetime, propose};
 use crate::error::{CliError, CliResult, Exit};
+use crate::overrides::Override;
 use crate::session::Session;
 use e2l_client::{LedgerClient, PeerAddress};
 use e2l_ledger::governance::Change;
@@ -12,13 +13,14 @@ use tokio::time::timeout;
 /// Longest wait for the new address, and for each other peer.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-pub async fn run(session: &Session, address: &str, force: bool, life: &Lifetime) -> CliResult<()> {
+pub async fn run(session: &Session, address: &str, life: &Lifetime) -> CliResult<()> {
     let actor = session.actor().to_owned();
-    if !force {
+    let unchecked = session.allows(Override::UncheckedAddress);
+    if !unchecked {
         let client = session.current_client().await?;
         check(&client, session.config().quorum(), &actor, address).await?;
     }
-    let restart = match force {
+    let restart = match unchecked {
         true => format!(
             "if {actor}'s peer does not listen at {address} yet, set `listen` in its peer.toml and restart it. Then "
         ),
@@ -49,14 +51,14 @@ async fn check(client: &LedgerClient, quorum: usize, actor: &str, address: &str)
     if let Some(other) = others.iter().find(|peer| peer.address == address) {
         return Err(CliError::usage(
             format!("{address} is the address of {}'s peer", other.actor),
-            "check the address, and add --force if it is right",
+            "check the address, and add --allow unchecked-address if it is right",
         ));
     }
     let are_local = join_all(own.iter().chain(&others).map(|peer| is_loopback(&peer.address)));
     if is_loopback(address).await && are_local.await.contains(&false) {
         return Err(CliError::usage(
             format!("{address} is a loopback address here, which can be reached only from this machine"),
-            "name the address at which the other actors' peers reach yours, and add --force if it is this one",
+            "name the address at which the other actors' peers reach yours, and add --allow unchecked-address if it is this one",
         ));
     }
     // The ledger does not depend on a peer without a vote.
@@ -72,7 +74,7 @@ async fn check(client: &LedgerClient, quorum: usize, actor: &str, address: &str)
                 old.address
             ),
             "run the peer at that address until the move is final. If you cannot, have the other operators set `moved` in their \
-             peer.toml (docs/how-to/governance.md), and repeat with --force",
+             peer.toml (docs/how-to/governance.md), and repeat with --allow unchecked-address",
         ));
     }
     // The new address is always tried, because another peer may answer now and leave after the move.
@@ -91,12 +93,12 @@ async fn check(client: &LedgerClient, quorum: usize, actor: &str, address: &str)
     }
     let next = match is_needed {
         true => {
-            "the other running peers are no quorum, so leave yours running. Check the address, and repeat with --force. Change \
+            "the other running peers are no quorum, so leave yours running. Check the address, and repeat with --allow unchecked-address. Change \
                  `listen` only when the move is final"
         }
         false => {
             "check the address. The peer must run there already: set `listen` in its peer.toml, restart it, and wait until it is \
-             ready. Add --force only if this machine cannot reach that address"
+             ready. Add --allow unchecked-address only if this machine cannot reach that address"
         }
     };
     Err(CliError::usage(

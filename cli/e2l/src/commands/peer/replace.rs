@@ -28,7 +28,7 @@ pub(super) async fn run(
     if session.config().voters().all(|(voter, _)| voter.name == actor) {
         return Err(CliError::usage(
             format!("{actor} is the only voter, so a new peer would have nobody to fetch the ledger from"),
-            "keep the peer's name and data directory: `e2l peer move` changes its address, and `e2l cert renew` its key",
+            "keep the peer's name and data directory: `e2l peer move` changes its address, and `e2l network cert renew` its key",
         ));
     }
     check_peer_name(session, &Member::peer(&actor, name))?;
@@ -122,7 +122,7 @@ async fn check_address_gets_free(client: &LedgerClient, actor: &str) -> CliResul
                 "the old peer would keep this address until it reaches {}",
                 silent.join(" or ")
             ),
-            "give the new peer another port, or wait until `e2l peer status --all` shows every peer",
+            "give the new peer another port, or wait until `e2l status peers` shows every peer",
         ));
     }
     Ok(())

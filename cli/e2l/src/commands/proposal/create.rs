@@ -3,10 +3,9 @@
 use super::authorities::{self, check_cost, check_newcomer, read_certificate};
 use super::decide::{Stance, conclude};
 use super::holders::{Holders, other_holder};
-use super::labels::DroppedLabels;
-use super::quorum::AbsentVoters;
 use super::read::newest;
 use super::readable::{only_removes, sole_change};
+use super::{labels, quorum};
 use crate::collector_name::collector_name;
 use crate::component::engine;
 use crate::error::{CliError, CliResult};
@@ -37,7 +36,7 @@ pub enum CreateCommand {
     },
     /// Revoke the keys of certificates: what they signed before stays valid, what they sign later is refused
     ///
-    /// A key stays revoked, whatever certificate it gets: whoever had it needs a certificate with a new key, as `e2l cert
+    /// A key stays revoked, whatever certificate it gets: whoever had it needs a certificate with a new key, as `e2l network cert
     /// renew` makes. A peer's signing key has no certificate: `e2l peer replace` retires it.
     Revoke {
         /// Certificates (PEM files), their digests if they are on the ledger, collectors as ACTOR/NAME, or the digest of a key as key:DIGEST
@@ -69,8 +68,6 @@ pub enum CreateCommand {
         #[arg(long, value_name = "POLICY", value_parser = parse_policy, required_unless_present = "finality")]
         lifecycle: Option<Policy>,
         #[command(flatten)]
-        absent: AbsentVoters,
-        #[command(flatten)]
         life: Lifetime,
     },
     /// Give an actor a vote, as soon as its peer is ready, or take it
@@ -80,8 +77,6 @@ pub enum CreateCommand {
         /// Whether it is to vote
         #[arg(value_enum)]
         votes: Votes,
-        #[command(flatten)]
-        absent: AbsentVoters,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -116,8 +111,6 @@ pub enum CreateCommand {
         /// Keys such as `customer`, or prefixes such as `'com.example.*'`: all that hold from then on
         #[arg(value_name = "KEY")]
         keys: Vec<String>,
-        #[command(flatten)]
-        dropped: DroppedLabels,
         #[command(flatten)]
         life: Lifetime,
     },
@@ -202,7 +195,6 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
         CreateCommand::Policies {
             finality,
             lifecycle,
-            absent,
             life,
         } => {
             let (finality, lifecycle) = (
@@ -210,18 +202,13 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
                 lifecycle.unwrap_or(config.lifecycle),
             );
             let change = Change::Policies { finality, lifecycle };
-            absent.check(session, [&change]).await?;
+            quorum::check(session, [&change]).await?;
             (change, life)
         }
-        CreateCommand::Vote {
-            of,
-            votes,
-            absent,
-            life,
-        } => {
+        CreateCommand::Vote { of, votes, life } => {
             let (actor, votes) = (of.clone(), *votes == Votes::Yes);
             let change = Change::Vote { actor, votes };
-            absent.check(session, [&change]).await?;
+            quorum::check(session, [&change]).await?;
             (change, life)
         }
         CreateCommand::Engine { program, life } => {
@@ -232,9 +219,9 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
             let executables = executables.iter().map(|text| executable(text));
             (Change::Executables(executables.collect::<CliResult<_>>()?), life)
         }
-        CreateCommand::Labels { keys, dropped, life } => {
+        CreateCommand::Labels { keys, life } => {
             let change = Change::Labels(keys.iter().cloned().collect());
-            dropped.check(session, &change).await?;
+            labels::check(session, &change).await?;
             session.note(&change.to_string());
             (change, life)
         }
@@ -258,7 +245,6 @@ pub(crate) async fn propose_removal(
     session: &Session,
     actors: &[String],
     revoked: &[String],
-    absent: AbsentVoters,
     life: &Lifetime,
 ) -> CliResult<()> {
     let changes = BTreeSet::from_iter(actors)
@@ -266,7 +252,7 @@ pub(crate) async fn propose_removal(
         .cloned()
         .map(Change::RemoveActor);
     let mut changes = Vec::from_iter(changes);
-    absent.check(session, &changes).await?;
+    quorum::check(session, &changes).await?;
     if revoked.is_empty() {
         return propose_changes(session, changes, Vec::new(), life).await;
     }
@@ -449,7 +435,7 @@ fn executable(text: &str) -> CliResult<Digest> {
 
 /// The engine that an `e2l-peer` has.
 fn engine_of(program: &Path) -> CliResult<EngineProfile> {
-    e2l_client::engine_of(program).map_err(|error| match error.kind() {
+    e2l_daemon::engine_of(program).map_err(|error| match error.kind() {
         // What it has printed is no engine, or nothing.
         ErrorKind::InvalidData | ErrorKind::UnexpectedEof | ErrorKind::TimedOut => CliError::usage(
             format!("{} does not say which engine it has", program.display()),

@@ -3,7 +3,7 @@
 use super::read::{arrived, listed, record};
 use super::readable::{only_removes, sole_change};
 use super::show::awaited;
-use super::{AbsentVoters, DroppedLabels, LocalTrial, authorities, executable};
+use super::{authorities, executable, labels, quorum};
 use crate::error::{CliError, CliResult};
 use crate::request::postdated_request;
 use crate::session::Session;
@@ -54,9 +54,6 @@ pub(crate) async fn approve(
     session: &Session,
     id: &Digest,
     own_authorities: &[PathBuf],
-    dropped: &DroppedLabels,
-    absent: AbsentVoters,
-    trial: LocalTrial,
     stance: Stance,
 ) -> CliResult<()> {
     let named = own_authorities
@@ -69,16 +66,14 @@ pub(crate) async fn approve(
         authorities::check_newcomer(session, change).await?;
         authorities::check_cost(session, change).await?;
         authorities::check_own(session, change, &named).await?;
-        dropped.check(session, change).await?;
-        executable::check(session, change, trial).await?;
+        labels::check(session, change).await?;
+        executable::check(session, change).await?;
     }
-    absent
-        .check(session, proposal.changes.iter().map(|proposed| &proposed.change))
-        .await?;
+    quorum::check(session, proposal.changes.iter().map(|proposed| &proposed.change)).await?;
     if proposal.revokes(&session.signer().certificate().key_digest()) {
         session.note(
             "this proposal revokes the key that you sign with. Once it is in force, peers refuse that key, even for this command's \
-             answer: get a new one with `e2l cert renew`",
+             answer: get a new one with `e2l network cert renew`",
         );
     }
     conclude(session, id, decision(function::APPROVE, id), stance).await

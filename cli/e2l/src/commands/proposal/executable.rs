@@ -1,7 +1,7 @@
 //! Checks before an approval that peers can execute the result. A peer stops if it lacks the engine or cannot compile a component.
 
-use super::LocalTrial;
 use super::read::arrived_component;
+use super::trial;
 use crate::component::{Component, component_bytes};
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
@@ -13,20 +13,16 @@ use e2l_ledger::{ChaincodeDefinition, EngineProfile, Member, StateKey};
 ///
 /// # Errors
 /// It cannot.
-pub(super) async fn check(session: &Session, change: &Change, trial: LocalTrial) -> CliResult<()> {
+pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     match change {
         Change::Engine(proposed) => check_engine(session, proposed).await,
-        Change::Chaincode(definition) => check_component(session, definition, trial).await,
+        Change::Chaincode(definition) => check_component(session, definition).await,
         _ => Ok(()),
     }
 }
 
 /// Compiles a proposed component. A leader could show a proposal without its component, and order both after the approvals.
-async fn check_component(
-    session: &Session,
-    definition: &ChaincodeDefinition,
-    trial: LocalTrial,
-) -> CliResult<()> {
+async fn check_component(session: &Session, definition: &ChaincodeDefinition) -> CliResult<()> {
     let digest = &definition.digest;
     let bytes = match component_bytes(session, digest).await? {
         Some(bytes) => Some(bytes),
@@ -54,7 +50,7 @@ async fn check_component(
             "reject it, and have the contract proposed with `e2l chaincode propose`",
         ));
     }
-    trial.check(session, &component, &definition.name)
+    trial::check(session, &component, &definition.name)
 }
 
 fn is_of_genesis(session: &Session, definition: &ChaincodeDefinition) -> bool {

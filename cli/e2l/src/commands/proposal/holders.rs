@@ -55,7 +55,7 @@ impl<'a> Holders<'a> {
             .find(|known| known.key_digest() == *key)?
             .member();
         Some(format!(
-            "{peer} is running with this key. Unless it gets a new one first (`e2l cert renew`), the revocation cuts it off"
+            "{peer} is running with this key. Unless it gets a new one first (`e2l network cert renew`), the revocation cuts it off"
         ))
     }
 

@@ -11,26 +11,26 @@ mod policies;
 mod quorum;
 mod read;
 mod readable;
+mod rebuild;
 mod show;
 mod trial;
 
 pub(crate) use authorities::authority_digest;
 pub use create::CreateCommand;
 pub(crate) use create::{Lifetime, parse_finality, parse_policy, propose, propose_removal};
-pub(crate) use decide::{Stance, approve, reject, resolve};
-pub(crate) use labels::DroppedLabels;
-pub(crate) use quorum::AbsentVoters;
+pub(crate) use decide::resolve;
 pub(crate) use read::record;
 pub(crate) use readable::sole_change;
 pub(crate) use show::{changed_limits, show};
-pub(crate) use trial::LocalTrial;
+pub(crate) use trial::check as try_contract;
 
 use crate::error::CliResult;
 use crate::session::Session;
+use decide::{Stance, approve, reject};
 use e2l_ledger::{Digest, Role};
 use std::path::PathBuf;
 
-/// What to do with proposals.
+/// Subcommands of `e2l proposal`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum ProposalCommand {
     /// Propose a change of the network; that counts as the approval of the actor whose admin proposes
@@ -76,15 +76,12 @@ pub struct ApproveArgs {
     /// Your own copy of a new certificate authority (PEM) that the proposal gives your actor
     #[arg(long, value_name = "FILE")]
     authority: Vec<PathBuf>,
+    /// Build a contract's source first, and approve only if it gives the proposed component
+    #[arg(long, value_name = "SOURCE_DIR")]
+    rebuild: Option<PathBuf>,
     /// Approve even if a thief keeps rejecting in your actor's name. Let all other actors approve first
     #[arg(long)]
     override_rejections: bool,
-    #[command(flatten)]
-    dropped: DroppedLabels,
-    #[command(flatten)]
-    absent: AbsentVoters,
-    #[command(flatten)]
-    trial: LocalTrial,
 }
 
 /// A proposer can make two proposals whose ids start alike, and swap them after one was read. So a decision needs the whole id.
@@ -121,19 +118,15 @@ pub async fn run(session: &Session, command: &ProposalCommand) -> CliResult<()> 
     match command {
         ProposalCommand::Create(command) => create::run(session, command).await,
         ProposalCommand::Approve(args) => {
-            approve(
-                session,
-                &args.proposal.proposal,
-                &args.authority,
-                &args.dropped,
-                args.absent,
-                args.trial,
-                match args.override_rejections {
-                    true => Stance::Override,
-                    false => Stance::Approve,
-                },
-            )
-            .await
+            let id = &args.proposal.proposal;
+            if let Some(source) = &args.rebuild {
+                rebuild::check(session, id, source).await?;
+            }
+            let stance = match args.override_rejections {
+                true => Stance::Override,
+                false => Stance::Approve,
+            };
+            approve(session, id, &args.authority, stance).await
         }
         ProposalCommand::Reject(args) => reject(session, &args.proposal).await,
         ProposalCommand::List { all } => list::list(session, *all).await,

@@ -2,60 +2,50 @@
 
 use crate::commands::peer::answers;
 use crate::error::{CliError, CliResult};
+use crate::overrides::Override;
 use crate::session::Session;
 use e2l_ledger::governance::Change;
 use futures::future::join_all;
 
-/// The caller's consent to relying on voters that do not answer.
-#[derive(Debug, Clone, Copy, Default, clap::Args)]
-pub struct AbsentVoters {
-    /// Go on although too few voters answer for the new quorum. If they are gone for good, the ledger stops for ever
-    #[arg(long)]
-    allow_absent: bool,
-}
-
-impl AbsentVoters {
-    /// Checks that enough voters answer to meet the finality policy after these changes.
-    ///
-    /// # Errors
-    /// A running peer would lose its vote or the quorum would grow, and too few voters answer. Or no peer answers.
-    pub(super) async fn check<'a>(
-        self,
-        session: &Session,
-        changes: impl IntoIterator<Item = &'a Change>,
-    ) -> CliResult<()> {
-        let (mut leaving, mut policy) = (Vec::new(), None);
-        for change in changes {
-            match change {
-                Change::RemoveActor(actor) | Change::Vote { actor, votes: false } => leaving.push(actor),
-                Change::Policies { finality, .. } => policy = Some(*finality),
-                _ => {}
-            }
+/// Checks that enough voters answer to meet the finality policy after these changes.
+///
+/// # Errors
+/// A running peer would lose its vote or the quorum would grow, and too few voters answer. Or no peer answers.
+pub(super) async fn check<'a>(
+    session: &Session,
+    changes: impl IntoIterator<Item = &'a Change>,
+) -> CliResult<()> {
+    let (mut leaving, mut policy) = (Vec::new(), None);
+    for change in changes {
+        match change {
+            Change::RemoveActor(actor) | Change::Vote { actor, votes: false } => leaving.push(actor),
+            Change::Policies { finality, .. } => policy = Some(*finality),
+            _ => {}
         }
-        if self.allow_absent || (leaving.is_empty() && policy.is_none()) {
-            return Ok(());
-        }
-        let client = session.current_client().await?;
-        let config = session.config();
-        let voters = Vec::from_iter(config.voters().map(|(actor, _)| &actor.name));
-        let answered = join_all(voters.iter().map(|actor| answers(&client, actor))).await;
-        let (lost, remaining): (Vec<_>, Vec<_>) = voters
-            .into_iter()
-            .zip(answered)
-            .partition(|(actor, _)| leaving.contains(actor));
-        let absent = remaining.iter().filter(|(_, answers)| !answers);
-        let absent = Vec::from_iter(absent.map(|(actor, _)| actor.as_str()));
-        let quorum = policy.unwrap_or(config.finality).required(remaining.len());
-        let is_harder = quorum > config.quorum() || lost.iter().any(|(_, answers)| *answers);
-        if !is_harder || absent.is_empty() || remaining.len() - absent.len() >= quorum {
-            return Ok(());
-        }
-        Err(CliError::refused(
-            format!(
-                "the ledger would then depend on peers that do not answer: {}; nothing was approved",
-                absent.join(", ")
-            ),
-            "start those peers, or remove their actors first. If they run and only this machine cannot reach them, add --allow-absent",
-        ))
     }
+    if session.allows(Override::AbsentPeers) || (leaving.is_empty() && policy.is_none()) {
+        return Ok(());
+    }
+    let client = session.current_client().await?;
+    let config = session.config();
+    let voters = Vec::from_iter(config.voters().map(|(actor, _)| &actor.name));
+    let answered = join_all(voters.iter().map(|actor| answers(&client, actor))).await;
+    let (lost, remaining): (Vec<_>, Vec<_>) = voters
+        .into_iter()
+        .zip(answered)
+        .partition(|(actor, _)| leaving.contains(actor));
+    let absent = remaining.iter().filter(|(_, answers)| !answers);
+    let absent = Vec::from_iter(absent.map(|(actor, _)| actor.as_str()));
+    let quorum = policy.unwrap_or(config.finality).required(remaining.len());
+    let is_harder = quorum > config.quorum() || lost.iter().any(|(_, answers)| *answers);
+    if !is_harder || absent.is_empty() || remaining.len() - absent.len() >= quorum {
+        return Ok(());
+    }
+    Err(CliError::refused(
+        format!(
+            "the ledger would then depend on peers that do not answer: {}; nothing was approved",
+            absent.join(", ")
+        ),
+        "start those peers, or remove their actors first. If they run and only this machine cannot reach them, add --allow absent-peers",
+    ))
 }

@@ -117,14 +117,14 @@ fn warnings(session: &Session, record: &ProposalRecord) -> Vec<String> {
     for proposed in &record.proposal.changes {
         for key in super::labels::lost_labels(session, &proposed.change) {
             warnings.push(format!(
-                "tariffs that select by {key} would bill nothing any more. To agree, add --drop-label {key}"
+                "tariffs that select by {key} would bill nothing any more. To agree, add --allow dropped-labels {key}"
             ));
         }
         if let Change::Chaincode(new) = &proposed.change
             && super::trial::was_deployed(session, &new.name, &new.version)
         {
             warnings.push(format!(
-                "this version was deployed before. If the contract prepares its state, that deletes the keys under {}/, and approving needs --clear-version",
+                "this version was deployed before. If the contract prepares its state, that deletes the keys under {}/, and approving needs --allow reused-version",
                 new.version
             ));
         }

@@ -6,13 +6,14 @@
 use crate::component::Component;
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
+use crate::overrides::Override;
 use crate::session::Session;
 use e2l_chaincode_tester::{Contract, TestCall, TestError, TestLedger, TestOutcome, on_deep_stack};
 use e2l_ledger::event::labels::{COMPOSE_PROJECT, COMPOSE_SERVICE};
 use e2l_ledger::event::logs::{Index, Recording, of_day};
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation};
 use e2l_ledger::{COLLECTOR, Member, RECORD, Role, ValidationCode};
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_usage::EVENTS_CONTRACT;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -23,49 +24,36 @@ const RECORDER: &str = "collector-1";
 /// Its service, its project, and the value of each agreed label.
 const OWNER: &str = "shop";
 
-/// Which checks of a contract the caller waives.
-#[derive(Debug, Clone, Copy, clap::Args)]
-pub struct LocalTrial {
-    /// Do not try a new `eventdb` or `collector` with ordinary events first
-    #[arg(long)]
-    skip_trial: bool,
-    /// Prepare a version that was active before, although that deletes all keys under `VERSION/`
-    #[arg(long)]
-    clear_version: bool,
-}
-
-impl LocalTrial {
-    /// Checks that a component can do its job under `name`.
-    ///
-    /// # Errors
-    /// It is an unrelated contract, its preparation would delete state, it fails on an event, or the trial's ledger cannot be made.
-    pub(crate) fn check(self, session: &Session, component: &Component, name: &str) -> CliResult<()> {
-        component.check_deployed_as(name)?;
-        if component.prepares && !self.clear_version {
-            check_unused_version(session, name, &component.version)?;
-        }
-        if self.skip_trial || ![EVENTS_CONTRACT, COLLECTOR].contains(&name) {
-            return Ok(());
-        }
-        let failure = on_deep_stack(|| first_failure(session, component, name))
-            .flatten()
-            .map_err(|error| {
-                CliError::usage(
-                    format!("the new {name} cannot be tried: {error}"),
-                    "correct that, or add --skip-trial",
-                )
-            })?;
-        let Some((action, why)) = failure else {
-            return Ok(());
-        };
-        Err(CliError::refused(
-            format!(
-                "the new {name} fails on an ordinary `{action}` event ({}); nothing was approved",
-                quoted(why)
-            ),
-            "correct the contract. If this is intended, or due to the trial's empty ledger, add --skip-trial",
-        ))
+/// Checks that a component can do its job under `name`.
+///
+/// # Errors
+/// It is an unrelated contract, its preparation would delete state, it fails on an event, or the trial's ledger cannot be made.
+pub(crate) fn check(session: &Session, component: &Component, name: &str) -> CliResult<()> {
+    component.check_deployed_as(name)?;
+    if component.prepares && !session.allows(Override::ReusedVersion) {
+        check_unused_version(session, name, &component.version)?;
     }
+    if session.allows(Override::UntriedContract) || ![EVENTS_CONTRACT, COLLECTOR].contains(&name) {
+        return Ok(());
+    }
+    let failure = on_deep_stack(|| first_failure(session, component, name))
+        .flatten()
+        .map_err(|error| {
+            CliError::usage(
+                format!("the new {name} cannot be tried: {error}"),
+                "correct that, or add --allow untried-contract",
+            )
+        })?;
+    let Some((action, why)) = failure else {
+        return Ok(());
+    };
+    Err(CliError::refused(
+        format!(
+            "the new {name} fails on an ordinary `{action}` event ({}); nothing was approved",
+            quoted(why)
+        ),
+        "correct the contract. If this is intended, or due to the trial's empty ledger, add --allow untried-contract",
+    ))
 }
 
 /// Whether a chaincode has ever had this version.
@@ -89,7 +77,7 @@ fn check_unused_version(session: &Session, name: &str, version: &str) -> CliResu
             quoted(name),
             quoted(format!("{version}/"))
         ),
-        "if no contract needs those keys, the proposer and each approver add --clear-version. Otherwise the contract needs a new version",
+        "if no contract needs those keys, the proposer and each approver add --allow reused-version. Otherwise the contract needs a new version",
     ))
 }
 

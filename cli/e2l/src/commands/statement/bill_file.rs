@@ -8,7 +8,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::{parse_moment, quoted};
 use crate::unix_now_nano;
 use e2l_billing::{Bill, BilledRow, Precision};
-use e2l_reader::Interval;
+use e2l_usage::Interval;
 use numbers::{DecimalMark, Number};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -12,7 +12,8 @@ use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::contract::{Deed, Extra, logs};
 use e2l_billing::{Biller, BillingError, Draft, Record, Statement};
-use e2l_reader::{EVENTS_CONTRACT, Keeping, Verifier};
+use e2l_reader::{Keeping, Verifier};
+use e2l_usage::EVENTS_CONTRACT;
 
 /// A new statement.
 #[derive(Debug, Clone, clap::Args)]
@@ -57,10 +58,10 @@ pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
 }
 
 /// What becomes of a new statement.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(super) enum Purpose {
     Draft,
-    Issue { allow_unexcluded: bool },
+    Issue,
 }
 
 pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose) -> CliResult<()> {
@@ -68,7 +69,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
         Some(customer) => only(session, Some(customer)).await?,
         None => args.tariff.find(session).await?,
     };
-    if matches!(purpose, Purpose::Issue { .. }) && name.issuer != caller(session) {
+    if purpose == Purpose::Issue && name.issuer != caller(session) {
         return Err(CliError::usage(
             format!("only {} issues statements of {name}", name.issuer),
             "see what it would be with `e2l statement draft`",
@@ -83,11 +84,9 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
         extras: args.add.clone(),
     };
     let statement = biller.draft(&record, &draft).await?;
-    if let Purpose::Issue { allow_unexcluded } = purpose {
+    if purpose == Purpose::Issue {
         check_reported(&record, &statement)?;
-        if !allow_unexcluded {
-            check_excluded(session, &record, &statement)?;
-        }
+        check_excluded(session, &record, &statement)?;
         check_statement(session, &record, &statement).await?;
         return issue(session, &verifier, (&record, &statement), args.out.as_ref()).await;
     }

@@ -14,7 +14,7 @@ use e2l_billing::{
     Biller, Comparison, Difference, Draft, Exact, Precision, Record, Statement, exact, parse_exact,
     reconcile, shortened,
 };
-use e2l_reader::EVENTS_CONTRACT;
+use e2l_usage::EVENTS_CONTRACT;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;

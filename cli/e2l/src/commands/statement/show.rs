@@ -9,7 +9,8 @@ use crate::output::{
 };
 use crate::session::Session;
 use e2l_billing::{Record, RunPart, Statement, deed_in_words, shortened};
-use e2l_reader::{EventRef, rfc3339};
+use e2l_reader::rfc3339;
+use e2l_usage::EventRef;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::time::Duration;

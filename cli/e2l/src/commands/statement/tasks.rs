@@ -36,6 +36,6 @@ pub(super) async fn warn_of_unconfirmed(
 pub(super) fn not_accepted() -> CliError {
     CliError::refused(
         "not accepted: these containers may have forged the service's label",
-        "look at them with `e2l history ID`; then dispute the statement, or repeat this command with --allow-unconfirmed",
+        "look at them with `e2l history ID`; then dispute the statement, or repeat this command with --allow unconfirmed",
     )
 }

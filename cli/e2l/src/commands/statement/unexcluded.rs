@@ -2,6 +2,7 @@
 
 use crate::commands::billing::caller;
 use crate::error::{CliError, CliResult};
+use crate::overrides::Override;
 use crate::session::Session;
 use e2l_billing::{Record, Statement};
 
@@ -21,11 +22,11 @@ pub(super) fn warn_of_unexcluded(session: &Session, record: &Record, statement: 
 /// # Errors
 /// It counts events that the caller's actor has asked to exclude.
 pub(super) fn check_excluded(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
-    if !warn_of_unexcluded(session, record, statement) {
+    if session.allows(Override::Unexcluded) || !warn_of_unexcluded(session, record, statement) {
         return Ok(());
     }
     Err(CliError::refused(
         "you have asked to exclude these events; nothing was sent",
-        "`e2l tariff show` says who has agreed, and when. Issue the statement while both sides agree, or add --allow-unexcluded",
+        "`e2l tariff show` says who has agreed, and when. Issue the statement while both sides agree, or add --allow unexcluded",
     ))
 }

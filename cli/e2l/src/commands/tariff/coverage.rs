@@ -8,7 +8,7 @@ use crate::output::{Cell, Column, Listing, Style, Table, sanitise, stamp};
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::{Findings, Record, Statement, TariffName, Terms};
-use e2l_reader::{EVENTS_CONTRACT, Question};
+use e2l_usage::{EVENTS_CONTRACT, Question};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -79,7 +79,7 @@ pub async fn run(session: &Session, period: &PeriodArgs) -> CliResult<()> {
                 false => Cell::new(tariffs.join(", "), Style::Bad),
             },
         ]);
-        let run_seconds = e2l_reader::decimal(group.run_nano, 9);
+        let run_seconds = e2l_usage::decimal(group.run_nano, 9);
         items.push(json!({ "selector": selector, "containers": group.ids, "run_seconds": run_seconds, "tariffs": tariffs }));
     }
     let listing = Listing {

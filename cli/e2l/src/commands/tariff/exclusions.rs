@@ -57,7 +57,7 @@ pub async fn exclude(
     exclusion.check(record.height).map_err(|why| {
         CliError::usage(
             why,
-            "`e2l collectors` shows names, and `e2l events --collector NAME` shows heights",
+            "`e2l status collectors` shows names, and `e2l events --collector NAME` shows heights",
         )
     })?;
     if is_previewed {

@@ -3,7 +3,7 @@
 use crate::error::{CliError, CliResult};
 use crate::output::{from_local, parse_moment_in, stamp, to_local};
 use e2l_ledger::event::Day;
-use e2l_reader::{DAY, Interval, time_of};
+use e2l_usage::{DAY, Interval, time_of};
 use jiff::tz::TimeZone;
 
 /// How a period is given.

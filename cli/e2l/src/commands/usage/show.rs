@@ -6,7 +6,7 @@ use crate::event_view::{EventView, Lines};
 use crate::history_read::Reader;
 use crate::output::{Cell, Column, Style, Table, Terminal, print_list, sanitise, short_id, stamp};
 use crate::session::Session;
-use e2l_reader::{
+use e2l_usage::{
     COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Run, Why,
     line_object, paused, run_fields, run_object,
 };

@@ -12,12 +12,12 @@ mod turns;
 pub use entry::{Load, Pooled};
 
 use crate::base::PoolOptions;
-use e2l_client::refusal;
-use e2l_client::wire::Refusal;
-use e2l_client::wire::refusal::Reason;
 use e2l_ledger::{
     Block, Digest, Envelope, EnvelopeSource, Inspection, Member, PackedEnvelope, SenderHead, SignedBatch,
 };
+use e2l_transport::refusal;
+use e2l_transport::wire::Refusal;
+use e2l_transport::wire::refusal::Reason;
 use entry::{Entry, Room};
 use inner::Inner;
 use parking_lot::Mutex;

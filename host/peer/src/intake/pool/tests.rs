@@ -2,13 +2,13 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use super::{Load, MAX_FORWARDED, Pool, PoolOptions, Pooled, Taken};
-use e2l_client::wire::{Refusal, refusal::Reason};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::governance::CALLS_PER_BLOCK;
 use e2l_ledger::{
     BatchHeader, Block, Call, Digest, Envelope, EnvelopeSource, Header, Inspection, Member, ProposalHeader,
     Role, SenderHead, SignedBatch, SignedProposal, SignedRequest, Signer, TransactionResult, ValidationCode,
 };
+use e2l_transport::wire::{Refusal, refusal::Reason};
 use std::convert::Infallible;
 use std::sync::Arc;
 

@@ -91,7 +91,7 @@ impl Pending {
     /// The ledger that was set aside for this resume, if one was.
     fn former_ledger(&self, options: &PeerOptions) -> Result<Option<LedgerStore>> {
         let dir = options.data_dir.join(ABANDONED).join(self.abandoned_name());
-        let open = || LedgerStore::open(&dir, &options.store.options());
+        let open = || LedgerStore::open(&dir, &options.store());
         Ok(is_database(&dir)?.then(open).transpose()?)
     }
 

@@ -55,7 +55,7 @@ impl<'a> StoppedPeer<'a> {
     fn open(options: &'a PeerOptions) -> Result<Self> {
         let (genesis, dir) = (read_genesis(&options.genesis)?, options.data_dir.join("ledger"));
         let open = || {
-            let store = LedgerStore::open(&dir, &options.store.options())?;
+            let store = LedgerStore::open(&dir, &options.store())?;
             store.initialize(&genesis).map(|()| store)
         };
         let ledger = match (is_database(&dir)? && condemned(&dir)?.is_none())

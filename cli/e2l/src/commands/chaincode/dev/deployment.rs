@@ -99,7 +99,7 @@ async fn approve<'a>(place: &DevPlace, id: &Digest, others: &'a [String]) -> Cli
 
 async fn decide(place: &DevPlace, id: &Digest, actor: &str, word: &str) -> CliResult<()> {
     let id = id.to_string();
-    let arguments: [&OsStr; 3] = ["chaincode".as_ref(), word.as_ref(), id.as_ref()];
+    let arguments: [&OsStr; 3] = ["proposal".as_ref(), word.as_ref(), id.as_ref()];
     run_as(place.directory(), actor, &arguments).await.map(drop)
 }
 

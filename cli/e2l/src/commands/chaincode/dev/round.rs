@@ -155,7 +155,6 @@ impl Bench<'_> {
     async fn deploy(&self, view: &mut RoundView, component: &Component) -> CliResult<()> {
         let name = self.name.unwrap_or(&component.name);
         let config = self.place.session.current_config().await?;
-        component.fits(&config.limits)?;
         let active = config.chaincode(name);
         if active.is_some_and(|active| active.digest == component.digest) {
             view.result = "unchanged";

@@ -100,7 +100,7 @@ impl SignedFile {
         checked.map_err(|why| {
             CliError::refused(
                 format!("{member} cannot sign this resume: {why}"),
-                "run `e2l cert renew` with an authority that the base trusts, and make a new report",
+                "run `e2l network cert renew` with an authority that the base trusts, and make a new report",
             )
         })?;
         Ok(Self {

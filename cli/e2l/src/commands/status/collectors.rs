@@ -1,0 +1,235 @@
+//! `e2l status collectors`: who watches the engines, and how each is.
+
+use crate::error::{CliError, CliResult};
+use crate::output::{Cell, Column, Listing, Style, Table, sanitise, short_id, stamp};
+use crate::session::Session;
+use e2l_identity::{EndsIn, unix_now};
+use e2l_ledger::event::Event;
+use e2l_ledger::event::report::Heartbeat;
+use e2l_transport::wire::CollectorStatus;
+use serde_json::{Value, json};
+
+const FIELDS: [&str; 23] = [
+    "collector",
+    "state",
+    "troubles",
+    "incarnation",
+    "last_batch",
+    "last_height",
+    "last_time_nano",
+    "heartbeat_time_nano",
+    "every_s",
+    "spooled",
+    "lag_ms",
+    "engine_ahead_ms",
+    "peers_ahead_ms",
+    "gaps",
+    "inferred",
+    "started_nano",
+    "version",
+    "component",
+    "executable",
+    "source",
+    "selector",
+    "statements",
+    "certificate_expires",
+];
+
+/// Runs the command.
+///
+/// # Errors
+/// No peer answers, or it answers what cannot be read.
+pub async fn run(session: &Session) -> CliResult<()> {
+    let reply = session.client().collectors().await?;
+    let mut table = Table::new([
+        Column::new("COLLECTOR"),
+        Column::new("STATE"),
+        Column::new("HEARD LAST (UTC)"),
+        Column::new("BATCH").right().optional(4),
+        Column::new("WAITING").right().optional(8),
+        Column::new("LAG").right().optional(6),
+        Column::new("ENGINE, PEERS CLOCK").right().optional(3),
+        Column::new("GAPS").right(),
+        Column::new("VERSION").optional(5),
+        Column::new("RECORDS BY").optional(2),
+        Column::new("EXECUTABLE").optional(1),
+        Column::new("SOURCE").shrink(12).optional(7),
+    ]);
+    let (mut items, mut silent): (Vec<Value>, usize) = (Vec::new(), 0);
+    let (mut troubles, mut expiring, mut limited) = (Vec::new(), Vec::new(), Vec::new());
+    for status in &reply.collectors {
+        let said = said(status)?;
+        silent += usize::from(status.silent);
+        expiring.extend(expiry(status, &said, unix_now()));
+        troubles.extend(said.troubles.as_ref().map(|said| {
+            let (said, moment) = (sanitise(said), stamp(status.heartbeat_time_nano));
+            format!("{} said at {moment} UTC: {said}", status.member)
+        }));
+        limited.extend(
+            said.selector
+                .as_ref()
+                .map(|only| format!("{} records only {}", status.member, sanitise(only))),
+        );
+        table.push(row(status, &said));
+        items.push(item(status, &said));
+    }
+    let listing = Listing {
+        columns: &FIELDS,
+        items: &items,
+        table,
+    };
+    listing.print(session.format())?;
+    expiring
+        .iter()
+        .chain(&limited)
+        .for_each(|note| session.note(note));
+    let count = match reply.collectors.len() {
+        0 => "no collector has brought anything yet".to_owned(),
+        1 => "1 collector".to_owned(),
+        count => format!("{count} collectors"),
+    };
+    let silent = match silent {
+        0 => String::new(),
+        silent => format!(", {silent} of them SILENT"),
+    };
+    session.note(&format!(
+        "{count}{silent}, at height {}: this peer's word; `e2l history COLLECTOR` proves what one said",
+        reply.height
+    ));
+    troubles.iter().for_each(|trouble| session.note(trouble));
+    Ok(())
+}
+
+/// The collectors as JSON objects, with the fields of `e2l status collectors -o json`.
+///
+/// # Errors
+/// As for [`run`].
+pub async fn objects(session: &Session) -> CliResult<Vec<Value>> {
+    let reply = session.client().collectors().await?;
+    let object = |status: &CollectorStatus| Ok(item(status, &said(status)?));
+    reply.collectors.iter().map(object).collect()
+}
+
+/// The newest heartbeat; an empty one if there is none.
+fn said(status: &CollectorStatus) -> CliResult<Heartbeat> {
+    if status.heartbeat.is_empty() {
+        return Ok(Heartbeat::default());
+    }
+    let event = Event::decode(&status.heartbeat).map_err(|error| {
+        CliError::refused(
+            format!(
+                "the peer's answer about {} cannot be read: {error}",
+                status.member
+            ),
+            "ask another actor's peer with --actor NAME; upgrade e2l if the peer is newer",
+        )
+    })?;
+    Ok(Heartbeat::from_attributes(&event.attributes))
+}
+
+/// What there is to say of a collector's certificate: it says itself when that should be replaced.
+fn expiry(status: &CollectorStatus, said: &Heartbeat, now: i64) -> Option<String> {
+    let ends = said.certificate_expires?;
+    let when = EndsIn { ends, now };
+    Some(format!(
+        "the certificate of {} {when}: renew it with `e2l network cert renew`",
+        sanitise(&status.member)
+    ))
+}
+
+fn state(status: &CollectorStatus, said: &Heartbeat) -> (&'static str, Style) {
+    match (status.silent, status.heartbeat.is_empty()) {
+        (true, _) => ("silent", Style::Bad),
+        // It is there, and does not see all that happens.
+        (false, false) if said.troubles.is_some() => ("in trouble", Style::Bad),
+        (false, false) => ("heard", Style::Good),
+        // It has promised none yet, or its source is no engine.
+        (false, true) => ("no heartbeat", Style::Dim),
+    }
+}
+
+fn row(status: &CollectorStatus, said: &Heartbeat) -> Vec<Cell> {
+    let text = |text: &Option<String>| text.clone().unwrap_or_default();
+    let (state, style) = state(status, said);
+    let count = |count: Option<u64>| count.map_or_else(String::new, |count| count.to_string());
+    let lag = said.lag_ms.map_or_else(String::new, |lag| format!("{lag} ms"));
+    let clocks = match (said.engine_ahead_ms, said.peers_ahead_ms) {
+        (Some(engine), Some(peers)) => format!("{engine:+}, {peers:+} ms"),
+        _ => String::new(),
+    };
+    vec![
+        Cell::from(status.member.clone()),
+        Cell::new(state, style),
+        Cell::new(stamp(status.last_time_nano), Style::Dim),
+        Cell::from(status.last_batch.to_string()),
+        Cell::from(count(said.spooled)),
+        Cell::from(lag),
+        Cell::from(clocks),
+        Cell::from(count(said.gaps)),
+        Cell::from(text(&said.version)),
+        Cell::new(code(&text(&said.component)), Style::Dim),
+        Cell::new(short_id(&text(&said.executable)), Style::Dim),
+        Cell::from(text(&said.source)),
+    ]
+}
+
+/// A component's digest, shortened, or what stands in its place.
+fn code(component: &str) -> &str {
+    match component.parse::<e2l_ledger::Digest>() {
+        Ok(_) => short_id(component),
+        Err(_) => component,
+    }
+}
+
+fn item(status: &CollectorStatus, said: &Heartbeat) -> Value {
+    json!({
+        "collector": status.member,
+        "state": state(status, said).0,
+        "troubles": said.troubles,
+        "incarnation": status.incarnation,
+        "last_batch": status.last_batch,
+        "last_height": status.last_height,
+        "last_time_nano": status.last_time_nano,
+        "heartbeat_time_nano": Some(status.heartbeat_time_nano).filter(|time| *time > 0),
+        "every_s": said.every_s,
+        "spooled": said.spooled,
+        "lag_ms": said.lag_ms,
+        "engine_ahead_ms": said.engine_ahead_ms,
+        "peers_ahead_ms": said.peers_ahead_ms,
+        "gaps": said.gaps,
+        "inferred": said.inferred,
+        "started_nano": said.started_nano,
+        "version": said.version,
+        "component": said.component,
+        "executable": said.executable,
+        "source": said.source,
+        "selector": said.selector,
+        "statements": status.statements,
+        "certificate_expires": said.certificate_expires,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_that_does_not_see_what_happens_is_not_just_heard() {
+        let of = |silent, heartbeat: &'static [u8], troubles: &str| {
+            let status = CollectorStatus {
+                silent,
+                heartbeat: heartbeat.into(),
+                ..CollectorStatus::default()
+            };
+            let said = Heartbeat {
+                troubles: (!troubles.is_empty()).then(|| troubles.to_owned()),
+                ..Heartbeat::default()
+            };
+            state(&status, &said).0
+        };
+        assert_eq!(of(false, b"x", ""), "heard");
+        assert_eq!(of(false, b"x", "the engine hangs"), "in trouble");
+        assert_eq!(of(true, b"x", "the engine hangs"), "silent");
+        assert_eq!(of(false, b"", ""), "no heartbeat");
+    }
+}

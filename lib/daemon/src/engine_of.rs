@@ -1,0 +1,39 @@
+//! Which engine another release has.
+
+use e2l_ledger::EngineProfile;
+use std::io::{self, Read};
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+/// Longest wait for the program's answer, and the pause between two looks whether it has ended.
+const TIMEOUT: Duration = Duration::from_secs(10);
+const TICK: Duration = Duration::from_millis(10);
+
+/// The engine that an `e2l-peer` executes contracts with. Blocks the thread, for 10 s at most.
+///
+/// # Errors
+/// The program cannot be run, takes too long, or prints something else.
+pub fn engine_of(program: &Path) -> io::Result<EngineProfile> {
+    let mut child = Command::new(program)
+        .arg("engine")
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()?;
+    let begun = Instant::now();
+    while child.try_wait()?.is_none() {
+        if begun.elapsed() >= TIMEOUT {
+            child.kill()?;
+            child.wait()?;
+            return Err(io::ErrorKind::TimedOut.into());
+        }
+        std::thread::sleep(TICK);
+    }
+    let mut said = String::new();
+    // Some hundred bytes: the pipe has held them.
+    if let Some(output) = child.stdout.take() {
+        output.take(4096).read_to_string(&mut said)?;
+    }
+    Ok(serde_json::from_str(&said)?)
+}

@@ -1,0 +1,247 @@
+//! How many connections there may be: in all, of a member, and of all members of one kind of an actor.
+
+use crate::accept::incoming::IncomingLimits;
+use crate::grpc::share::{Group, Kind, Quota, Share};
+use e2l_ledger::Member;
+use std::collections::HashMap;
+use std::hash::Hash;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+/// One in so many places is kept for groups that have few connections, the same for each.
+const KEPT: usize = 4;
+
+/// Whoever has connections, or has had some and still has work done.
+#[derive(Debug)]
+struct Taking {
+    connections: usize,
+    quota: Weak<Quota>,
+}
+
+#[derive(Debug, Default)]
+struct Counts {
+    all: usize,
+    members: HashMap<Option<Member>, Taking>,
+    groups: HashMap<Group, Taking>,
+}
+
+/// Counts established connections. A member that opens too many shuts out itself, nobody else. An actor that issues itself too many
+/// members takes only places that no other actor must find: its peers, its collectors and its readers have some each.
+#[derive(Debug, Clone)]
+pub(crate) struct Admission {
+    limits: IncomingLimits,
+    counts: Arc<Mutex<Counts>>,
+}
+
+/// One counted connection; dropping it makes room.
+#[derive(Debug)]
+pub(crate) struct Admitted {
+    admission: Admission,
+    member: Option<Member>,
+    group: Group,
+    share: Share,
+}
+
+impl Admitted {
+    /// What calls on it may take.
+    pub(crate) fn share(&self) -> Share {
+        self.share.clone()
+    }
+}
+
+impl Admission {
+    pub(crate) fn new(limits: IncomingLimits) -> Self {
+        Self {
+            limits,
+            counts: Arc::default(),
+        }
+    }
+
+    fn counts(&self) -> MutexGuard<'_, Counts> {
+        self.counts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Connections that are counted now.
+    pub(crate) fn count(&self) -> usize {
+        self.counts().all
+    }
+
+    /// Counts a connection, or says why there is no room for it. Places are kept for each of `actors`, those of the configuration.
+    pub(crate) fn admit<'a>(
+        &self,
+        member: Option<Member>,
+        actors: impl Iterator<Item = &'a str>,
+    ) -> Result<Admitted, String> {
+        let group = Group::of(member.as_ref());
+        let mut counts = self.counts();
+        let own = connections(&counts.members, &member);
+        if own >= self.limits.connections_per_member {
+            return Err(format!(
+                "it has {own} connections already, the limit for one member"
+            ));
+        }
+        self.find_place(&counts, &group, actors)?;
+        let share = Share::new(
+            count_one(&mut counts.members, &member, Quota::of_member),
+            count_one(&mut counts.groups, &group, || Quota::of_group(group.kind)),
+        );
+        counts.all += 1;
+        Ok(Admitted {
+            admission: self.clone(),
+            member,
+            group,
+            share,
+        })
+    }
+
+    /// A quarter of all places is kept for those who have few.
+    fn find_place<'a>(
+        &self,
+        counts: &Counts,
+        group: &Group,
+        actors: impl Iterator<Item = &'a str>,
+    ) -> Result<(), String> {
+        let groups: Vec<Group> = actors
+            .flat_map(|actor| {
+                Kind::ALL.map(|kind| Group {
+                    actor: actor.to_owned(),
+                    kind,
+                })
+            })
+            .collect();
+        let kept = self.limits.connections / (KEPT * groups.len().max(1));
+        let own = connections(&counts.groups, group);
+        if groups.contains(group) && own < kept {
+            return Ok(());
+        }
+        let others = groups.iter().filter(|other| *other != group);
+        let free = others.map(|other| kept.saturating_sub(connections(&counts.groups, other)));
+        let kept_free: usize = free.sum();
+        if counts.all + kept_free < self.limits.connections {
+            return Ok(());
+        }
+        Err(format!(
+            "there are {} connections already, {own} of such members of its actor, and the other {kept_free} places are kept for \
+             others: see `connections.total`",
+            counts.all
+        ))
+    }
+}
+
+fn connections<K: Hash + Eq>(taking: &HashMap<K, Taking>, who: &K) -> usize {
+    taking.get(who).map_or(0, |taking| taking.connections)
+}
+
+/// Counts a connection. Whoever comes back finds the quota that his calls of before still take from.
+fn count_one<K: Hash + Eq + Clone>(
+    taking: &mut HashMap<K, Taking>,
+    who: &K,
+    quota: impl FnOnce() -> Arc<Quota>,
+) -> Arc<Quota> {
+    taking.retain(|_, taking| taking.connections > 0 || taking.quota.strong_count() > 0);
+    let known = taking.get(who).and_then(|taking| taking.quota.upgrade());
+    let quota = known.unwrap_or_else(quota);
+    let taking = taking.entry(who.clone()).or_insert(Taking {
+        connections: 0,
+        quota: Weak::new(),
+    });
+    taking.connections += 1;
+    taking.quota = Arc::downgrade(&quota);
+    quota
+}
+
+fn forget_one<K: Hash + Eq>(taking: &mut HashMap<K, Taking>, who: &K) {
+    if let Some(taking) = taking.get_mut(who) {
+        taking.connections = taking.connections.saturating_sub(1);
+    }
+}
+
+impl Drop for Admitted {
+    fn drop(&mut self) {
+        let mut counts = self.admission.counts();
+        counts.all -= 1;
+        forget_one(&mut counts.members, &self.member);
+        forget_one(&mut counts.groups, &self.group);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_ledger::Role;
+
+    const ACTORS: [&str; 3] = ["provider", "developer", "user"];
+
+    fn admission(connections: usize) -> Admission {
+        Admission::new(IncomingLimits {
+            connections,
+            connections_per_member: 4,
+            ..IncomingLimits::default()
+        })
+    }
+
+    /// As many connections as an actor gets with ever new members of a role.
+    fn flood(admission: &Admission, actor: &str, role: Role) -> Vec<Admitted> {
+        let members = (0..).map(|number| Member {
+            actor: actor.to_owned(),
+            role,
+            name: format!("m{number}"),
+        });
+        members
+            .map_while(|member| admission.admit(Some(member), ACTORS.into_iter()).ok())
+            .collect()
+    }
+
+    #[test]
+    fn an_actor_that_issues_itself_members_without_end_shuts_out_nobody() {
+        let admission = admission(360);
+        let roles = [
+            Role::Client,
+            Role::Admin,
+            Role::Auditor,
+            Role::Collector,
+            Role::Peer,
+        ];
+        let greedy: Vec<Admitted> = ["provider", "developer"]
+            .into_iter()
+            .flat_map(|actor| roles.map(|role| flood(&admission, actor, role)))
+            .flatten()
+            .collect();
+        // What is kept for nobody, and for six of nine groups.
+        assert_eq!(greedy.len(), 270 + 60);
+        for role in [Role::Peer, Role::Collector, Role::Client] {
+            assert_eq!(flood(&admission, "user", role).len(), 10, "{role:?}");
+        }
+    }
+
+    #[test]
+    fn readers_of_all_actors_leave_places_for_peers_and_collectors() {
+        let admission = admission(360);
+        let readers: Vec<Admitted> = ACTORS
+            .into_iter()
+            .flat_map(|actor| flood(&admission, actor, Role::Client))
+            .collect();
+        assert_eq!(readers.len(), 270 + 30);
+        let mut others = Vec::new();
+        for actor in ACTORS {
+            others.push(flood(&admission, actor, Role::Peer));
+            others.push(flood(&admission, actor, Role::Collector));
+        }
+        assert!(others.iter().all(|places| places.len() == 10));
+        assert_eq!(admission.count(), 360);
+        drop((readers, others));
+        assert_eq!(admission.count(), 0);
+        assert_eq!(flood(&admission, "user", Role::Collector).len(), 280);
+    }
+
+    #[test]
+    fn who_comes_back_finds_the_quota_that_his_calls_still_take_from() {
+        let admission = admission(10);
+        let admit = || admission.admit(None, ACTORS.into_iter()).unwrap();
+        let first = admit();
+        let places: Vec<_> = std::iter::from_fn(|| first.share().stream()).collect();
+        drop(first);
+        assert!(admit().share().stream().is_none());
+        drop(places);
+        assert!(admit().share().stream().is_some());
+    }
+}

@@ -1,0 +1,312 @@
+//! Accepting connections from a network that may be hostile.
+
+use crate::accept::admission::{Admission, Admitted};
+use crate::accept::caller::Caller;
+use crate::accept::connection::TlsConnection;
+use crate::accept::fair_turns::{FairTurns, Queue};
+use crate::accept::handshakes::Handshakes;
+use crate::backoff::Backoff;
+use crate::tls::distrust::caller_distrusted;
+use crate::tls::reason::{tls_kind, tls_reason};
+use e2l_identity::{LogLimit, Trust};
+use e2l_ledger::{Certificate, InForce, Member};
+use futures::{FutureExt, Stream};
+use std::io;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+use tokio::io::AsyncBufReadExt;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinHandle;
+use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+
+/// Bounds on what strangers and members may take.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct IncomingLimits {
+    /// Handshakes under way; when there are more, the oldest of the busiest source is dropped.
+    pub handshakes: usize,
+    /// Handshakes under way from one address, or the first half of an IPv6 address; when there are more, its oldest is dropped.
+    pub handshakes_per_source: usize,
+    /// Longest time for a handshake and the first byte after it.
+    pub handshake_timeout: Duration,
+    /// Established connections.
+    pub connections: usize,
+    /// Established connections of one member.
+    pub connections_per_member: usize,
+}
+
+impl Default for IncomingLimits {
+    fn default() -> Self {
+        Self {
+            handshakes: 1024,
+            // Those behind a proxy share one address.
+            handshakes_per_source: 256,
+            handshake_timeout: Duration::from_secs(10),
+            connections: 1024,
+            connections_per_member: 128,
+        }
+    }
+}
+
+/// Accepted TLS connections, for [`serve`](crate::accept::serve). Never ends
+/// and never fails by itself: garbage, half-open connections and a lack of file descriptors cost the one who
+/// causes them, and are logged, one line per second and reason. Dropping it closes the port.
+#[derive(Debug)]
+pub struct TlsIncoming {
+    accepted: mpsc::Receiver<TlsConnection>,
+    address: SocketAddr,
+    accepting: JoinHandle<()>,
+    admission: Admission,
+}
+
+/// Whom a server trusts, and notice of each change.
+struct Followed {
+    trust: Arc<dyn Trust>,
+    config: watch::Receiver<Arc<InForce>>,
+}
+
+/// Counts established connections.
+#[derive(Debug, Clone)]
+pub struct OpenConnections(Admission);
+
+impl OpenConnections {
+    /// How many there are now.
+    pub fn count(&self) -> usize {
+        self.0.count()
+    }
+}
+
+impl TlsIncoming {
+    /// Binds `address` and accepts on it. Inside a Tokio runtime only.
+    ///
+    /// # Errors
+    /// The address cannot be bound; names it.
+    pub async fn bind(
+        address: SocketAddr,
+        tls: Arc<ServerConfig>,
+        limits: IncomingLimits,
+    ) -> io::Result<Self> {
+        let named = |error: io::Error| {
+            let why =
+                format!("cannot listen on {address}: {error}; stop what listens there, or choose another");
+            io::Error::new(error.kind(), why)
+        };
+        let listener = TcpListener::bind(address).await.map_err(named)?;
+        Self::new(listener, tls, limits)
+    }
+
+    /// Accepts on a listener that is bound already.
+    ///
+    /// # Errors
+    /// The listener does not know its address.
+    pub fn new(listener: TcpListener, tls: Arc<ServerConfig>, limits: IncomingLimits) -> io::Result<Self> {
+        Self::trusting(listener, tls, limits, None)
+    }
+
+    /// Like [`new`](Self::new), but closes a connection when its caller's certificate is no longer trusted. `config` reports each change
+    /// of the configuration of `trust`.
+    ///
+    /// # Errors
+    /// As [`TlsIncoming::new`].
+    pub fn following(
+        listener: TcpListener,
+        tls: Arc<ServerConfig>,
+        limits: IncomingLimits,
+        trust: Arc<dyn Trust>,
+        config: watch::Receiver<Arc<InForce>>,
+    ) -> io::Result<Self> {
+        Self::trusting(listener, tls, limits, Some(Followed { trust, config }))
+    }
+
+    fn trusting(
+        listener: TcpListener,
+        tls: Arc<ServerConfig>,
+        limits: IncomingLimits,
+        followed: Option<Followed>,
+    ) -> io::Result<Self> {
+        let address = listener.local_addr()?;
+        let (sender, accepted) = mpsc::channel(64);
+        let admission = Admission::new(limits.clone());
+        let door = Arc::new(Door {
+            acceptor: TlsAcceptor::from(tls),
+            admission: admission.clone(),
+            handshake_timeout: limits.handshake_timeout,
+            accepted: sender,
+            followed,
+            log: LogLimit::default(),
+        });
+        let handshakes = Handshakes::new(limits.handshakes, limits.handshakes_per_source);
+        let accepting = tokio::spawn(accept(listener, door, handshakes));
+        Ok(Self {
+            accepted,
+            address,
+            accepting,
+            admission,
+        })
+    }
+
+    /// Counts its connections, also when it is gone.
+    pub fn connections(&self) -> OpenConnections {
+        OpenConnections(self.admission.clone())
+    }
+
+    /// Where it listens; the port is the real one when it was bound to port 0.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.address
+    }
+}
+
+impl Drop for TlsIncoming {
+    fn drop(&mut self) {
+        self.accepting.abort();
+    }
+}
+
+impl Stream for TlsIncoming {
+    type Item = io::Result<TlsConnection>;
+
+    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.accepted.poll_recv(cx).map(|accepted| accepted.map(Ok))
+    }
+}
+
+/// What every handshake needs.
+struct Door {
+    acceptor: TlsAcceptor,
+    admission: Admission,
+    handshake_timeout: Duration,
+    accepted: mpsc::Sender<TlsConnection>,
+    followed: Option<Followed>,
+    log: LogLimit,
+}
+
+/// Why a connection is refused.
+struct Refused {
+    /// One word out of a fixed set.
+    reason: &'static str,
+    why: String,
+}
+
+impl Refused {
+    fn new(reason: &'static str, why: impl ToString) -> Self {
+        Self {
+            reason,
+            why: why.to_string(),
+        }
+    }
+}
+
+async fn accept(listener: TcpListener, door: Arc<Door>, mut handshakes: Handshakes) {
+    let mut pauses = Backoff::new(Duration::from_millis(10), Duration::from_secs(1));
+    let mut turns = FairTurns::default();
+    loop {
+        handshakes.room().await;
+        match listener.accept().await {
+            Ok((tcp, address)) => {
+                pauses.reset();
+                let source = address.ip().into();
+                if handshakes.start(source, Arc::clone(&door).enter(tcp, address, turns.queue(source)))
+                    && let Some(suppressed) = door.log.admit("handshakes")
+                {
+                    tracing::warn!(
+                        suppressed,
+                        "too many handshakes at once: the busiest source's oldest was dropped"
+                    );
+                }
+            }
+            Err(error) if is_the_callers(&error) => {}
+            // Out of descriptors or memory: accepting at once again would only burn the processor.
+            Err(error) => {
+                let pause = pauses.fail();
+                tracing::error!(%error, ?pause, "cannot accept connections: raise the limit of open files");
+                handshakes.drop_of_busiest();
+                sleep(pause).await;
+            }
+        }
+    }
+}
+
+/// The connection was gone before it was taken; the next may be fine.
+fn is_the_callers(error: &io::Error) -> bool {
+    use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, Interrupted, TimedOut};
+    matches!(
+        error.kind(),
+        ConnectionAborted | ConnectionReset | BrokenPipe | Interrupted | TimedOut
+    )
+}
+
+impl Door {
+    async fn enter(self: Arc<Self>, tcp: TcpStream, address: SocketAddr, queue: Queue) {
+        let shaken = timeout(self.handshake_timeout, self.handshake(tcp, queue)).await;
+        let connection = shaken.unwrap_or_else(|_| {
+            let limit = self.handshake_timeout.as_secs_f32();
+            Err(Refused::new("timeout", format!("no handshake within {limit} s")))
+        });
+        match connection {
+            // The server is gone: nobody is left to serve it.
+            Ok(connection) => drop(self.accepted.send(connection).await),
+            Err(Refused { reason, why }) => {
+                if let Some(suppressed) = self.log.admit(reason) {
+                    tracing::warn!(%address, reason, why, suppressed, "connection refused");
+                }
+            }
+        }
+    }
+
+    async fn handshake(&self, tcp: TcpStream, queue: Queue) -> Result<TlsConnection, Refused> {
+        tcp.set_nodelay(true)
+            .map_err(|error| Refused::new("connection", error))?;
+        // A silent connection needs no turn.
+        tcp.readable()
+            .await
+            .map_err(|error| Refused::new("connection", error))?;
+        let mut tls = queue
+            .run(self.acceptor.accept(tcp))
+            .await
+            .map_err(|error| Refused::new(tls_kind(&error), tls_reason(&error)))?;
+        // A finished handshake does not show that the caller wants this peer. A third one may have passed it on, and the caller then
+        // hangs up without a word. Counting such connections would let that third peer use up the caller's places.
+        match tls.fill_buf().await {
+            Ok([_, ..]) => {}
+            Ok([]) | Err(_) => return Err(Refused::new("connection", "it hung up after the handshake")),
+        }
+        let shown = tls.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let certificate = shown
+            .map(|der| Certificate::parse(der))
+            .transpose()
+            .map_err(|error| Refused::new("certificate", error))?;
+        let member = certificate
+            .as_ref()
+            .map(|certificate| certificate.member().clone());
+        let admitted = self
+            .admit(member)
+            .map_err(|why| Refused::new("connections", why))?;
+        let distrust = match (&certificate, &self.followed) {
+            // A token's holder has one short call to make.
+            (Some(certificate), Some(followed)) if followed.trust.is_token(certificate) => {
+                sleep(self.handshake_timeout).boxed()
+            }
+            (Some(certificate), Some(followed)) => {
+                caller_distrusted(certificate.clone(), followed.config.clone()).boxed()
+            }
+            _ => std::future::pending().boxed(),
+        };
+        let caller = Caller {
+            certificate,
+            share: admitted.share(),
+        };
+        Ok(TlsConnection::new(tls, caller, admitted, distrust))
+    }
+
+    fn admit(&self, member: Option<Member>) -> Result<Admitted, String> {
+        let config = self.followed.as_ref().map(|followed| followed.trust.config());
+        let actors = config.iter().flat_map(|config| &config.actors);
+        self.admission
+            .admit(member, actors.map(|actor| actor.name.as_str()))
+    }
+}

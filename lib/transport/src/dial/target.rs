@@ -1,0 +1,276 @@
+//! A peer to connect to, and the TLS connection to it.
+
+use crate::dial::watched_stream::{Trouble, WatchedStream};
+use crate::grpc::error::ClientError;
+use crate::grpc::remedy::tcp_reason;
+use crate::grpc::status::status_error;
+use crate::http2::PING_PAUSE;
+use crate::threads::Threads;
+use crate::tls::distrust::callee_distrusted;
+use crate::tls::reason::{certificate_refusal, tls_kind, tls_reason};
+use e2l_identity::Trust;
+use e2l_ledger::{Certificate, Member};
+use futures::FutureExt;
+use http::Uri;
+use http::uri::Authority;
+use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::runtime::Handle;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+use tokio_rustls::rustls::ClientConfig;
+use tokio_rustls::rustls::pki_types::ServerName;
+use tonic::Status;
+
+/// Longest wait for TCP, and again for TLS.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a peer may stay silent after a ping before its connection is closed.
+const FROZEN: Duration = Duration::from_secs(5);
+/// Replaces [`FROZEN`] on connections for large messages. On a slow line the ping waits behind those messages.
+const FROZEN_OR_BUSY: Duration = Duration::from_secs(60);
+
+/// A peer to connect to, and how.
+#[derive(Clone)]
+pub struct Target {
+    address: String,
+    authority: Authority,
+    server_name: ServerName<'static>,
+    tls: Arc<ClientConfig>,
+    expected: Option<Member>,
+    trust: Option<Arc<dyn Trust>>,
+    trouble: Trouble,
+    received: Arc<AtomicU64>,
+    /// See [`Target::share_line`].
+    sharers: Arc<()>,
+    /// After how much silence a connection is given up.
+    silence: Duration,
+    /// Where its connections run; `None` for the runtime of the caller.
+    runtime: Option<Handle>,
+}
+
+impl Target {
+    /// A peer at `address` (`host:port`; IPv6 in brackets). `tls` decides which certificates are trusted.
+    ///
+    /// # Errors
+    /// [`ClientError::Address`].
+    pub fn new(address: &str, tls: Arc<ClientConfig>) -> Result<Self, ClientError> {
+        let fail = |why: &str| ClientError::Address {
+            address: address.to_owned(),
+            why: why.to_owned(),
+        };
+        let (host, port) = address
+            .rsplit_once(':')
+            .ok_or_else(|| fail("the port is missing"))?;
+        let _: u16 = port
+            .parse()
+            .map_err(|_| fail("the port is not a number up to 65535"))?;
+        let host = host.trim_start_matches('[').trim_end_matches(']');
+        let server_name = ServerName::try_from(host.to_owned())
+            .map_err(|_| fail("the host is neither a name nor an IP"))?;
+        Ok(Self {
+            address: address.to_owned(),
+            authority: address.parse().map_err(|error| fail(&format!("{error}")))?,
+            server_name,
+            tls,
+            expected: None,
+            trust: None,
+            trouble: Trouble::default(),
+            received: Arc::default(),
+            sharers: Arc::default(),
+            silence: PING_PAUSE + FROZEN,
+            runtime: None,
+        })
+    }
+
+    /// Accepts only this member behind the address: otherwise one actor's peer could answer in place of
+    /// another's, with a certificate that is as valid.
+    pub fn expecting(mut self, member: Member) -> Self {
+        self.expected = Some(member);
+        self
+    }
+
+    /// Closes connections soon after the peer's certificate has lost its trust, as when it is revoked.
+    pub fn following(mut self, trust: Arc<dyn Trust>) -> Self {
+        self.trust = Some(trust);
+        self
+    }
+
+    /// For messages that may take a slow line's time: a connection over which one travels is not taken for a dead one.
+    /// What it [`received`](Self::received) is counted apart.
+    pub fn for_large_messages(mut self) -> Self {
+        self.silence = PING_PAUSE + FROZEN_OR_BUSY;
+        self.received = Arc::default();
+        self
+    }
+
+    /// Runs the connections on `threads`, so that a flood from the peer occupies no other thread. Calls fail once `threads` is dropped.
+    pub fn running_on(mut self, threads: &Threads) -> Self {
+        self.runtime = Some(threads.handle().clone());
+        self
+    }
+
+    /// Bytes that have come from the peer on all connections to this target: who waits for a large answer sees whether it is
+    /// on its way.
+    pub fn received(&self) -> u64 {
+        self.received.load(Ordering::Relaxed)
+    }
+
+    /// Counts a call among those that wait for a large answer, until the result is dropped. Its `weak_count` is their number.
+    pub fn share_line(&self) -> Weak<()> {
+        Arc::downgrade(&self.sharers)
+    }
+
+    /// `host:port`.
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
+    /// A copy of this target that connects with another TLS configuration, and accepts a peer of any name.
+    pub fn over(&self, tls: Arc<ClientConfig>) -> Self {
+        Self {
+            tls,
+            expected: None,
+            trust: None,
+            trouble: Trouble::default(),
+            ..self.clone()
+        }
+    }
+
+    /// Whether the peer's certificate was refused when it was last connected to.
+    pub fn is_untrusted(&self) -> bool {
+        self.trouble.is_untrusted()
+    }
+
+    /// Whether the last attempt to connect has failed, for whatever reason. A peer that refuses this side's certificate counts as
+    /// reachable, because TLS 1.3 sends that refusal after the handshake.
+    pub fn is_unreachable(&self) -> bool {
+        self.trouble.is_unreachable()
+    }
+
+    /// Why the peer has last refused this side's certificate, until it accepts one or cannot be reached. This is only the peer's word.
+    pub fn refusal(&self) -> Option<&'static str> {
+        self.trouble.refusal()
+    }
+
+    /// Explains the status of a failed call, with what the connection has noticed.
+    pub fn error(&self, status: &Status) -> ClientError {
+        status_error(&self.address, status, self.trouble.get())
+    }
+
+    /// What the connection noticed last.
+    pub(crate) fn trouble(&self) -> Trouble {
+        self.trouble.clone()
+    }
+
+    /// The runtime that its connections run on.
+    pub(crate) fn runtime(&self) -> Handle {
+        self.runtime.clone().unwrap_or_else(Handle::current)
+    }
+
+    /// The URI of a call with this path.
+    pub(crate) fn uri(&self, path: &str) -> Result<Uri, Status> {
+        let uri = Uri::builder().scheme("http").authority(self.authority.clone());
+        let built = uri.path_and_query(path).build();
+        built.map_err(|error| Status::internal(format!("{path} is not the path of a call: {error}")))
+    }
+
+    /// Connects, and notes the result for [`trouble`](Self::trouble). The error is a sentence for people.
+    pub(crate) async fn open(&self) -> Result<WatchedStream, String> {
+        let opened = self.handshake().await;
+        match &opened {
+            Ok(_) => self.trouble.clear(),
+            Err(why) => self.trouble.set_unreachable(why.clone()),
+        }
+        opened
+    }
+
+    /// The certificate whose key the peer proves in a new handshake; `None` if that fails.
+    pub async fn certificate(&self) -> Option<Certificate> {
+        self.connect_tls().await.ok()?.1
+    }
+
+    async fn connect_tls(&self) -> Result<(TlsStream<TcpStream>, Option<Certificate>), String> {
+        let tcp = timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address))
+            .await
+            .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+            .and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp));
+
+        let tcp = tcp.map_err(|error| tcp_reason(&error))?;
+        let connector = TlsConnector::from(Arc::clone(&self.tls));
+        let tls = timeout(CONNECT_TIMEOUT, connector.connect(self.server_name.clone(), tcp))
+            .await
+            .map_err(|_| {
+                format!(
+                    "it accepts connections and is silent for {} s: see whether the peer hangs, or another program \
+                     listens there",
+                    CONNECT_TIMEOUT.as_secs()
+                )
+            })?
+            .map_err(|error| {
+                if tls_kind(&error) == "certificate" {
+                    self.trouble.set_untrusted();
+                }
+                // This side has not shown its certificate yet, and anybody can send such an alert.
+                match certificate_refusal(&error) {
+                    Some(_) => "it ended TLS without showing who it is: check that the port is a peer's".to_owned(),
+                    None => tls_reason(&error),
+                }
+            })?;
+        let shown = tls.get_ref().1.peer_certificates().and_then(<[_]>::first);
+        let certificate = shown
+            .map(|der| Certificate::parse(der).map_err(|error| error.to_string()))
+            .transpose()?;
+        self.check_member(certificate.as_ref())?;
+        Ok((tls, certificate))
+    }
+
+    async fn handshake(&self) -> Result<WatchedStream, String> {
+        let (tls, certificate) = self.connect_tls().await?;
+        // Otherwise the system would keep unsent bytes after the connection is closed, for as long as the peer does not read them.
+        let reset_on_close = tls.get_ref().0.set_zero_linger();
+        reset_on_close.map_err(|error| tcp_reason(&error))?;
+        let distrust = match (certificate, &self.trust) {
+            (Some(certificate), Some(trust)) => callee_distrusted(certificate, trust.clone()).boxed(),
+            _ => std::future::pending().boxed(),
+        };
+        Ok(WatchedStream::new(
+            tls,
+            self.trouble.clone(),
+            self.received.clone(),
+            self.silence,
+            distrust,
+        ))
+    }
+
+    fn check_member(&self, certificate: Option<&Certificate>) -> Result<(), String> {
+        let Some(expected) = &self.expected else {
+            return Ok(());
+        };
+        let certificate = certificate.ok_or("it shows no certificate: is it a peer?")?;
+        if certificate.member() == expected || self.is_successor(certificate.member(), expected) {
+            return Ok(());
+        }
+        // It may be a successor that this side does not know yet. An introduction would prove that.
+        if certificate.member().actor == expected.actor {
+            self.trouble.set_untrusted();
+        }
+        Err(format!(
+            "{} answers there, {expected} was expected: correct the address, or find out who took it",
+            certificate.member()
+        ))
+    }
+
+    /// Whether the peer has taken the expected one's place. An actor that replaces a lost peer gives the new one another name, and the newest
+    /// configuration has that name.
+    fn is_successor(&self, member: &Member, expected: &Member) -> bool {
+        let config = self.trust.as_ref().map(|trust| trust.config());
+        let actor = config.as_ref().and_then(|config| config.actor(&expected.actor));
+        let peer = actor.and_then(|actor| actor.peer.as_ref());
+        let is_of_actor = (&member.actor, member.role) == (&expected.actor, expected.role);
+        is_of_actor && peer.is_some_and(|peer| peer.name == member.name)
+    }
+}

@@ -1,0 +1,17 @@
+//! What callers and servers share: the messages, their codec and statuses, and the memory that a call may take.
+
+pub(crate) mod codec;
+pub(crate) mod error;
+pub(crate) mod framing;
+pub(crate) mod record;
+pub(crate) mod remedy;
+pub(crate) mod share;
+pub(crate) mod status;
+#[allow(
+    missing_docs,
+    clippy::all,
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic
+)]
+pub mod wire;

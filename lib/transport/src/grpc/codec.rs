@@ -1,0 +1,114 @@
+//! Protobuf with a bound on the number of fields. An empty element of a list takes two bytes on the wire and up to some hundred in memory,
+//! so a limit on a message's length does not bound what decoding it costs.
+
+use crate::grpc::share::make_room;
+use bytes::{Buf, Bytes};
+use prost::Message;
+use std::marker::PhantomData;
+use tonic::Status;
+use tonic::codec::{Codec, DecodeBuf, Decoder};
+use tonic_prost::ProstEncoder;
+
+/// Most reads of one message. A field takes two or three: its tag, its length and its content.
+const MAX_READS: usize = 1 << 21;
+/// About the memory that one read leaves in the decoded message, bytes, besides the content.
+const BYTES_PER_READ: usize = 64;
+/// No Protobuf tag begins like this.
+const NO_TAG: [u8; 16] = [0xff; 16];
+
+/// Encodes `T` and decodes `U`. The generated clients and servers use it for every call.
+pub(crate) struct BoundedCodec<T, U>(PhantomData<(T, U)>);
+
+impl<T, U> Default for BoundedCodec<T, U> {
+    fn default() -> Self {
+        Self(PhantomData)
+    }
+}
+
+impl<T: Message + 'static, U: Message + Default + 'static> Codec for BoundedCodec<T, U> {
+    type Encode = T;
+    type Decode = U;
+    type Encoder = ProstEncoder<T>;
+    type Decoder = Self;
+
+    fn encoder(&mut self) -> Self::Encoder {
+        ProstEncoder::default()
+    }
+
+    fn decoder(&mut self) -> Self {
+        Self::default()
+    }
+}
+
+impl<T, U: Message + Default> Decoder for BoundedCodec<T, U> {
+    type Item = U;
+    type Error = Status;
+
+    fn decode(&mut self, bytes: &mut DecodeBuf<'_>) -> Result<Option<U>, Status> {
+        decode(bytes).map(Some)
+    }
+}
+
+/// Decodes a message. Its fields count against the caller that this task works for: the message may have to wait for its handler.
+fn decode<U: Message + Default>(bytes: impl Buf) -> Result<U, Status> {
+    let length = bytes.remaining();
+    let mut counted = Counted { bytes, reads: 0 };
+    let message = U::decode(&mut counted);
+    if counted.reads > MAX_READS {
+        return Err(Status::out_of_range(
+            "the message has too many fields: send shorter lists",
+        ));
+    }
+    make_room(length + counted.reads * BYTES_PER_READ)?;
+    message.map_err(|error| Status::internal(error.to_string()))
+}
+
+/// Counts the reads of a buffer. prost cannot be told to stop, so after [`MAX_READS`] it is shown bytes that it cannot decode.
+struct Counted<B> {
+    bytes: B,
+    reads: usize,
+}
+
+impl<B: Buf> Buf for Counted<B> {
+    fn remaining(&self) -> usize {
+        self.bytes.remaining()
+    }
+
+    fn chunk(&self) -> &[u8] {
+        match self.reads > MAX_READS {
+            true => &NO_TAG[..self.remaining().min(NO_TAG.len())],
+            false => self.bytes.chunk(),
+        }
+    }
+
+    fn advance(&mut self, count: usize) {
+        self.reads += 1;
+        self.bytes.advance(count);
+    }
+
+    fn copy_to_bytes(&mut self, count: usize) -> Bytes {
+        self.reads += 1;
+        self.bytes.copy_to_bytes(count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::ForwardReply;
+
+    #[test]
+    fn decoding_stops_early_in_a_list_without_end() {
+        let empty_elements = |count| Bytes::from([0x0a, 0].repeat(count));
+        assert_eq!(
+            decode::<ForwardReply>(empty_elements(100_000))
+                .unwrap()
+                .outcomes
+                .len(),
+            100_000
+        );
+        let mut bomb = empty_elements(32 << 20);
+        let refused = decode::<ForwardReply>(&mut bomb).unwrap_err();
+        assert!(refused.message().contains("too many fields") && bomb.remaining() > 60 << 20);
+    }
+}

@@ -1,0 +1,58 @@
+//! Carries gRPC's bodies over HTTP/2 streams, for both the calling and the serving side.
+//!
+//! tonic's own transport cannot bound what a malicious other side makes it keep. It queues unread frames together with the buffers that
+//! they were read into, and it forgets a message once that is queued for sending. These modules use the `h2` library directly, so that
+//! every byte that waits belongs to a call, and is dropped with it (docs/decisions/0018-grpc-on-h2.md).
+
+mod frame_rules;
+mod frames;
+pub(crate) mod idle_timeout;
+mod inbound;
+mod outbound;
+mod task;
+
+pub(crate) use frame_rules::FrameRules;
+pub(crate) use inbound::Inbound;
+pub(crate) use outbound::{bound_status, send_body};
+pub(crate) use task::Task;
+
+use h2::{Ping, PingPong};
+use std::sync::Arc;
+use std::time::Duration;
+use tonic::Status;
+
+/// Pause between two pings. Each side closes a connection that has been silent for too long, so an idle one needs them.
+pub(crate) const PING_PAUSE: Duration = Duration::from_secs(5);
+/// Most calls that one connection has open.
+pub(crate) const MAX_STREAMS: u32 = 128;
+/// Most streams of one connection that `h2` may keep in memory. With more, the connection is closed or replaced.
+///
+/// `h2` never frees a stream that was reset while it waited for the connection's window. An attacker could pile up such streams.
+pub(crate) const MAX_KEPT_STREAMS: usize = 512;
+/// Bytes that may be under way on a stream that carries whole blocks over a long line.
+pub(crate) const LARGE_WINDOW: u32 = 4 << 20;
+
+/// Pings the other side until the connection fails. It never returns: the connection reports its own end.
+pub(crate) async fn keep_alive(pings: Option<PingPong>) {
+    if let Some(mut pings) = pings {
+        loop {
+            tokio::time::sleep(PING_PAUSE).await;
+            if pings.ping(Ping::opaque()).await.is_err() {
+                break;
+            }
+        }
+    }
+    std::future::pending().await
+}
+
+/// The status of a call whose stream or connection has failed. It has a source, unlike any status that the other side sends.
+pub(crate) fn broken(error: h2::Error) -> Status {
+    // The text of a GOAWAY frame is the other side's, so it is left out.
+    let error = error.reason().map_or(error, h2::Error::from);
+    let mut status = match error.reason() {
+        Some(h2::Reason::CANCEL) => Status::cancelled("the other side has cancelled the call"),
+        _ => Status::unavailable(format!("the connection has failed: {error}")),
+    };
+    status.set_source(Arc::new(error));
+    status
+}

@@ -1,0 +1,156 @@
+//! Containers that several collectors have recorded.
+
+use super::container::Container;
+use super::key::Key;
+use crate::runs::{HostCap, Life, Usage, Watch};
+use std::collections::BTreeMap;
+
+/// How many recordings of each actor are compared with the first recording of a container. A comparison costs as much as the whole life,
+/// and an actor can issue itself any number of collectors. Each actor has its own count, so no actor can crowd out another one.
+const COMPARED_PER_ACTOR: usize = 16;
+
+/// Counts the recordings of one container that each actor has brought.
+#[derive(Default)]
+struct Quota<'a>(BTreeMap<&'a str, usize>);
+
+impl<'a> Quota<'a> {
+    /// Counts a recording, and says whether it is compared.
+    fn admits(&mut self, recording: &'a Container) -> bool {
+        let count = self.0.entry(&recording.recorder.actor).or_default();
+        *count += 1;
+        *count <= COMPARED_PER_ACTOR
+    }
+}
+
+/// One collector's recording of a container, with its life and what the collector says of itself.
+pub type Told<'a> = (&'a Container, Life, &'a Watch);
+
+/// Adds a container. The first recording counts; the others are compared with it, and what they contradict becomes a range.
+pub fn add(usage: &mut Usage, by: &Key, recordings: Vec<Told<'_>>) {
+    let mut recordings = recordings.into_iter();
+    let Some((first, mut life, watch)) = recordings.next() else {
+        return;
+    };
+    let mut quota = Quota::default();
+    for (other, mut others_life, others_watch) in recordings {
+        if !quota.admits(other) {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+            continue;
+        }
+        compare(&mut life, (first, watch), (other, &others_life, others_watch));
+        let groups = (by.fixed(first), by.fixed(other));
+        if let (Some(one), Some(another)) = groups
+            && one != another
+        {
+            // Either may be right.
+            life.doubt_all(&other.recorder.to_string());
+            others_life.doubt_all(&first.recorder.to_string());
+            usage.add(
+                &by.of(other, others_watch),
+                &other.recorder.actor,
+                &others_life,
+                others_watch,
+            );
+        }
+    }
+    usage.add(&by.of(first, watch), &first.recorder.actor, &life, watch);
+}
+
+/// Compares the first recording of a container with another one.
+fn compare(
+    life: &mut Life,
+    (first, watch): (&Container, &Watch),
+    (other, others_life, others_watch): (&Container, &Life, &Watch),
+) {
+    let (is_same_actor, recorder) = (
+        other.recorder.actor == first.recorder.actor,
+        other.recorder.to_string(),
+    );
+    if is_same_actor {
+        life.go_on(watch, others_life);
+    }
+    lift_cap(life, watch, (others_life, others_watch), is_same_actor);
+    life.compare(watch, others_life, others_watch, &recorder);
+    if !is_same_actor {
+        life.may_have_run(others_life, &recorder);
+    }
+}
+
+/// Takes a recording that is not compared. Its collector may have taken the first one's place, so later runs must not get lost.
+fn note_surplus(
+    life: &mut Life,
+    (first, watch): (&Container, &Watch),
+    (other, others_life): (&Container, &Life),
+) {
+    if other.recorder.actor == first.recorder.actor {
+        life.may_go_on(watch, others_life, &other.recorder.to_string());
+    }
+}
+
+/// When a container ran, as several collectors have recorded it: see [`add`]. Nothing of none.
+pub fn compared_life(recordings: &[(&Container, &Watch)]) -> Life {
+    let Some(((first, watch), others)) = recordings.split_first() else {
+        return Life::default();
+    };
+    let mut life = first.life(watch);
+    let mut quota = Quota::default();
+    for (other, others_watch) in others {
+        let others_life = other.life(others_watch);
+        if quota.admits(other) {
+            compare(&mut life, (first, watch), (other, &others_life, others_watch));
+        } else {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+        }
+    }
+    life
+}
+
+/// When a container ran, by one actor's recordings. A later recording only goes on where the first one ends. It takes nothing away, so
+/// that no collector's key can cancel what another host has recorded.
+pub fn continued_life(recordings: &[(&Container, &Watch)]) -> Life {
+    let Some(((first, watch), others)) = recordings.split_first() else {
+        return Life::default();
+    };
+    let mut life = first.life(watch);
+    for (count, (other, others_watch)) in others.iter().enumerate() {
+        let others_life = other.life(others_watch);
+        if count < COMPARED_PER_ACTOR {
+            life.go_on(watch, &others_life);
+            lift_cap(&mut life, watch, (&others_life, others_watch), true);
+        } else {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+        }
+    }
+    life
+}
+
+/// A small host must not shrink what another actor has recorded, or what a successor has recorded on a larger host.
+fn lift_cap(
+    life: &mut Life,
+    watch: &Watch,
+    (others_life, others_watch): (&Life, &Watch),
+    is_same_actor: bool,
+) {
+    if let Some(run) = others_life.runs.last() {
+        let (own, others) = (watch.host_at(run.time.to), others_watch.host_at(run.time.to));
+        if !is_same_actor || others.cpus > own.cpus || others.memory > own.memory {
+            life.cap = life.cap.min(HostCap::Lowest);
+        }
+    }
+}
+
+/// Separates of each container the recording that was begun first from the others, which are returned by the container's id.
+pub fn split(mut containers: Vec<Container>) -> (Vec<Container>, BTreeMap<String, Vec<Container>>) {
+    containers.sort_by(|a, b| (&a.id, a.begun()).cmp(&(&b.id, b.begun())));
+    let (mut firsts, mut others): (Vec<Container>, BTreeMap<String, Vec<Container>>) = Default::default();
+    for container in containers {
+        // Ids of containerd are names: those of two hosts are two containers.
+        let is_same = |first: &&Container| first.id == container.id && !container.id.contains('/');
+        if firsts.last().filter(is_same).is_some() {
+            others.entry(container.id.clone()).or_default().push(container);
+        } else {
+            firsts.push(container);
+        }
+    }
+    (firsts, others)
+}

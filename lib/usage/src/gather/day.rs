@@ -1,0 +1,172 @@
+//! What the actors' logs of one day tell of containers.
+
+use super::dating::limit_probe;
+use super::recorder::Recorder;
+use super::told::Told;
+use crate::runs::Interval;
+use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::event::report::{Heartbeat, Inventory};
+use e2l_ledger::event::{Day, Event, Subject};
+use e2l_ledger::proof::PageEntry;
+use e2l_ledger::{LogHead, Member};
+use e2l_reader::ENTRY_BYTES;
+use e2l_reader::{Summary, Unproven};
+use std::collections::{BTreeSet, HashMap};
+use time::Date;
+use time::macros::format_description;
+
+/// Nanoseconds of a day.
+pub const DAY: i64 = 86_400_000_000_000;
+
+/// When a day is, in UTC. Beyond the year 2262, where nanoseconds have no room, it is at the end of all time.
+pub fn time_of(day: Day) -> Interval {
+    let date = Date::parse(&day.to_string(), format_description!("[year]-[month]-[day]"));
+    // Every day is a date, and none lies before 1970.
+    let from = date.map_or(0, |date| date.midnight().assume_utc().unix_timestamp_nanos());
+    let from = i64::try_from(from).unwrap_or(i64::MAX);
+    Interval::new(from, from.saturating_add(DAY))
+}
+
+/// See the module. It grows with the day's log.
+#[derive(Debug, Clone, Default, BorshSerialize, BorshDeserialize)]
+pub struct DayRecord {
+    /// Each actor whose log was read, with the head of that log.
+    pub heads: Vec<(String, LogHead)>,
+    /// The collectors that recorded something.
+    pub recorders: Vec<Recorder>,
+    /// The containers, in the order of their first events.
+    pub told: Vec<Told>,
+    /// Containers that inventories and heartbeats name, each with the number of the collector.
+    pub present: BTreeSet<(u32, String)>,
+    /// The collectors that have recorded an inventory.
+    pub inventoried: BTreeSet<Recorder>,
+    /// Where each recording is in `told`, by the number of its collector and the id of its container.
+    #[borsh(skip)]
+    places: HashMap<(u32, String), usize>,
+    /// Where each collector is in `recorders`.
+    #[borsh(skip)]
+    numbers: HashMap<Recorder, usize>,
+    /// Number of the last event's collector: mostly the next one is of the same batch.
+    #[borsh(skip)]
+    latest: usize,
+}
+
+impl Summary for DayRecord {
+    const NAME: &str = "day-2";
+
+    fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
+        let event = limit_probe(Event::decode(&entry.value)?, entry.provenance.block_time_nano);
+        let collectors = self.recorders.len();
+        let recorder = self.number_of(&entry.provenance.sender);
+        let mut grown = 2 * ENTRY_BYTES * (self.recorders.len() - collectors) as u64;
+        // While a collector cannot read its engine it takes no inventory, and its heartbeats name what ran.
+        let unconfirmed = Heartbeat::of(&event).unwrap_or_default().unconfirmed;
+        let mut named = Vec::from_iter(unconfirmed.into_iter().map(|run| run.id));
+        if let Some(inventory) = Inventory::of(&event) {
+            self.inventoried.insert(Recorder::from(&*entry.provenance.sender));
+            named.extend(inventory.containers.into_iter().map(|one| one.id));
+        }
+        for id in named.into_iter().filter(|id| is_container(id)) {
+            let size = ENTRY_BYTES + id.len() as u64;
+            grown += size * u64::from(self.present.insert((recorder, id)));
+        }
+        if is_container(&event.actor_id) {
+            let begun = (entry.provenance.height, entry.provenance.index);
+            grown += self.note(recorder, begun, event);
+        }
+        Ok(grown)
+    }
+}
+
+impl DayRecord {
+    /// Adds another actor's record of the same day.
+    pub fn append(&mut self, other: Self) {
+        let offset = u32::try_from(self.recorders.len()).unwrap_or(u32::MAX);
+        self.heads.extend(other.heads);
+        self.recorders.extend(other.recorders);
+        self.inventoried.extend(other.inventoried);
+        self.present.extend(
+            other
+                .present
+                .into_iter()
+                .map(|(number, id)| (number + offset, id)),
+        );
+        self.told.extend(other.told.into_iter().map(|mut told| {
+            told.recorder += offset;
+            told
+        }));
+        (self.places, self.numbers) = Default::default();
+    }
+
+    /// Keeps only some collectors, and what they have recorded.
+    pub fn retain(&mut self, counts: impl Fn(&Recorder) -> bool) {
+        let mut unused = 0..;
+        let numbers = self
+            .recorders
+            .iter()
+            .map(|one| counts(one).then(|| unused.next())?);
+        let numbers: Vec<Option<u32>> = numbers.collect();
+        let new_number = |old: u32| *numbers.get(old as usize)?;
+        self.recorders.retain(counts);
+        self.told
+            .retain_mut(|told| new_number(told.recorder).map(|new| told.recorder = new).is_some());
+        let present = std::mem::take(&mut self.present).into_iter();
+        self.present = present
+            .filter_map(|(old, id)| Some((new_number(old)?, id)))
+            .collect();
+        (self.places, self.numbers) = Default::default();
+    }
+
+    fn number_of(&mut self, sender: &Member) -> u32 {
+        let is = |known: &Recorder| known.actor == sender.actor && known.name == sender.name;
+        if !self.recorders.get(self.latest).is_some_and(is) {
+            self.latest = self.place_of(Recorder::from(sender));
+        }
+        // Nobody has 2^32 collectors.
+        u32::try_from(self.latest).unwrap_or(u32::MAX)
+    }
+
+    /// Where a collector is in `recorders`. A new collector is added.
+    fn place_of(&mut self, recorder: Recorder) -> usize {
+        // A record that comes from the shelf has no maps yet.
+        if self.numbers.is_empty() {
+            self.numbers.extend(self.recorders.iter().cloned().zip(0..));
+        }
+        *self.numbers.entry(recorder).or_insert_with_key(|recorder| {
+            self.recorders.push(recorder.clone());
+            self.recorders.len() - 1
+        })
+    }
+
+    /// Adds an event of a container. Returns by how many bytes the record has grown.
+    fn note(&mut self, recorder: u32, begun: (u64, u32), mut event: Event) -> u64 {
+        if self.places.is_empty() {
+            let keys = self.told.iter().map(|told| (told.recorder, told.id.clone()));
+            self.places.extend(keys.zip(0..));
+        }
+        let key = (recorder, std::mem::take(&mut event.actor_id));
+        event.scope.clear();
+        if let Some(facts) = &mut event.facts {
+            facts.image_digest = None;
+        }
+        if let Some(told) = self.places.get(&key).and_then(|place| self.told.get_mut(*place)) {
+            return told.push(event);
+        }
+        let mut told = Told::new(recorder, key.1.clone(), begun);
+        // The id is in `told` and in `places`.
+        let grown = 2 * (ENTRY_BYTES + told.id.len() as u64) + told.push(event);
+        self.places.insert(key, self.told.len());
+        self.told.push(told);
+        grown
+    }
+
+    /// Who has recorded it.
+    pub fn recorder(&self, number: u32) -> Option<&Recorder> {
+        self.recorders.get(number as usize)
+    }
+}
+
+/// Whether this is the whole id of a container.
+pub fn is_container(id: &str) -> bool {
+    matches!(Subject::of(id), Some(Subject::Container(_)))
+}

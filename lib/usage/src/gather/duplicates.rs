@@ -1,0 +1,104 @@
+//! Finds events that a history has twice. A collector whose spool was restored from a backup records old events again.
+
+use crate::runs::TOLD_WITHIN;
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::{Event, EventKind, Observation};
+use e2l_reader::Unproven;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The actions whose duplicates could change usage.
+const ACTIONS: [&str; 8] = [
+    "create", "start", "die", "inspect", "destroy", "pause", "unpause", "update",
+];
+
+/// The event's index in [`ACTIONS`].
+fn action_of(event: &Event) -> Option<usize> {
+    let index = ACTIONS.iter().position(|known| *known == event.action);
+    index.filter(|_| event.kind == EventKind::Container)
+}
+
+/// The positions in a history whose events repeat earlier ones. `docs/spec/billing.md` has the rules.
+///
+/// # Errors
+/// An entry is not an event.
+pub(super) fn positions(entries: &[LogEntry]) -> Result<BTreeSet<u64>, Unproven> {
+    let mut search = Search::default();
+    for entry in entries {
+        search.note(entry.position, &Event::decode(&entry.value)?);
+    }
+    if !search.duplicates.is_empty() {
+        search.duplicates.extend(search.ends_of_earlier_runs);
+    }
+    Ok(search.duplicates)
+}
+
+#[derive(Default)]
+struct Search {
+    /// Whether an event had facts, by its action, its time, and the moment at which it was inferred.
+    seen: BTreeMap<(usize, i64, Option<i64>), bool>,
+    duplicates: BTreeSet<u64>,
+    /// Nanoseconds since the Unix epoch.
+    latest_start: i64,
+    /// Ends that name no start and lie before the latest one. They would close the wrong run.
+    ends_of_earlier_runs: Vec<u64>,
+    /// Position of the last event, if it is a gap.
+    gap: Option<u64>,
+}
+
+impl Search {
+    fn note(&mut self, position: u64, event: &Event) {
+        let gap = std::mem::replace(
+            &mut self.gap,
+            (event.observation == Observation::Gap).then_some(position),
+        );
+        let Some(action) = action_of(event) else {
+            return;
+        };
+        // A start that is inferred once more is news: it says that the container still runs.
+        let inferred_at = (event.observation == Observation::Inferred).then_some(event.received_nano);
+        let (key, has_facts) = ((action, event.time_nano, inferred_at), event.facts.is_some());
+        if self
+            .seen
+            .get(&key)
+            .is_some_and(|had_facts| *had_facts || !has_facts)
+        {
+            self.duplicates.insert(position);
+            self.duplicates.extend(gap.filter(|_| inferred_at.is_some()));
+            return;
+        }
+        self.seen.insert(key, has_facts);
+        let names_start = event
+            .facts
+            .as_ref()
+            .is_some_and(|facts| facts.started_nano.is_some());
+        // An engine can report the end of a short run before its start. An inferred end would name that start.
+        let margin = if inferred_at.is_some() { 0 } else { TOLD_WITHIN };
+        // If a clock was set back, the event was also received before the latest start.
+        let is_replayed = event.time_nano.saturating_add(margin) < self.latest_start
+            && self.latest_start < event.received_nano;
+        match event.action.as_str() {
+            "start" => self.latest_start = self.latest_start.max(event.time_nano),
+            "die" if !names_start && is_replayed => {
+                self.ends_of_earlier_runs.push(position);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Notices in constant memory that a history may have duplicates: the times of one action do not increase.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Suspicion {
+    /// For each of the [`ACTIONS`], nanoseconds since the Unix epoch.
+    last_nano: [i64; ACTIONS.len()],
+    pub is_raised: bool,
+}
+
+impl Suspicion {
+    /// Takes the next event.
+    pub fn note(&mut self, event: &Event) {
+        if let Some(last) = action_of(event).and_then(|action| self.last_nano.get_mut(action)) {
+            self.is_raised |= event.time_nano <= std::mem::replace(last, event.time_nano);
+        }
+    }
+}

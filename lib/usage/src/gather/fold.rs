@@ -1,0 +1,258 @@
+//! Adds up a day's containers. Only totals are kept of most of them, so that a month needs little more memory than some days.
+//!
+//! A container is added up where its day tells its whole life: then nothing that is appended later can change it. All others are left
+//! as they were told, and are put together from several days.
+
+use super::compared::{self, Told as Compared};
+use super::container::Container;
+use super::day::DayRecord;
+use super::key::{Filter, Key};
+use super::told::Told;
+use crate::runs::{Interval, Life, Usage, Watch};
+use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::{Digest, Domain};
+use std::collections::{BTreeSet, HashMap};
+use std::fmt;
+use std::sync::Arc;
+
+/// What containers are added up by.
+#[derive(Debug, Clone, Copy)]
+pub struct Sum<'a> {
+    /// What each line stands for.
+    pub by: &'a Key,
+    /// Which containers count.
+    pub of: Option<&'a Filter>,
+    /// Whose recordings count.
+    pub recorded_by: Option<&'a str>,
+}
+
+impl fmt::Display for Sum<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}\n{}\n", self.by, self.recorded_by.unwrap_or_default())?;
+        self.of.map_or(Ok(()), |filter| filter.fmt(f))
+    }
+}
+
+/// The digest of what a collector says of itself, as far as the totals of a day depend on it.
+///
+/// The work must depend only on that day, because a collector can have many days and many gaps that span them all. The reasons of gaps
+/// do not matter: a container that a gap concerns is not added up.
+fn basis(watch: &Watch, day: Interval) -> Digest {
+    let (hosts, gaps) = (watch.hosts_within(day), watch.gaps_within(day));
+    // Containers may be added up by what the host is called now.
+    let basis = (
+        &watch.host().name,
+        watch.host_at(day.from),
+        hosts,
+        watch.first_word(),
+        gaps,
+    );
+    // Writing to memory cannot fail.
+    Domain::Value.hash(&borsh::to_vec(&basis).unwrap_or_default())
+}
+
+/// See the module.
+#[derive(Debug, Clone, BorshSerialize, BorshDeserialize)]
+pub struct FoldedDay {
+    /// What the totals depend on, for each collector in the order of `rest`.
+    basis: Vec<Digest>,
+    /// Totals of the containers that were added up.
+    pub usage: Usage,
+    /// The first 64 bits of their ids, ascending.
+    pub folded: Vec<u64>,
+    /// How many of those that count had several recordings.
+    pub doubled: u64,
+    /// All others.
+    pub rest: DayRecord,
+}
+
+/// The first 64 bits of a container's id. `None` for containerd, whose ids are names.
+pub fn number_of(id: &str) -> Option<u64> {
+    u64::from_str_radix(id.get(..16)?, 16)
+        .ok()
+        .filter(|_| !id.contains('/'))
+}
+
+impl FoldedDay {
+    /// Keeps all containers of the day separate.
+    pub fn apart(record: DayRecord, period: Interval) -> Self {
+        Self {
+            basis: Vec::new(),
+            usage: Usage::within(period),
+            folded: Vec::new(),
+            doubled: 0,
+            rest: record,
+        }
+    }
+
+    /// What was written; `None` for something else.
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        borsh::from_slice(bytes).ok()
+    }
+
+    /// As bytes.
+    pub fn write(&self) -> Vec<u8> {
+        // Writing to memory cannot fail.
+        borsh::to_vec(self).unwrap_or_default()
+    }
+
+    /// Adds up what can be, within a period. `watches` has what each collector of the record says of itself; containers of `apart` are left
+    /// as they were told.
+    pub fn of(
+        mut record: DayRecord,
+        (day, period): (Interval, Interval),
+        watches: &[Arc<Watch>],
+        sum: Sum<'_>,
+        apart: &BTreeSet<u64>,
+    ) -> Self {
+        let told = std::mem::take(&mut record.told);
+        let mut folded = Self {
+            basis: watches.iter().map(|watch| basis(watch, day)).collect(),
+            usage: Usage::within(period),
+            folded: Vec::new(),
+            doubled: 0,
+            rest: record,
+        };
+        let mut recordings: HashMap<String, Vec<Told>> = HashMap::with_capacity(told.len());
+        for told in told {
+            recordings.entry(told.id.clone()).or_default().push(told);
+        }
+        let mut gone = BTreeSet::new();
+        for (id, recordings) in recordings {
+            let number = number_of(&id).filter(|number| !apart.contains(number));
+            match number {
+                Some(number) if folded.fold(&recordings, day, watches, sum) => {
+                    gone.extend(recordings.iter().map(|told| (told.recorder, id.clone())));
+                    folded.folded.push(number);
+                }
+                _ => folded.rest.told.extend(recordings),
+            }
+        }
+        folded.folded.sort_unstable();
+        // An inventory may have come while they ran. What others say of the same id is another matter.
+        folded.rest.present.retain(|named| !gone.contains(named));
+        // In the order of the ledger, whatever the order of the map is.
+        folded.rest.told.sort_by_key(|told| told.begun);
+        folded
+    }
+
+    /// A recording with its life, if the day tells all of that.
+    fn whole<'w>(
+        &self,
+        told: &Told,
+        day: Interval,
+        watches: &'w [Arc<Watch>],
+    ) -> Option<(Container, Life, &'w Watch)> {
+        let recorder = self.rest.recorder(told.recorder)?.clone();
+        let mut container = told
+            .container(recorder)
+            .filter(|one| one.is_over() && !one.needs_history())?;
+        let watch = &**watches.get(told.recorder as usize)?;
+        let life = container.take_life(watch);
+        let is_within = life
+            .runs
+            .iter()
+            .all(|run| day.from <= run.time.from && run.time.to < day.to);
+        let is_known = [&life.unknown, &life.unknown_pauses, &life.unknown_limits]
+            .iter()
+            .all(|unknown| unknown.is_empty());
+        (is_within && is_known && life.runs_with_gaps.is_empty()).then_some((container, life, watch))
+    }
+
+    /// Adds one container, if all its recordings are whole.
+    fn fold(&mut self, recordings: &[Told], day: Interval, watches: &[Arc<Watch>], sum: Sum<'_>) -> bool {
+        let whole = recordings.iter().map(|told| self.whole(told, day, watches));
+        let Some(mut whole) = whole.collect::<Option<Vec<_>>>() else {
+            return false;
+        };
+        whole.retain(|(container, _, watch)| sum.of.is_none_or(|filter| filter.holds(container, watch)));
+        whole.sort_by_key(|(container, ..)| container.begun());
+        self.doubled += u64::from(whole.len() > 1);
+        let whole = whole.iter_mut();
+        let recordings: Vec<Compared<'_>> = whole
+            .map(|(container, life, watch)| (&*container, std::mem::take(life), *watch))
+            .collect();
+        compared::add(&mut self.usage, sum.by, recordings);
+        true
+    }
+
+    /// Whether a container with one of these numbers was added up.
+    pub fn has_any_of(&self, numbers: &BTreeSet<u64>) -> bool {
+        numbers
+            .iter()
+            .any(|number| self.folded.binary_search(number).is_ok())
+    }
+
+    /// Whether it would be the same with what collectors say of themselves now.
+    pub fn rests_on(&self, watches: &[Arc<Watch>], day: Interval) -> bool {
+        let now = watches.iter().map(|watch| basis(watch, day));
+        self.basis.iter().copied().eq(now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::gather::DAY;
+    use e2l_ledger::event::{Event, EventKind, Observation};
+
+    fn note(watch: &mut Watch, action: &str, time_nano: i64, attributes: &[(&str, i64)]) {
+        let attributes = attributes.iter();
+        let event = Event {
+            kind: EventKind::Collector,
+            action: action.to_owned(),
+            actor_id: "collector".to_owned(),
+            attributes: attributes
+                .map(|(name, value)| (name.to_string(), value.to_string()))
+                .collect(),
+            scope: String::new(),
+            time: 0,
+            time_nano,
+            received_nano: 0,
+            sequence: 1,
+            observation: if action == "gap" {
+                Observation::Gap
+            } else {
+                Observation::Observed
+            },
+            facts: None,
+        };
+        watch.note(&event, |_| true);
+    }
+
+    fn day(number: i64) -> Interval {
+        Interval::new(number * DAY, (number + 1) * DAY)
+    }
+
+    /// Code that reads all gaps or all hosts for each day needs 10,000 million steps.
+    #[test]
+    fn many_days_within_many_gaps_of_a_host_that_changes_often() {
+        const MANY: i64 = 100_000;
+        let mut watch = Watch::default();
+        for number in 0..MANY {
+            note(&mut watch, "gap", 0, &[("from", 0), ("to", MANY * DAY + number)]);
+            note(&mut watch, "engine", number * DAY, &[("cpus", number)]);
+        }
+        let all = BTreeSet::from_iter((0..MANY).map(|number| basis(&watch, day(number))));
+        assert_eq!(all.len() as i64, MANY);
+    }
+
+    #[test]
+    fn a_later_gap_or_host_changes_the_basis_of_its_own_day() {
+        let mut watch = Watch::default();
+        note(&mut watch, "engine", 0, &[("cpus", 1)]);
+        let bases = |watch: &Watch| [0, 1, 2].map(|number| basis(watch, day(number)));
+        let changed = |watch: &mut Watch, action, time_nano, attributes: &[(&str, i64)]| {
+            let before = bases(watch);
+            note(watch, action, time_nano, attributes);
+            let after = bases(watch);
+            [0, 1, 2].map(|number: usize| before[number] != after[number])
+        };
+        let gap = [("from", DAY), ("to", 2 * DAY)];
+        assert_eq!(changed(&mut watch, "gap", 0, &gap), [false, true, false]);
+        assert_eq!(
+            changed(&mut watch, "engine", DAY + 1, &[("cpus", 2)]),
+            [false, true, true]
+        );
+    }
+}

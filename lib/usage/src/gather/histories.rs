@@ -1,0 +1,208 @@
+//! Reads the histories of single containers.
+
+use super::{Container, EventRef, Gatherer, Recorder, dating, duplicates, refused, reused_ids};
+use crate::runs::{Interval, is_sign_of_life, merged};
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::logs::Index;
+use e2l_ledger::event::{Day, Event};
+use e2l_reader::decoded_size;
+use e2l_reader::{Source, Unproven};
+use futures::{StreamExt, TryStreamExt};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Most container ids of one actor that are looked up without a check. Above this limit, the ids are first checked against their
+/// collectors' lists of containers. Otherwise each made-up id in an inventory would cost a request.
+const MOST_NAMED: usize = 500;
+/// Reading so many entries of a list costs about as much as looking up one id.
+const LISTED_PER_ID: u64 = 16;
+/// Collectors whose logs are asked for at the same time.
+pub(super) const AT_ONCE: usize = 8;
+/// Actions that decide how much a container has used.
+const DECIDING: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
+
+impl<S: Source> Gatherer<'_, S> {
+    /// Drops ids that their collector has never recorded. Only actors that name more than [`MOST_NAMED`] are checked.
+    pub(super) async fn recorded(
+        &self,
+        others: BTreeSet<(Recorder, String)>,
+    ) -> Result<BTreeSet<(Recorder, String)>, S::Error> {
+        let mut named: BTreeMap<Recorder, Vec<String>> = BTreeMap::new();
+        let mut of_actor: BTreeMap<String, usize> = BTreeMap::new();
+        for (recorder, id) in others {
+            *of_actor.entry(recorder.actor.clone()).or_default() += 1;
+            named.entry(recorder).or_default().push(id);
+        }
+        let checked = futures::stream::iter(named).map(|(recorder, ids)| {
+            let is_checked = of_actor.get(&recorder.actor).is_some_and(|all| *all > MOST_NAMED);
+            async move {
+                let ids = if is_checked {
+                    self.listed_of(&recorder, ids).await?
+                } else {
+                    ids
+                };
+                Ok::<_, S::Error>(Vec::from_iter(ids.into_iter().map(|id| (recorder.clone(), id))))
+            }
+        });
+        let recorded = checked.buffered(AT_ONCE).try_concat().await?;
+        Ok(recorded.into_iter().collect())
+    }
+
+    /// Those of the ids that are in the collector's list. They are all kept if the list is so long that looking them up costs less.
+    async fn listed_of(&self, recorder: &Recorder, ids: Vec<String>) -> Result<Vec<String>, S::Error> {
+        let list = Index::Host(&recorder.name).log(&recorder.actor);
+        let first = self.verifier.first_of_log(self.chaincode, &list, 1).await?;
+        if first.proof.head.length > LISTED_PER_ID * ids.len() as u64 {
+            return Ok(ids);
+        }
+        let (mut unseen, mut listed) = (BTreeSet::from_iter(ids), Vec::new());
+        let mut pages = self.verifier.log_pages(self.chaincode, &list);
+        while let Some(page) = pages.next().await? {
+            self.check_age(&page.block)?;
+            let entries = page.proof.entries.iter();
+            listed.extend(entries.filter_map(|entry| unseen.take(std::str::from_utf8(&entry.value).ok()?)));
+        }
+        Ok(listed)
+    }
+
+    pub(super) async fn histories(
+        &self,
+        wanted: BTreeSet<(Recorder, String)>,
+    ) -> Result<Vec<Container>, S::Error> {
+        let all = wanted.len() as u64;
+        let histories = futures::stream::iter(wanted).map(|(recorder, id)| self.containers(recorder, id));
+        let mut histories = std::pin::pin!(histories.buffer_unordered(S::SMALL_PAGES_AT_ONCE));
+        let (mut containers, mut done) = (Vec::new(), 0);
+        while let Some(found) = histories.try_next().await? {
+            containers.extend(found);
+            done += 1;
+            (self.progress)("container", done, all);
+        }
+        Ok(containers)
+    }
+
+    /// The containers that one collector has recorded under an id.
+    async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
+        let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
+            whole(recorder.clone(), id.clone(), entries, duplicates)
+        };
+        let charged = |container: Container| self.memory.charge(container.size).map(|()| container);
+        let mut entries = self.entries(&recorder, &id, &[]).await?;
+        let mut found = of(&entries, &BTreeSet::new())?;
+        // The whole history decides which routine events are read.
+        let skipping = found.iter().filter(|one| one.skipped > 0);
+        let needed = merged(skipping.flat_map(Container::doubtful_times).collect());
+        if !needed.is_empty() {
+            drop(entries);
+            entries = self.entries(&recorder, &id, &needed).await?;
+            found = of(&entries, &BTreeSet::new())?;
+        }
+        let mut doubts = found.as_ref().map(Container::doubtful_times);
+        let is_reordered = found.as_ref().is_some_and(|all| all.has_refused_event);
+        if is_reordered {
+            refused::restore_order(&mut entries);
+            found = of(&entries, &BTreeSet::new())?;
+        }
+        let is_suspect = found.as_ref().is_some_and(|all| all.duplicates.is_raised);
+        let duplicates = match is_suspect {
+            true => duplicates::positions(&entries)?,
+            false => BTreeSet::new(),
+        };
+        let parts = match reused_ids::can_be_reused(&id) {
+            true => reused_ids::split(&entries, &duplicates)?,
+            false => vec![reused_ids::Part {
+                entries: &entries,
+                held: i64::MIN..=i64::MAX,
+            }],
+        };
+        if parts.len() < 2 && duplicates.is_empty() && !is_reordered {
+            return Ok(Vec::from_iter(found.map(charged).transpose()?));
+        }
+        let mut containers = Vec::new();
+        for part in parts {
+            if let Some(mut container) = of(part.entries, &duplicates)? {
+                container.told.held_id(part.held);
+                container.doubts_of_history = Some(doubts.take().unwrap_or_default());
+                containers.push(charged(container)?);
+            }
+        }
+        Ok(containers)
+    }
+
+    /// Reads a history, with the routine events of the `needed` times.
+    async fn entries(
+        &self,
+        recorder: &Recorder,
+        id: &str,
+        needed: &[Interval],
+    ) -> Result<Vec<LogEntry>, S::Error> {
+        let (mut entries, mut charged) = (Vec::new(), 0);
+        let keep = |entry: LogEntry| {
+            let size = entry.value.len() as u64 + decoded_size(&entry.value);
+            charged += size;
+            entries.push(entry);
+            self.memory.charge(size)
+        };
+        self.sparse_history(recorder, &recorder.recording(id).log(), needed, keep)
+            .await?;
+        self.memory.refund(charged);
+        Ok(entries)
+    }
+}
+
+/// A container as its whole history tells it, in the order in which the days have it; `None` if there is no history.
+/// The events at the positions in `duplicates` are left out. They can still show that a restored collector knows the run.
+fn whole(
+    recorder: Recorder,
+    id: String,
+    entries: &[LogEntry],
+    duplicates: &BTreeSet<u64>,
+) -> Result<Option<Container>, Unproven> {
+    let events = entries.iter().map(|entry| {
+        let event = Event::decode(&entry.value)?;
+        Ok((
+            Day::filed(event.time_nano, entry.provenance.block_time_nano),
+            dating::limit_probe(event, entry.provenance.block_time_nano),
+        ))
+    });
+    let events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
+    let deciding = events
+        .iter()
+        .zip(entries)
+        .filter(|((_, event), _)| DECIDING.contains(&event.action.as_str()));
+    let deciding = deciding.map(|((_, event), entry)| EventRef {
+        action: event.action.clone(),
+        time_nano: event.time_nano,
+        transaction: entry.provenance.transaction,
+        height: entry.provenance.height,
+        block_time_nano: entry.provenance.block_time_nano,
+    });
+    let mut deciding: Vec<EventRef> = deciding.collect();
+    deciding.sort_by_key(|event| event.time_nano);
+    let mut placed = events.iter().map(|(_, event)| event).zip(entries);
+    let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
+    let last_sign = last_sign.map(|(event, entry)| (refused::first_place(entry), event.time_nano));
+    let mut events = Vec::from_iter(events.iter().zip(entries));
+    events.sort_by_key(|((day, _), _)| *day);
+    let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
+        return Ok(None);
+    };
+    // This place ranks the recordings of different collectors, so it must not be one that a collector claims.
+    let begun = entries.iter().map(refused::place).min().unwrap_or_default();
+    let mut container = Container::new(recorder, id, first, begun);
+    for ((_, event), entry) in &events {
+        match duplicates.contains(&entry.position) {
+            true => container.note_duplicate(),
+            false => container.note(event),
+        }
+    }
+    if let Some(last) = entries.iter().max_by_key(|entry| refused::place(entry)) {
+        container.told.recorded_until(last.provenance.block_time_nano);
+    }
+    container.told.last_sign(last_sign);
+    container.deciding = deciding;
+    container.skipped = entries
+        .last()
+        .map_or(0, |last| last.position + 1 - entry.position)
+        - entries.len() as u64;
+    Ok(Some(container))
+}

@@ -1,0 +1,93 @@
+//! Finds the containers of a period at the end of the contract's lists, so that a reading costs the same however old the ledger is.
+
+use super::day::is_container;
+use super::seen::Seen;
+use super::{DAY, Gatherer, Question, Recorder};
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::labels::RELABEL_EVERY;
+use e2l_ledger::event::logs::Index;
+use e2l_reader::Source;
+use futures::future::try_join_all;
+
+/// A container that runs at some moment is filed in a block that is at most this much older, nanoseconds. A collector compares at
+/// least once a day, its clock may be a day ahead, and the contract files a container once a day.
+const FILED_WITHIN: i64 = RELABEL_EVERY + 3 * DAY;
+/// Entries of a list's first page. Most lists are shorter.
+const FIRST_PAGE: u64 = 16;
+
+impl<S: Source> Gatherer<'_, S> {
+    /// The containers of some lists that may have run within the period or after it, and whether the lists have no others.
+    pub(super) async fn listed(
+        &self,
+        lists: &[Index<'_>],
+        question: Question<'_>,
+    ) -> Result<(Seen, bool), S::Error> {
+        let mut readings = Vec::new();
+        for list in lists {
+            // An id must be found however old it is: another container may have it as its name.
+            let since = match list {
+                Index::Short(_) => 0,
+                _ => question.period.from.saturating_sub(FILED_WITHIN),
+            };
+            readings.extend(
+                self.actors(question.recorded_by)
+                    .iter()
+                    .map(|actor| self.filed_since(list.log(actor), since)),
+            );
+        }
+        let (mut seen, mut is_whole) = (Seen::within(question.period), true);
+        for (first, entries) in try_join_all(readings).await? {
+            is_whole &= first == 0;
+            for entry in entries {
+                let id = String::from_utf8_lossy(&entry.value).into_owned();
+                if is_container(&id) {
+                    seen.name(Recorder::from(&*entry.provenance.sender), id);
+                }
+            }
+        }
+        Ok((seen, is_whole))
+    }
+
+    /// The entries of a log in the blocks from a time on, and the position of the first. A binary search finds it.
+    async fn filed_since(&self, log: Vec<u8>, since_nano: i64) -> Result<(u64, Vec<LogEntry>), S::Error> {
+        let is_older = |entry: &LogEntry| entry.provenance.block_time_nano < since_nano;
+        let page = self
+            .verifier
+            .first_of_log(self.chaincode, &log, FIRST_PAGE)
+            .await?;
+        self.check_age(&page.block)?;
+        let length = page.proof.head.length;
+        let mut entries = Vec::from_iter(
+            page.proof
+                .log_entries()
+                .take_while(|entry| entry.position < FIRST_PAGE),
+        );
+        let mut first = entries.drain(..entries.partition_point(is_older)).len() as u64;
+        let mut end = if entries.is_empty() { length } else { first };
+        while first < end {
+            let middle = first.midpoint(end);
+            match self
+                .verifier
+                .start_of_range(self.chaincode, &log, middle..middle + 1)
+                .await?
+                .iter()
+                .all(is_older)
+            {
+                true => first = middle + 1,
+                false => end = middle,
+            }
+        }
+        while let next = first + entries.len() as u64
+            && next < length
+            && entries.last().is_none_or(|last| self.is_visible(last))
+        {
+            entries.extend(
+                self.verifier
+                    .start_of_range(self.chaincode, &log, next..length)
+                    .await?,
+            );
+        }
+        entries.retain(|entry| self.is_visible(entry));
+        Ok((first, entries))
+    }
+}

@@ -1,0 +1,242 @@
+//! Resolves what people type for a container or service: a name, or the start of an id. All commands and the console use this.
+
+use super::{Gatherer, Recorder};
+use e2l_ledger::event::Subject;
+use e2l_ledger::event::logs::{Index, MAX_INDEXED, Recording};
+use e2l_ledger::proof::PageEntry;
+use e2l_reader::Source;
+use e2l_reader::is_by;
+use futures::future::{try_join, try_join_all};
+use std::collections::BTreeSet;
+
+/// How many of the newest entries are read from each actor's list.
+const NEWEST: u64 = 1000;
+
+/// A container or service that a text may stand for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Match {
+    /// Its whole id.
+    pub id: String,
+    /// Who has recorded it: a collector as `ACTOR/NAME`, or for a service the actor.
+    pub recorder: String,
+    /// Height and index of the event that says so.
+    pub place: (u64, u32),
+    /// When that was, nanoseconds since the Unix epoch.
+    pub time_nano: i64,
+}
+
+/// The matches of a name or an id prefix. Both lists have the newest match first.
+#[derive(Debug, Default)]
+pub struct Lookup {
+    /// The objects whose id begins with the text.
+    pub by_id: Vec<Match>,
+    /// The objects that have or had it as their name.
+    pub by_name: Vec<Match>,
+    /// Whether older matches are missing, because an actor has more than 1,000.
+    pub is_cut: bool,
+    /// The newest gaps, if all events were searched. `None` if lists have answered.
+    pub searched: Option<Vec<PageEntry>>,
+}
+
+/// What a text stands for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Meaning {
+    /// Nothing that was recorded.
+    Nothing,
+    /// The start of this id, and the name of no other object.
+    Id(String),
+    /// A name. These objects have or had it, the newest first.
+    Name(Vec<String>),
+    /// The start of several ids, or of one id and the name of another object.
+    Ambiguous,
+}
+
+impl Lookup {
+    /// What the text stands for.
+    pub fn meaning(&self) -> Meaning {
+        let all = || self.by_id.iter().chain(&self.by_name).map(|one| &one.id);
+        match (self.by_id.first(), self.by_name.first()) {
+            (None, None) => Meaning::Nothing,
+            (Some(first), _) if all().all(|id| *id == first.id) => Meaning::Id(first.id.clone()),
+            (Some(_), _) => Meaning::Ambiguous,
+            (None, Some(_)) => {
+                let mut seen = BTreeSet::new();
+                Meaning::Name(all().filter(|id| seen.insert(*id)).cloned().collect())
+            }
+        }
+    }
+
+    fn sorted(mut self) -> Self {
+        for matches in [&mut self.by_id, &mut self.by_name] {
+            matches.sort_by_key(|one| std::cmp::Reverse(one.place));
+        }
+        self
+    }
+}
+
+/// Whether a text is the start of an id. The namespace of a containerd id may be left out.
+pub(super) fn starts_id(text: &str, id: &str) -> bool {
+    id.starts_with(text)
+        || id
+            .split_once('/')
+            .is_some_and(|(_, local)| local.starts_with(text))
+}
+
+/// Which objects count.
+#[derive(Clone, Copy)]
+struct Scope<'a> {
+    kind: Option<&'a str>,
+    recorded_by: Option<&'a str>,
+}
+
+impl Scope<'_> {
+    /// The match, if this recording of an object counts.
+    fn admit(self, id: &str, by: &Recorder, place: (u64, u32), time_nano: i64) -> Option<Match> {
+        let subject =
+            Subject::of(id).filter(|subject| self.kind.is_none_or(|kind| kind == subject.kind()))?;
+        let recorder = Recording::by(&by.actor, &by.name, subject).recorder();
+        self.recorded_by
+            .is_none_or(|wanted| is_by(wanted, &recorder))
+            .then(|| Match {
+                id: id.to_owned(),
+                recorder,
+                place,
+                time_nano,
+            })
+    }
+}
+
+impl<S: Source> Gatherer<'_, S> {
+    /// Looks a text up in the contract's lists, and searches all events if they have nothing. No list has fewer than 12 characters of
+    /// an id, so a name comes before such a start.
+    ///
+    /// `kind` is `container` or `service`, and `recorded_by` is `ACTOR` or `ACTOR/NAME`. Without them all count, and the
+    /// name of a Compose service or a Kubernetes workload stands for its containers.
+    ///
+    /// # Errors
+    /// There is no answer, it is not proven, or it exceeds the read limit.
+    pub async fn lookup(
+        &self,
+        text: &str,
+        kind: Option<&str>,
+        recorded_by: Option<&str>,
+    ) -> Result<Lookup, S::Error> {
+        let mut lookup = self.lookup_in_lists(text, kind, recorded_by).await?;
+        if lookup.meaning() == Meaning::Nothing && kind.is_none() {
+            lookup.by_name = self.containers_of_service(text, recorded_by).await?;
+        }
+        if lookup.meaning() != Meaning::Nothing {
+            return Ok(lookup.sorted());
+        }
+        let objects = self.search(
+            |object| object.has_id_prefix(text) || object.is_named(text),
+            recorded_by,
+        );
+        let (objects, scope) = (objects.await?, Scope { kind, recorded_by });
+        for (object, (place, time_nano)) in objects.found {
+            let matches = match object.has_id_prefix(text) {
+                true => &mut lookup.by_id,
+                false => &mut lookup.by_name,
+            };
+            matches.extend(scope.admit(&object.id, &object.recorder, place, time_nano));
+        }
+        lookup.searched = Some(objects.gaps.into_vec());
+        Ok(lookup.sorted())
+    }
+
+    /// The newest containers of a service, given as `NAME` or `PROJECT/NAME`.
+    async fn containers_of_service(
+        &self,
+        text: &str,
+        recorded_by: Option<&str>,
+    ) -> Result<Vec<Match>, S::Error> {
+        let (project, service) = text
+            .rsplit_once('/')
+            .map_or((None, text), |(project, name)| (Some(project), name));
+        let mut found = self.newest_in(Index::Service(service), recorded_by).await?;
+        if let Some(project) = project {
+            let members = self.newest_in(Index::Project(project), recorded_by).await?;
+            let ids = BTreeSet::from_iter(members.iter().map(|one| &one.id));
+            found.retain(|one| ids.contains(&one.id));
+        }
+        Ok(found)
+    }
+
+    /// The first step of [`lookup`](Self::lookup). Its cost does not grow with the ledger.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn lookup_in_lists(
+        &self,
+        text: &str,
+        kind: Option<&str>,
+        recorded_by: Option<&str>,
+    ) -> Result<Lookup, S::Error> {
+        let scope = Scope { kind, recorded_by };
+        let local = text.split_once('/').map_or(text, |(_, local)| local);
+        let lists = try_join(
+            self.newest(Index::Short(local), scope),
+            self.newest(Index::Name(text), scope),
+        );
+        let ((mut by_id, _), (mut by_name, is_cut)) = lists.await?;
+        // The lists are named by the first characters only.
+        by_id.retain(|one| starts_id(text, &one.id));
+        by_name.retain(|_| text.len() <= MAX_INDEXED);
+        let lookup = Lookup {
+            by_id,
+            by_name,
+            is_cut,
+            searched: None,
+        };
+        Ok(lookup.sorted())
+    }
+
+    /// The newest objects in each actor's list, such as that of a service.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn newest_in(
+        &self,
+        index: Index<'_>,
+        recorded_by: Option<&str>,
+    ) -> Result<Vec<Match>, S::Error> {
+        Ok(self
+            .newest(
+                index,
+                Scope {
+                    kind: None,
+                    recorded_by,
+                },
+            )
+            .await?
+            .0)
+    }
+
+    /// The newest entries of each actor's list, and whether there are older ones.
+    async fn newest(&self, index: Index<'_>, scope: Scope<'_>) -> Result<(Vec<Match>, bool), S::Error> {
+        let logs = Vec::from_iter(
+            self.actors(scope.recorded_by)
+                .iter()
+                .map(|actor| index.log(actor)),
+        );
+        let lists = try_join_all(
+            logs.iter()
+                .map(|log| self.verifier.newest_of_log(self.chaincode, log, NEWEST)),
+        )
+        .await?;
+        lists.iter().for_each(|list| self.saw(&list.block));
+        let matches = lists.iter().flat_map(|list| &list.entries).filter_map(|entry| {
+            let (id, at) = (std::str::from_utf8(&entry.value).ok()?, &entry.provenance);
+            scope.admit(
+                id,
+                &Recorder::from(&*at.sender),
+                (at.height, at.index),
+                at.block_time_nano,
+            )
+        });
+        let is_cut = lists
+            .iter()
+            .any(|list| list.entries.first().is_some_and(|first| first.position > 0));
+        Ok((matches.collect(), is_cut))
+    }
+}

@@ -1,0 +1,164 @@
+//! Reads what collectors have said about themselves.
+
+use super::histories::AT_ONCE;
+use super::refused::Overtaken;
+use super::watch_builder::WatchBuilder;
+use super::{Container, DAY, Gatherer, Recorder};
+use crate::runs::{Interval, Watch, merged};
+use e2l_ledger::LogEntry;
+use e2l_reader::ENTRY_BYTES;
+use e2l_reader::Source;
+use futures::{StreamExt, TryStreamExt};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The result of one reading of a collector's own history.
+#[derive(Default)]
+struct OwnLog {
+    watch: Watch,
+    /// Further times whose routine events are needed. The contract lists those no later than their blocks, so a backdated block can hide them.
+    missed: Vec<Interval>,
+    overtaken: Overtaken,
+    /// Bytes that were charged against the read limit.
+    charged: u64,
+}
+
+impl<S: Source> Gatherer<'_, S> {
+    /// What collectors say of themselves, without the containers in their inventories.
+    pub(super) async fn own_words(&self, recorders: &[Recorder]) -> Result<Vec<Arc<Watch>>, S::Error> {
+        // Hold the lock while reading, so that concurrent days do not fetch the same history twice.
+        let mut known = self.watches.lock().await;
+        let missing: Vec<Recorder> = recorders
+            .iter()
+            .filter(|one| !known.contains_key(one))
+            .cloned()
+            .collect();
+        let read = futures::stream::iter(missing).map(|recorder| self.watch(recorder, &[], u64::MAX));
+        let mut read = std::pin::pin!(read.buffer_unordered(AT_ONCE));
+        while let Some((recorder, watch)) = read.try_next().await? {
+            known.insert(recorder, watch);
+        }
+        Ok(recorders
+            .iter()
+            .filter_map(|one| known.get(one).cloned())
+            .collect())
+    }
+
+    /// What each collector of `ACTOR` or `ACTOR/NAME` says of itself.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn watches_of(&self, recorded_by: &str) -> Result<Vec<(Recorder, Arc<Watch>)>, S::Error> {
+        let mut collectors = self.collectors(e2l_reader::actor_of(recorded_by)).await?;
+        collectors.retain(|collector| collector.is(recorded_by));
+        let watches = self.own_words(&collectors).await?;
+        Ok(collectors.into_iter().zip(watches).collect())
+    }
+
+    /// Up to when a collector has reported, in nanoseconds since the Unix epoch. `None` if it never has.
+    ///
+    /// # Errors
+    /// There is no answer, or it is not proven.
+    pub async fn last_report(&self, recorder: Recorder) -> Result<Option<i64>, S::Error> {
+        Ok(self.watch(recorder, &[], u64::MAX).await?.1.last_word())
+    }
+
+    /// A collector's own history. Of its inventories only these containers are kept, whose events are complete up to `height`.
+    async fn watch(
+        &self,
+        recorder: Recorder,
+        containers: &[&Container],
+        height: u64,
+    ) -> Result<(Recorder, Arc<Watch>), S::Error> {
+        let ids: BTreeSet<&str> = containers.iter().map(|one| one.id.as_str()).collect();
+        let mut needed = merged(containers.iter().flat_map(|one| one.doubtful_times()).collect());
+        let builder = || WatchBuilder::new(&ids, height);
+        let mut read = self.read_own_log(&recorder, builder(), &needed).await?;
+        if !read.missed.is_empty() {
+            self.memory.refund(read.charged);
+            needed = merged([needed, read.missed].concat());
+            read = self.read_own_log(&recorder, builder(), &needed).await?;
+        }
+        if !read.overtaken.is_empty() {
+            // This reads the same pages again, so a statement needs the same proofs under all rules.
+            drop(read.watch);
+            let mut ordered = builder();
+            let note = read.overtaken.merge(|entry| {
+                let before = ordered.size();
+                ordered.note(entry)?;
+                self.memory.charge(ordered.size() - before)
+            });
+            self.sparse_history(&recorder, &recorder.own_log(), &needed, note)
+                .await?;
+            self.memory.refund(read.charged);
+            read.watch = ordered.finish();
+        }
+        Ok((recorder, Arc::new(read.watch)))
+    }
+
+    /// Reads a collector's history in the order of the ledger, with the routine events of the `needed` times.
+    async fn read_own_log(
+        &self,
+        recorder: &Recorder,
+        mut builder: WatchBuilder<'_>,
+        needed: &[Interval],
+    ) -> Result<OwnLog, S::Error> {
+        let (mut read, mut next_position) = (OwnLog::default(), 0);
+        let note = |entry: LogEntry| {
+            let before = builder.size();
+            let Some(time_nano) = builder.note(&entry)? else {
+                return Ok(());
+            };
+            let block_time_nano = entry.provenance.block_time_nano;
+            let ahead = Interval::new(block_time_nano, time_nano);
+            if entry.position > next_position
+                && ahead.length() > 0
+                && ahead.common_with(needed).next().is_some()
+            {
+                read.missed
+                    .push(Interval::new(block_time_nano.saturating_sub(DAY), time_nano));
+            }
+            next_position = entry.position + 1;
+            let mut grown = builder.size() - before;
+            if read.overtaken.note(&entry) {
+                grown += 2 * ENTRY_BYTES + entry.value.len() as u64;
+            }
+            read.charged += grown;
+            self.memory.charge(grown)
+        };
+        self.sparse_history(recorder, &recorder.own_log(), needed, note)
+            .await?;
+        read.watch = builder.finish();
+        Ok(read)
+    }
+
+    /// What collectors say of themselves and of containers.
+    pub(super) async fn watches(
+        &self,
+        recorders: &BTreeSet<Recorder>,
+        containers: &[Container],
+    ) -> Result<BTreeMap<Recorder, Arc<Watch>>, S::Error> {
+        let mut wanted: BTreeMap<Recorder, Vec<&Container>> = BTreeMap::new();
+        for container in containers {
+            wanted
+                .entry(container.recorder.clone())
+                .or_default()
+                .push(container);
+        }
+        let (height, _) = self.as_of();
+        let read: Vec<_> = wanted
+            .iter()
+            .map(|(recorder, own)| self.watch(recorder.clone(), own, height))
+            .collect();
+        let read = futures::stream::iter(read).buffer_unordered(AT_ONCE);
+        let mut watches: BTreeMap<_, _> = read.try_collect().await?;
+        let others: Vec<Recorder> = recorders
+            .iter()
+            .filter(|one| !wanted.contains_key(one))
+            .cloned()
+            .collect();
+        let own = self.own_words(&others).await?;
+        watches.extend(others.into_iter().zip(own));
+        Ok(watches)
+    }
+}

@@ -1,0 +1,246 @@
+//! What a Swarm check needs of a history: the managers' statements about tasks, and when a container was there.
+
+use crate::gather::Excluded;
+use borsh::{BorshDeserialize, BorshSerialize};
+use e2l_ledger::Role;
+use e2l_ledger::event::{Event, EventKind, Glance};
+use e2l_ledger::proof::PageEntry;
+use e2l_ledger::swarm::{Life, ServiceTasks, SwarmTask, TASKS_ACTION, TaskStatement};
+use e2l_reader::ENTRY_BYTES;
+use e2l_reader::{LogRead, Shelf, Source, Summary, Unproven, Verifier};
+use std::collections::BTreeSet;
+
+/// Bytes of memory that a task takes once it is parsed and indexed, without its texts.
+const TASK: u64 = 4 * ENTRY_BYTES;
+
+/// See the module.
+#[derive(Debug, Clone, Default, BorshSerialize, BorshDeserialize)]
+pub struct SwarmLog {
+    statements: Vec<Statement>,
+    /// All tasks that they name, as text.
+    tasks: BTreeSet<String>,
+    /// The container's first event after `create`, and its first `die` or `destroy`: action, the engine's time, and the time of the block.
+    life: Vec<(String, i64, i64)>,
+    /// Bytes of memory that the statements take, estimated.
+    size: u64,
+    has_events: bool,
+}
+
+/// A manager's statement, with only those tasks that no earlier statement has named in the same words. Managers repeat them all the time.
+#[derive(Debug, Clone, BorshSerialize, BorshDeserialize)]
+struct Statement {
+    actor: String,
+    collector: String,
+    /// The collector's time, and the time of the block.
+    times: (i64, i64),
+    is_whole: bool,
+    parts: u64,
+    tasks: Vec<String>,
+}
+
+impl From<Statement> for TaskStatement {
+    fn from(kept: Statement) -> Self {
+        Self {
+            tasks: kept
+                .tasks
+                .iter()
+                .filter_map(|task| SwarmTask::parse(task))
+                .collect(),
+            actor: kept.actor,
+            collector: kept.collector,
+            time_nano: kept.times.0,
+            block_time_nano: kept.times.1,
+            is_whole: kept.is_whole,
+            parts: kept.parts,
+        }
+    }
+}
+
+impl Summary for SwarmLog {
+    const NAME: &str = "swarm-1";
+    // A short log comes with the one page that is needed in any case.
+    const SHORTEST: u64 = 64;
+
+    fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
+        self.has_events = true;
+        let Some(Ok(event)) = Glance::of(&entry.value) else {
+            return Ok(Event::decode(&entry.value).map(|_| 0)?);
+        };
+        let is_end = matches!(event.action, "die" | "destroy");
+        let is_first = self.life.is_empty() && event.action != "create";
+        if event.kind == EventKind::Container && (is_first || is_end && self.life.len() == 1) {
+            self.life.push((
+                event.action.to_owned(),
+                event.time_nano,
+                entry.provenance.block_time_nano,
+            ));
+        }
+        let is_statement = event.kind == EventKind::Collector && event.action == TASKS_ACTION;
+        if !is_statement || entry.provenance.sender.role != Role::Collector {
+            return Ok(0);
+        }
+        let (sender, times) = (
+            &entry.provenance.sender,
+            (event.time_nano, entry.provenance.block_time_nano),
+        );
+        let said = TaskStatement::read((&sender.actor, &sender.name), times, |name| {
+            attribute(&event, name)
+        });
+        let mut tasks: Vec<String> = said.tasks.iter().map(SwarmTask::to_string).collect();
+        tasks.retain(|task| self.tasks.insert(task.clone()));
+        tasks.shrink_to_fit();
+        let size = 2 * ENTRY_BYTES + tasks.iter().map(|task| TASK + 4 * task.len() as u64).sum::<u64>();
+        self.size += size;
+        self.statements.push(Statement {
+            actor: said.actor,
+            collector: said.collector,
+            times,
+            is_whole: said.is_whole,
+            parts: said.parts,
+            tasks,
+        });
+        Ok(size)
+    }
+}
+
+impl SwarmLog {
+    /// From a short log that was read whole; `None` if it holds something else than events.
+    pub fn of(read: LogRead) -> Option<Self> {
+        let mut log = Self::default();
+        for page in read.proofs {
+            log.extend(page.entries, &[]).ok()?;
+        }
+        Some(log)
+    }
+
+    fn extend(&mut self, entries: Vec<PageEntry>, excluded: &[Excluded]) -> Result<(), Unproven> {
+        let counts = |entry: &PageEntry| !excluded.iter().any(|one| one.covers(&entry.provenance));
+        entries
+            .into_iter()
+            .filter(counts)
+            .try_for_each(|entry| self.push(entry).map(drop))
+    }
+
+    /// Bytes of memory that it takes to remember this log. Empty logs are forgotten again, and count as nothing.
+    pub(super) fn size(&self) -> u64 {
+        u64::from(self.has_events) * 2 * ENTRY_BYTES + self.size
+    }
+
+    pub(super) fn life(&self) -> Option<Life> {
+        Life::of(
+            self.life
+                .iter()
+                .map(|(action, time, block_time)| (action.as_str(), *time, *block_time)),
+        )
+    }
+
+    /// What this actor's managers have said about the service.
+    pub fn tasks(self, actor: &str) -> ServiceTasks {
+        let statements = self.statements.into_iter().map(TaskStatement::from);
+        ServiceTasks::of(actor, statements.collect())
+    }
+}
+
+fn attribute<'a>(event: &Glance<'a>, wanted: &str) -> Option<&'a str> {
+    event
+        .attributes()
+        .find_map(|(name, value)| (name == wanted).then_some(value))
+}
+
+impl SwarmLog {
+    /// Reads a history page by page, and keeps what a Swarm check needs. What the shelf has is not asked for again.
+    ///
+    /// # Errors
+    /// There is no answer, it is not proven, or the log holds something else than events.
+    pub async fn read<S: Source>(
+        verifier: &Verifier<S>,
+        chaincode: &str,
+        log: &[u8],
+        shelf: Option<&dyn Shelf>,
+    ) -> Result<SwarmLog, S::Error> {
+        Ok(verifier.summary(chaincode, log, shelf).await?.0)
+    }
+
+    /// Reads several histories without the excluded events. Short histories share their requests.
+    ///
+    /// # Errors
+    /// As for [`read`](Self::read).
+    pub async fn read_all<S: Source>(
+        verifier: &Verifier<S>,
+        chaincode: &str,
+        logs: &[Vec<u8>],
+        excluded: &[Excluded],
+    ) -> Result<Vec<SwarmLog>, S::Error> {
+        let mut all = Vec::new();
+        for (log, short) in logs.iter().zip(verifier.short_logs(chaincode, logs).await?) {
+            let mut read = SwarmLog::default();
+            if let Some(short) = short {
+                for page in short.proofs {
+                    read.extend(page.entries, excluded)?;
+                }
+            } else {
+                let mut pages = verifier.log_pages(chaincode, log);
+                while let Some(page) = pages.next().await? {
+                    read.extend(page.proof.entries, excluded)?;
+                }
+            }
+            all.push(read);
+        }
+        Ok(all)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_ledger::event::Observation;
+    use e2l_ledger::{Digest, Provenance};
+    use std::sync::Arc;
+
+    fn entry(sender: &str, action: &str) -> PageEntry {
+        let event = Event {
+            kind: EventKind::Collector,
+            action: action.to_owned(),
+            actor_id: "s".repeat(25),
+            attributes: [("tasks".to_owned(), "t1@n1@1@c1".to_owned())].into(),
+            scope: "swarm".to_owned(),
+            time: 0,
+            time_nano: 1,
+            received_nano: 1,
+            sequence: 1,
+            observation: Observation::Observed,
+            facts: None,
+        };
+        let provenance = Provenance {
+            transaction: Digest::ZERO,
+            sender: Arc::new(sender.parse().unwrap()),
+            height: 1,
+            index: 0,
+            block_time_nano: 1,
+        };
+        PageEntry {
+            provenance,
+            value: event.encode(),
+        }
+    }
+
+    #[test]
+    fn a_task_that_is_named_again_costs_nothing() {
+        let mut log = SwarmLog::default();
+        let [first, again] =
+            [(); 2].map(|()| log.push(entry("provider/collector/one", TASKS_ACTION)).unwrap());
+        assert!(again + TASK < first);
+    }
+
+    #[test]
+    fn only_a_collectors_statements_about_tasks_are_kept() {
+        let is_kept = |sender, action| {
+            let mut log = SwarmLog::default();
+            log.push(entry(sender, action)).unwrap();
+            log.tasks("provider").has_statements()
+        };
+        assert!(is_kept("provider/collector/one", TASKS_ACTION));
+        assert!(!is_kept("provider/admin/one", TASKS_ACTION));
+        assert!(!is_kept("provider/collector/one", "gap"));
+    }
+}
