@@ -12,40 +12,41 @@ use std::time::Duration;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct CollectorOptions {
-    /// The network's genesis.
+    /// The genesis file.
     pub genesis: PathBuf,
-    /// This collector's certificate. A new one that is put in its place is taken while the collector runs.
+    /// A PEM file. A new one in its place is taken without a restart.
     pub certificate: PathBuf,
-    /// Its key.
+    /// The certificate's key, a PEM file.
     pub key: PathBuf,
     /// Instead of both: a SPIFFE Workload API.
     pub identity: Option<WorkloadOptions>,
-    /// A file with an enrolment token. A collector that has no certificate, or one that the peers refuse, enrols with it, and writes key, genesis and certificate.
+    /// With this token, a collector without a certificate that peers accept [enrols](../how-to/add-host.md), and writes its genesis,
+    /// certificate and key.
     pub token_file: PathBuf,
-    /// The name under which it enrols; by default that of its container engine's host.
+    /// The name under which it enrols. Default: that of the container engine's host.
     pub name: Option<String>,
-    /// Who to become, if root has started it.
+    /// User to switch to when started as root.
     pub user: Option<String>,
-    /// Directory for what is not final yet. On a disk, and no other collector's.
+    /// Directory of the spool. Locked while the collector runs.
     pub spool_dir: PathBuf,
-    /// Bytes at which the spool takes no more. A source that can wait waits; an engine cannot: a gap is recorded.
+    /// Size limit of the spool. At least 32 MiB. Final batches are evicted above half of it, but keep an eighth while the backlog leaves
+    /// room.
     pub spool_max_bytes: u64,
-    /// Seconds between two heartbeats on the ledger, which tell the actors that this collector still watches its engine; 0:
-    /// only one at the start, which promises no other. Sources that are no engine have none.
+    /// Seconds between heartbeats. 0: only at the start.
     pub heartbeat_every_s: u64,
-    /// Where events come from: `docker`, `podman`, `containerd` or `kubernetes`, each also with `:PATH` of a socket, `replay:FILE` or
-    /// `synthetic`.
+    /// Where events come from: one of the [sources](#sources).
     pub source: SourceSpec,
-    /// The containers that are recorded, such as `project=shop`; all if it is empty.
+    /// [Record only these](../how-to/collector.md#keep-customers-apart): `project=NAME`, `service=PROJECT/NAME`, `namespace=NAME`,
+    /// `workload=NAMESPACE/NAME` or `label:KEY=VALUE`. Empty: all.
     pub containers: Selector,
-    /// Whether each health probe is recorded. Otherwise probes are counted, and only changes of health are recorded.
+    /// Record the events of every health probe, and not only the changes of health.
     pub record_probes: bool,
     /// `--replay-pace`: how fast a recording is replayed.
     #[serde(skip)]
     pub replay_pace: ReplayPace,
-    /// Actors whose peers are asked first, in this order; its own if none is named. The others follow.
+    /// Actors whose peers are tried first, in order. Empty: its own.
     pub peers: Vec<String>,
-    /// Addresses of peers, as `host:port`, besides those in the genesis. A new collector needs one if the peers have moved since.
+    /// `HOST:PORT` of peers, besides those in the genesis.
     pub contacts: Vec<String>,
     /// `--exit-when-done`: whether to end once the source has ended and everything is final. A `synthetic` source with an end does
     /// that in any case.
@@ -53,7 +54,7 @@ pub struct CollectorOptions {
     pub exit_when_done: bool,
     /// Metrics and health for monitoring.
     pub metrics: MetricsOptions,
-    /// Log filter, as `RUST_LOG` has it.
+    /// Log filter. `RUST_LOG` overrides it.
     pub log: String,
     /// What of a containerd is read.
     pub containerd: ContainerdOptions,

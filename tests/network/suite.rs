@@ -36,6 +36,7 @@ mod refusals;
 mod resume;
 mod rotation;
 mod running;
+mod settings_reference;
 mod storage;
 mod subjects;
 mod swarm;

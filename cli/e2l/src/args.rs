@@ -146,7 +146,7 @@ pub enum Command {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::overrides::Override;
+    use crate::values::overrides::Override;
     use clap::ValueEnum;
 
     #[test]

@@ -1,12 +1,15 @@
 //! One command's connection to the peers.
 
-use crate::checkpoint_file;
+pub(crate) mod peer_name;
+pub(crate) mod request;
+
 use crate::error::{CliError, CliResult};
-use crate::network_dir::read_genesis;
+use crate::files::checkpoint;
+use crate::network::directory::read_genesis;
 use crate::output::{Format, Style, Terminal, sanitise_message};
-use crate::overrides::Override;
 use crate::say;
 use crate::settings::{Place, Settings, network_flag};
+use crate::values::overrides::Override;
 use e2l_client::{
     AdministrationClient, ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events,
 };
@@ -194,7 +197,7 @@ impl Session {
     pub fn last_checkpoint(&self) -> CliResult<Option<e2l_reader::Checkpoint>> {
         self.checkpoint
             .as_ref()
-            .map(|path| checkpoint_file::require(path, &self.anchor))
+            .map(|path| checkpoint::require(path, &self.anchor))
             .transpose()
     }
 

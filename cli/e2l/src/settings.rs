@@ -2,11 +2,11 @@
 //! defaults.
 
 use crate::error::{CliError, CliResult};
-use crate::limits::parse_size;
-use crate::network_dir::NetworkDir;
+use crate::network::directory::NetworkDir;
+use crate::network::profile::Profile;
 use crate::output::{Format, parse_duration, shell_quote};
-use crate::overrides::Override;
-use crate::profile::Profile;
+use crate::values::limits::parse_size;
+use crate::values::overrides::Override;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 

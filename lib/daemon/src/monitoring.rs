@@ -21,7 +21,7 @@ const HEALTH_TIMEOUT: Duration = Duration::from_secs(4);
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct MetricsOptions {
-    /// `address:port` to listen on; none turns metrics and health off.
+    /// `ADDRESS:PORT` for `/metrics` and `/healthz`.
     pub listen: Option<SocketAddr>,
 }
 

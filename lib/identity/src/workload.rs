@@ -18,9 +18,9 @@ const RECONNECT: (Duration, Duration) = (Duration::from_millis(200), Duration::f
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WorkloadOptions {
-    /// Endpoint of the Workload API: `unix:///run/spire/agent.sock`.
+    /// Endpoint of a [SPIFFE](peer.md#spiffe) Workload API, instead of `certificate` and `key`.
     pub spiffe: String,
-    /// The identity to take, where the agent gives this process several of its role.
+    /// The identity to use if the agent offers several.
     #[serde(default)]
     pub spiffe_id: Option<String>,
 }

@@ -3,6 +3,7 @@
 //! - [`Source`]: who sends answers. The gRPC client is one, the proofs in an export are another.
 //! - [`Verifier`]: reads from a source, and checks every proof.
 //! - [`Answers`]: what a source has sent, kept so that others can check it with no peer.
+//! - [`proof_file`]: one proof as JSON, which [`strict_json`] reads.
 //! - [`EventRecord`]: an event of the ledger as every output shows it.
 //!
 //! ```
@@ -18,8 +19,10 @@
 //! epoch, in UTC.
 
 mod member_name;
+pub mod proof_file;
 mod read_limit;
 mod record;
+pub mod strict_json;
 mod verify;
 
 pub use member_name::{actor_of, is_by};

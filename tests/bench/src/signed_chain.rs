@@ -2,7 +2,7 @@
 
 use crate::stage::collector_dir;
 use e2l_cli::error::{CliError, CliResult};
-use e2l_cli::network_dir::NetworkDir;
+use e2l_cli::network::directory::NetworkDir;
 use e2l_cli::unix_now_nano;
 use e2l_identity::Identity;
 use e2l_ledger::event::Event;

@@ -2,14 +2,14 @@
 
 use crate::args::LoadArgs;
 use crate::disk::DiskUse;
-use e2l_cli::collector_file::{CollectorFile, SyntheticFile};
-use e2l_cli::contract_file::ContractFile;
-use e2l_cli::daemon::{Daemon, DaemonSpec, Paused};
-use e2l_cli::deploy::{NetworkOptions, TermsOptions, create};
+use e2l_cli::contracts::file::ContractFile;
 use e2l_cli::error::{CliError, CliResult};
-use e2l_cli::network_dir::{NetworkDir, write_toml};
+use e2l_cli::network::collector_file::{CollectorFile, SyntheticFile};
+use e2l_cli::network::deploy::{NetworkOptions, TermsOptions, create};
+use e2l_cli::network::directory::{NetworkDir, write_toml};
 use e2l_cli::output::Format;
-use e2l_cli::ports::free_addresses;
+use e2l_cli::process::daemon::{Daemon, DaemonSpec, Paused};
+use e2l_cli::process::ports::free_addresses;
 use e2l_cli::session::Session;
 use e2l_cli::settings::{Place, Settings};
 use e2l_ledger::Role;

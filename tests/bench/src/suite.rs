@@ -10,7 +10,7 @@ use crate::report::{Report, cpus};
 use crate::stage::Stage;
 use crate::{on_stage, run_load, write_file};
 use clap::ValueEnum;
-use e2l_cli::contract_file::ContractFile;
+use e2l_cli::contracts::file::ContractFile;
 use e2l_cli::demo::StopSignal;
 use e2l_cli::error::{CliError, CliResult};
 use e2l_cli::say;

@@ -4,7 +4,7 @@
 use crate::signed_chain::SignedChain;
 use crate::stage::actor_of;
 use e2l_cli::error::{CliError, CliResult};
-use e2l_cli::network_dir::NetworkDir;
+use e2l_cli::network::directory::NetworkDir;
 use e2l_cli::unix_now_nano;
 use e2l_client::{ClientOptions, LedgerClient, Outcome, PeerAddress, SubmitStream};
 use e2l_identity::{ExpectedPeer, StaticTrust, client_config};

@@ -17,8 +17,8 @@ mod truth;
 #[cfg(test)]
 use borrowed::proof_file;
 use borrowed::{
-    built, entry_value, error, gap, labels, output, recent, replace_file, source_tree, statement,
-    strict_json, tar, toolchain,
+    built, error, gap, labels, recent, source_tree, statement,
+    tar, toolchain,
 };
 
 pub use seeds::{Seed, seeds};

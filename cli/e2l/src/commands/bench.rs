@@ -1,8 +1,8 @@
 //! `e2l bench`: the benchmark is a program of its own, which takes this one's place.
 
-use crate::daemon::sibling;
 use crate::error::{CliError, CliResult};
 use crate::output::Format;
+use crate::process::daemon::sibling;
 use clap::ValueEnum;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;

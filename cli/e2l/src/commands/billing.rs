@@ -3,9 +3,9 @@
 use crate::commands::events::moment;
 use crate::commands::usage::month;
 use crate::error::{CliError, CliResult};
-use crate::request::request;
+use crate::files::shelf::CacheShelf;
 use crate::session::Session;
-use crate::shelf::CacheShelf;
+use crate::session::request::request;
 use e2l_billing::contract::{Calendar, Deed, Exchange, Message, logs};
 use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, Record, TariffName, Until, statement_of};
 use e2l_client::{Verifier, VerifyError};

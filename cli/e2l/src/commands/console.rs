@@ -1,12 +1,12 @@
 //! `e2l console`: what ran, in a browser that verifies it itself.
 
-use crate::collector_name::collector_name;
 use crate::commands::usage::check_recorded_by;
 use crate::console::{Console, listen, serve};
 use crate::error::CliResult;
 use crate::output::{Style, Terminal};
 use crate::say;
 use crate::session::Session;
+use crate::values::collector_name::collector_name;
 use e2l_daemon::CaughtSignal;
 use std::net::SocketAddr;
 use tokio::signal::unix::SignalKind;

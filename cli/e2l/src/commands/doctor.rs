@@ -1,7 +1,7 @@
 //! `e2l doctor`: checks the caller's own access to the network, and has each daemon on this machine check itself.
 
-use crate::daemon::sibling;
 use crate::error::{CliError, CliResult};
+use crate::process::daemon::sibling;
 use crate::session::Session;
 use crate::settings::Settings;
 use e2l_daemon::Checkup;

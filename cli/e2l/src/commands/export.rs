@@ -9,21 +9,21 @@ mod staged;
 
 pub use manifest::{Manifest, ManifestKind};
 
-use crate::collector_name::collector_name;
 use crate::commands::events::moment;
 use crate::commands::usage::check_recorded_by;
 use crate::error::{CliError, CliResult};
-use crate::file_digest::file_digest;
+use crate::files::digest::file_digest;
+use crate::files::shelf::CacheShelf;
 use crate::output::stamp;
-use crate::progress::Progress;
-use crate::proof_file::ProofFile;
+use crate::reading::progress::Progress;
 use crate::session::Session;
-use crate::shelf::CacheShelf;
+use crate::values::collector_name::collector_name;
 use columns::{FileFormat, What};
 use e2l_client::Verifier;
 use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
 use e2l_reader::Checkpoint;
+use e2l_reader::proof_file::ProofFile;
 use e2l_usage::{DAY, EVENTS_CONTRACT, Gatherer, RULES};
 use manifest::{DayFile, MANIFEST};
 use proofs::{ExportSource, HEAD, ROWS, check_age, events_on};

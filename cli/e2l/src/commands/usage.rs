@@ -5,14 +5,14 @@ mod show;
 
 pub(crate) use show::{clock, note_unconfirmed};
 
-use crate::collector_name::collector_name;
 use crate::error::{CliError, CliResult};
-use crate::history_read::Reader;
-use crate::lookup::Wanted;
 use crate::output::{sanitise, span, stamp};
-use crate::progress;
+use crate::reading::history::Reader;
+use crate::reading::lookup::Wanted;
+use crate::reading::progress;
 use crate::session::Session;
 use crate::unix_now_nano;
+use crate::values::collector_name::collector_name;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::labels::is_always_recorded;
 use e2l_reader::{MemoryUse, actor_of};

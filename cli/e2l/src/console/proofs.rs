@@ -4,7 +4,6 @@ use super::Console;
 use super::api::{Asked, Problem, failed, question, wrong};
 use crate::commands::history::receipt::TransactionStart;
 use crate::error::{CliError, CliResult, Exit};
-use crate::proof_file::ProofFile;
 use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
@@ -14,6 +13,7 @@ use bytes::Bytes;
 use e2l_client::LedgerClient;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Canonical, StateKey};
+use e2l_reader::proof_file::ProofFile;
 use e2l_reader::{Heights, Source, Unproven};
 use e2l_transport::wire::GetLogPageRequest;
 use futures::{StreamExt, TryStreamExt};
@@ -234,7 +234,7 @@ async fn checkpoint(
         if proof.header != trusted.header {
             return Err(Unproven::Unlinked(height).into());
         }
-        ProofFile::of_final_header(&proof, console.session().anchor())
+        CliResult::Ok(ProofFile::of_final_header(&proof, console.session().anchor())?)
     };
     file.await.map(Json).map_err(failed)
 }

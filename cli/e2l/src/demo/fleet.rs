@@ -1,7 +1,7 @@
 //! The demo's processes: peers first, the collector last.
 
-use crate::daemon::{Daemon, DaemonSpec, describe};
 use crate::error::CliResult;
+use crate::process::daemon::{Daemon, DaemonSpec, describe};
 use futures::future::{FutureExt, join_all, select_all};
 use std::process::ExitStatus;
 use std::time::Duration;

@@ -2,14 +2,14 @@
 //!
 //! A collector of its own records the containers. Every other step is an ordinary command in one actor's name.
 
-use crate::actor_process::run_as;
 use crate::commands::billing::biller;
 use crate::commands::statement::bill_html;
 use crate::console::verify_page;
 use crate::demo::watch::wait_for_all;
 use crate::error::{CliError, CliResult};
-use crate::network_dir::NetworkDir;
-use crate::replace_file::replace_file;
+use crate::files::replace::replace_file;
+use crate::network::directory::NetworkDir;
+use crate::process::as_actor::run_as;
 use crate::session::Session;
 use e2l_billing::contract::Calendar;
 use e2l_billing::{BillingError, Record, TariffName};

@@ -1,7 +1,7 @@
 //! Where the demo's events come from.
 
-use crate::docker::{Engine, find_engine, ping_socket};
 use crate::error::{CliError, CliResult};
+use crate::process::docker::{Engine, find_engine, ping_socket};
 use std::path::PathBuf;
 use std::str::FromStr;
 

@@ -1,18 +1,18 @@
 //! From nothing, or from a directory, to a running network.
 
-use crate::contract_file::ContractFile;
-use crate::daemon::DaemonSpec;
+use crate::contracts::file::ContractFile;
 use crate::demo::DemoArgs;
 use crate::demo::fleet::Fleet;
 use crate::demo::live::StopSignal;
 use crate::demo::sample::{Sample, SampleBill};
 use crate::demo::source::{ChosenSource, choose};
 use crate::demo::watch::wait_for_all;
-use crate::deploy::{NetworkOptions, TermsOptions, create};
 use crate::error::{CliError, CliResult};
-use crate::network_dir::NetworkDir;
+use crate::network::deploy::{NetworkOptions, TermsOptions, create};
+use crate::network::directory::NetworkDir;
 use crate::output::Style;
-use crate::ports::free_addresses;
+use crate::process::daemon::DaemonSpec;
+use crate::process::ports::free_addresses;
 use crate::session::{Session, say_wrapped};
 use crate::settings::{Global, Place, Settings, Surroundings};
 use e2l_ledger::Role;

@@ -1,11 +1,11 @@
 //! `e2l demo tamper ACTOR`: the thesis's own test, told step by step while the demo runs in another terminal.
 
-use crate::daemon::sibling;
 use crate::demo::start::settings;
 use crate::demo::watch::{look, wait_for_all};
 use crate::error::{CliError, CliResult};
-use crate::network_dir::NetworkDir;
+use crate::network::directory::NetworkDir;
 use crate::output::{Style, Terminal, quoted, short_id};
+use crate::process::daemon::sibling;
 use crate::session::Session;
 use crate::settings::{DEMO_DIR, Global};
 use e2l_client::{LedgerClient, Verifier};

@@ -13,7 +13,7 @@ const SEPARATOR: char = '/';
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ContainerdOptions {
-    /// Namespaces; if none is named all but those of Docker and Kubernetes, `moby` and `k8s.io`.
+    /// containerd's namespaces to record. Empty: all except `moby` and `k8s.io`.
     pub namespaces: Vec<String>,
 }
 

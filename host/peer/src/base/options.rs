@@ -20,30 +20,30 @@ const MAX_REST: Duration = Duration::from_secs(86_400);
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct PeerOptions {
-    /// The network's genesis.
+    /// The genesis file.
     pub genesis: PathBuf,
-    /// This peer's certificate. A new one that is put in its place is taken while the peer runs.
+    /// A PEM file. A new one in its place is taken without a restart.
     pub certificate: PathBuf,
-    /// Its key.
+    /// The certificate's key, a PEM file.
     pub key: PathBuf,
     /// Instead of both: a SPIFFE Workload API.
     pub identity: Option<WorkloadOptions>,
-    /// The key with which this peer signs blocks. It never changes.
+    /// The key that signs headers: Ed25519, PKCS #8 PEM. Only a resume changes it, also with SPIFFE.
     pub signing_key: PathBuf,
-    /// The key of the actor's enrolment authority. It is read at each use; without it no collector can enrol or renew.
+    /// The key of the actor's enrolment authority. Without it, collectors cannot enrol or renew.
     pub enrolment_key: PathBuf,
-    /// Components of chaincodes, each `<digest>.wasm`.
+    /// Directory of the genesis's contracts, each named `DIGEST.wasm`.
     pub chaincode_dir: PathBuf,
-    /// Ledger, Raft log and signer file.
+    /// Directory of the ledger, the Raft log and the signer file.
     pub data_dir: PathBuf,
-    /// Other releases of `e2l-peer` that are installed beside this one. One of them takes over where the network has agreed on an engine that
-    /// it has, and this one does not.
+    /// Paths of other `e2l-peer` programs, for a [change of execution engine](../how-to/governance.md#change-the-execution-engine).
     pub releases: Vec<PathBuf>,
-    /// Where other actors' peers are now, for a peer whose ledger does not have their moves yet.
+    /// [Present addresses of other peers](../how-to/governance.md#moving-a-peer), each with `actor`, `name`, `address` and `until_height`.
+    /// Ignored from that height on.
     pub moved: Vec<MovedPeer>,
-    /// `host:port` to listen on.
+    /// `HOST:PORT` for peers, collectors and clients.
     pub listen: String,
-    /// Log filter, as `RUST_LOG` has it.
+    /// Log filter. `RUST_LOG` overrides it.
     pub log: String,
     /// The background check of the whole ledger.
     pub scrub: ScrubOptions,
@@ -128,7 +128,7 @@ impl Default for PoolOptions {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ScrubOptions {
-    /// Percent of one core that it takes on average, at most 100. 0 turns the scrubber off.
+    /// Percent of a core that the background integrity check takes on average. 0 turns it off.
     pub cpu_percent: f64,
 }
 
@@ -149,7 +149,7 @@ impl ScrubOptions {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ConnectionOptions {
-    /// Of all members. Each takes a file descriptor and some 100 KB.
+    /// Most incoming connections. Each takes a file descriptor and about 100 KB.
     pub total: usize,
 }
 

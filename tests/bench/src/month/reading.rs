@@ -2,8 +2,8 @@
 
 use crate::proc::ProcSample;
 use crate::stage::Stage;
-use e2l_cli::daemon::sibling;
 use e2l_cli::error::{CliError, CliResult};
+use e2l_cli::process::daemon::sibling;
 use serde::Serialize;
 use std::process::Stdio;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Proof files.
 
 use super::{Seed, file_name};
-use crate::borrowed::proof_file::ProofFile;
+use e2l_reader::proof_file::ProofFile;
 use crate::truth::{self, truth};
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Evidence, FinalHeaderProof, LogPageProof, Receipt};

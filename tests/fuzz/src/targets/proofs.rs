@@ -1,6 +1,6 @@
 //! Proofs, and what is made of them: what verifies is true.
 
-use crate::borrowed::proof_file::{ProofFile, ProofKind};
+use e2l_reader::proof_file::{ProofFile, ProofKind};
 use crate::truth::truth;
 use e2l_ledger::proof::{
     AncestryProof, Auditor, ConfigChange, Evidence, FinalHeaderProof, LogPageProof, Receipt, SenderHeadProof,

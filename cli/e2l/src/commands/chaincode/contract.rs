@@ -1,9 +1,9 @@
 //! A contract, from where it lies: a crate's directory, a component, or a package.
 
-use crate::cache_dir::cache_dir;
-use crate::component::Component;
-use crate::contract_file::ContractFile;
+use crate::contracts::component::Component;
+use crate::contracts::file::ContractFile;
 use crate::error::{CliError, CliResult};
+use crate::files::cache_dir::cache_dir;
 use e2l_chaincode_builder::{Built, Package, SourceTree, build_tree};
 use e2l_ledger::validate_name;
 use std::io::Write;

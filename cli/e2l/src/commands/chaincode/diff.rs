@@ -2,10 +2,11 @@
 
 use super::contract::load_contract;
 use crate::commands::proposal;
-use crate::component::{Component, component_bytes};
-use crate::component_diff::{Change, ComponentDiff};
+use crate::contracts::component::Component;
+use crate::contracts::diff::{Change, ComponentDiff};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, sanitise};
+use crate::reading::component_bytes::component_bytes;
 use crate::say;
 use crate::session::Session;
 use e2l_chaincode_builder::Package;

@@ -5,7 +5,7 @@ mod judge;
 mod run;
 
 use super::contract::{SourceArgs, build_contract, load_contract};
-use crate::component::Component;
+use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, sanitise};
 use crate::say;

@@ -2,8 +2,8 @@
 
 use super::EventsArgs;
 use crate::error::CliResult;
-use crate::history_read::Reader;
-use crate::lookup::Wanted;
+use crate::reading::history::Reader;
+use crate::reading::lookup::Wanted;
 use crate::session::Session;
 use e2l_client::{log_events, says_gap};
 use e2l_ledger::event::Event;

@@ -5,7 +5,7 @@ use super::manifest::{DayFile, Manifest};
 use super::rows::write_day;
 use super::staged::Staged;
 use crate::error::{CliError, CliResult};
-use crate::file_digest::file_digest;
+use crate::files::digest::file_digest;
 use crate::output::quoted;
 use bytes::Bytes;
 use e2l_client::LedgerClient;

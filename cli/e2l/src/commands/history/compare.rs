@@ -1,7 +1,7 @@
 //! What several collectors say of one container.
 
-use crate::history_read::History;
 use crate::output::{sanitise, stamp};
+use crate::reading::history::History;
 use std::collections::BTreeMap;
 
 /// Events that are named of each collector.
@@ -76,7 +76,7 @@ fn words(time_nano: i64, action: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sample_event::sample;
+    use crate::reading::sample_event::sample;
     use e2l_ledger::event::logs::Recording;
     use e2l_ledger::event::made_up_id;
     use e2l_reader::EventRecord;

@@ -1,9 +1,9 @@
 //! Whose life a text stands for, and who has recorded it.
 
 use crate::error::{CliError, CliResult};
-use crate::history_read::{Reader, WholeLog};
-use crate::lookup::Wanted;
 use crate::output::sanitise;
+use crate::reading::history::{Reader, WholeLog};
+use crate::reading::lookup::Wanted;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, Recording, collectors, recorded};

@@ -1,13 +1,14 @@
 //! `e2l history --transaction`: proof of one transaction.
 
 use crate::error::{CliError, CliResult};
+use crate::files::proof_output::ProofOutput;
 use crate::output::{Format, sanitise, sanitise_json, shell_quote, stamp};
-use crate::proof_file::ProofFile;
 use crate::session::Session;
 use e2l_client::VerifyError;
 use e2l_ledger::proof::Receipt;
 use e2l_ledger::{Canonical, Digest};
 use e2l_reader::Unproven;
+use e2l_reader::proof_file::ProofFile;
 use e2l_transport::ClientError;
 use std::io::Write;
 use std::path::Path;

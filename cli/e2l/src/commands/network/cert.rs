@@ -5,12 +5,12 @@ mod renew;
 
 pub use renew::RenewArgs;
 
-use crate::collector_file::CollectorFile;
-use crate::deploy::{write_collector_file, write_profile};
 use crate::error::{CliError, CliResult};
-use crate::network_dir::{NetworkDir, read_genesis};
+use crate::network::collector_file::CollectorFile;
+use crate::network::deploy::{write_collector_file, write_profile};
+use crate::network::directory::{NetworkDir, read_genesis};
+use crate::network::profile::Profile;
 use crate::output::{Cell, Column, Format, Listing, Style, Table};
-use crate::profile::Profile;
 use crate::settings::{Place, Settings};
 use e2l_client::PeerAddress;
 use e2l_identity::{Authority, IdentityError, Validity};

@@ -8,13 +8,13 @@
 
 use super::{TermsArgs, tolerance};
 use crate::commands::proposal::authority_digest;
-use crate::contract_file::ContractFile;
-use crate::deploy::{self, find_components, refuse};
+use crate::contracts::file::ContractFile;
 use crate::error::{CliError, CliResult};
-use crate::network_dir::{ActorFile, NEW_ACTOR_FILE, NetworkDir, read_genesis, write_json};
+use crate::network::deploy::{self, find_components, refuse};
+use crate::network::directory::{ActorFile, NEW_ACTOR_FILE, NetworkDir, read_genesis, write_json};
 use crate::output::{quoted, sanitise, shell_quote, stamp, wrapped};
-use crate::peer_address::peer_address;
 use crate::say;
+use crate::values::peer_address::peer_address;
 use e2l_identity::{ActorPlan, Identity, install_genesis, unix_now};
 use e2l_ledger::{
     Approval, Genesis, GenesisError, GenesisFile, Limits, Suffrage, is_enrolment_authority, validate_name,
@@ -294,7 +294,7 @@ fn files_ending(directory: &Path, ending: &str) -> CliResult<BTreeSet<PathBuf>> 
 
 fn read_signed(path: &Path) -> CliResult<GenesisFile> {
     let text = std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))?;
-    crate::strict_json::read(&text).map_err(|error| {
+    e2l_reader::strict_json::read(&text).map_err(|error| {
         CliError::usage(
             format!("{} is not a signed genesis: {}", path.display(), quoted(error)),
             "get the file that `e2l network assemble` has written on that actor's machine",

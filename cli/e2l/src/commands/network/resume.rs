@@ -12,12 +12,12 @@ mod summary;
 #[cfg(test)]
 mod tests;
 
-use crate::daemon::sibling;
 use crate::error::{CliError, CliResult};
 use crate::output::shell_quote;
-use crate::peer_address::peer_address;
+use crate::process::daemon::sibling;
 use crate::session::Session;
 use crate::settings::{Place, Settings};
+use crate::values::peer_address::peer_address;
 use crate::{say, unix_now_nano};
 use draft::Draft;
 use e2l_ledger::proof::Report;

@@ -5,10 +5,10 @@ mod offline;
 
 use self::export::Export;
 use self::offline::{LedgerFiles, Offline, Replayer};
-use crate::checkpoint_file;
 use crate::error::{CliError, CliResult, Exit};
+use crate::files::checkpoint;
 use crate::output::{Cell, Column, Listing, Style, Table};
-use crate::progress::Progress;
+use crate::reading::progress::Progress;
 use crate::session::Session;
 use e2l_client::{LedgerClient, VerifyError};
 use e2l_ledger::proof::{Anchor, Auditor, FinalHeaderProof};
@@ -83,7 +83,7 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     let anchor = session.anchor();
     let read_checkpoint = || {
         let path = session.checkpoint();
-        path.map_or(Ok(None), |path| checkpoint_file::read(path, anchor))
+        path.map_or(Ok(None), |path| checkpoint::read(path, anchor))
     };
     let known = read_checkpoint()?;
     let mut all = Vec::new();
@@ -197,7 +197,7 @@ fn move_checkpoint(session: &Session, anchor: &Anchor, all: &[Audited]) -> CliRe
     let (Some(path), Some(proof)) = (session.checkpoint(), newest) else {
         return Ok(());
     };
-    checkpoint_file::write(path, anchor, proof)?;
+    checkpoint::write(path, anchor, proof)?;
     session.note(&format!(
         "the checkpoint {} is at height {}",
         path.display(),

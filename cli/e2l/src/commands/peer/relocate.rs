@@ -2,8 +2,8 @@
 
 use crate::commands::proposal::{Lifetime, propose};
 use crate::error::{CliError, CliResult, Exit};
-use crate::overrides::Override;
 use crate::session::Session;
+use crate::values::overrides::Override;
 use e2l_client::{LedgerClient, PeerAddress};
 use e2l_ledger::governance::Change;
 use futures::future::join_all;

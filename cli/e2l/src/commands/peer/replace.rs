@@ -1,10 +1,10 @@
 //! `e2l peer replace`, and the slips that it refuses.
 
 use crate::commands::proposal::{Lifetime, propose};
-use crate::deploy::write_signer_file;
 use crate::error::{CliError, CliResult};
-use crate::peer_name::check_peer_name;
+use crate::network::deploy::write_signer_file;
 use crate::session::Session;
+use crate::session::peer_name::check_peer_name;
 use e2l_client::{LedgerClient, PeerAddress};
 use e2l_identity::{create_signing_key, read_signing_key};
 use e2l_ledger::governance::Change;

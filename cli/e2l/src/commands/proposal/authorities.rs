@@ -3,8 +3,8 @@
 //! The owner of an actor's authority can sign as that actor. A malicious proposer could therefore add its own authority to another actor.
 
 use crate::error::{CliError, CliResult};
-use crate::peer_name::check_peer_name;
 use crate::session::Session;
+use crate::session::peer_name::check_peer_name;
 use e2l_ledger::governance::Change;
 use e2l_ledger::{Digest, Domain, InForce, Member, is_enrolment_authority};
 use std::path::Path;

@@ -6,12 +6,12 @@ use super::holders::{Holders, other_holder};
 use super::read::newest;
 use super::readable::{only_removes, sole_change};
 use super::{labels, quorum};
-use crate::collector_name::collector_name;
-use crate::component::engine;
+use crate::contracts::component::engine;
 use crate::error::{CliError, CliResult};
-use crate::file_digest::file_digest;
-use crate::limits::{parse_setting, with_settings};
+use crate::files::digest::file_digest;
 use crate::session::Session;
+use crate::values::collector_name::collector_name;
+use crate::values::limits::{parse_setting, with_settings};
 use e2l_ledger::governance::{
     Change, GOVERNANCE, GovernanceProposal, MAX_NOTE, ProposalStatus, ProposedChange, Proposing, function,
 };

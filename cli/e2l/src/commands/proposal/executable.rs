@@ -2,9 +2,10 @@
 
 use super::read::arrived_component;
 use super::trial;
-use crate::component::{Component, component_bytes};
+use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
+use crate::reading::component_bytes::component_bytes;
 use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
 use e2l_ledger::{ChaincodeDefinition, EngineProfile, Member, StateKey};

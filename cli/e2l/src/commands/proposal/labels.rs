@@ -2,8 +2,8 @@
 
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
-use crate::overrides::Override;
 use crate::session::Session;
+use crate::values::overrides::Override;
 use e2l_ledger::event::labels::is_agreed;
 use e2l_ledger::governance::Change;
 

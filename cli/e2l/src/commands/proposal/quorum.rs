@@ -2,8 +2,8 @@
 
 use crate::commands::peer::answers;
 use crate::error::{CliError, CliResult};
-use crate::overrides::Override;
 use crate::session::Session;
+use crate::values::overrides::Override;
 use e2l_ledger::governance::Change;
 use futures::future::join_all;
 

@@ -3,11 +3,11 @@
 //! If such a contract fails, events become gaps or lose their labels, and no later change brings them back. The trial runs on an empty ledger
 //! with default limits, so it finds mistakes, but not malice.
 
-use crate::component::Component;
+use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
-use crate::overrides::Override;
 use crate::session::Session;
+use crate::values::overrides::Override;
 use e2l_chaincode_tester::{Contract, TestCall, TestError, TestLedger, TestOutcome, on_deep_stack};
 use e2l_ledger::event::labels::{COMPOSE_PROJECT, COMPOSE_SERVICE};
 use e2l_ledger::event::logs::{Index, Recording, of_day};

@@ -3,8 +3,8 @@
 use super::issue::Source;
 use crate::commands::billing::caller;
 use crate::error::{CliError, CliResult};
+use crate::files::replace::replace_file;
 use crate::output::{csv_header, csv_row};
-use crate::replace_file::replace_file;
 use crate::session::Session;
 use e2l_billing::focus::{self, Status};
 use e2l_billing::{Record, Statement, StatementFile};

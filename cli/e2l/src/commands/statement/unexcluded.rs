@@ -2,8 +2,8 @@
 
 use crate::commands::billing::caller;
 use crate::error::{CliError, CliResult};
-use crate::overrides::Override;
 use crate::session::Session;
+use crate::values::overrides::Override;
 use e2l_billing::{Record, Statement};
 
 /// Names the caller's exclusions that the statement does not apply. Returns whether there are any.

@@ -2,14 +2,14 @@
 
 use super::reconcile::{objects, show as show_comparison};
 use super::show::text;
-use crate::checkpoint_file;
 use crate::error::{CliError, CliResult};
+use crate::files::checkpoint;
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, short_stamp};
-use crate::proof_file::difference;
 use crate::session::Session;
 use e2l_billing::{NotValid, StatementFile, Verified};
 use e2l_ledger::proof::Anchor;
 use e2l_reader::Checkpoint;
+use e2l_reader::proof_file::difference;
 use futures::executor::block_on;
 use serde_json::json;
 use std::io::Write;
@@ -31,7 +31,7 @@ pub fn verify_statement(
     let customer = caller.filter(|session| session.actor() == statement.customer);
     // Reading a checkpoint teaches the anchor who may sign at each height.
     let checkpoint = checkpoint
-        .map(|path| checkpoint_file::require(path, &anchor))
+        .map(|path| checkpoint::require(path, &anchor))
         .transpose()?;
     let verified = match html {
         Some(html) => block_on(file.verify_html(html, Arc::clone(&anchor))),

@@ -1,9 +1,10 @@
 //! `e2l status evidence`: who contradicted themselves.
 
 use crate::error::{CliError, CliResult};
+use crate::files::proof_output::ProofOutput;
 use crate::output::{Cell, Column, Listing, Table};
-use crate::proof_file::ProofFile;
 use crate::session::Session;
+use e2l_reader::proof_file::ProofFile;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 

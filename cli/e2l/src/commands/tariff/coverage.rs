@@ -3,8 +3,8 @@
 use crate::commands::billing::{biller, caller, coverage};
 use crate::commands::usage::{PeriodArgs, clock, gather};
 use crate::error::CliResult;
-use crate::history_read::Reader;
 use crate::output::{Cell, Column, Listing, Style, Table, sanitise, stamp};
+use crate::reading::history::Reader;
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::{Findings, Record, Statement, TariffName, Terms};

@@ -1,11 +1,11 @@
 //! `e2l tariff exclude` and `include`: both sides agree that statements leave out some events.
 
-use crate::collector_name::collector_name;
 use crate::commands::billing::{DATA_DECIMALS, biller, say};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Listing, Style, Table, short_id};
 use crate::session::Session;
 use crate::unix_now_nano;
+use crate::values::collector_name::collector_name;
 use e2l_billing::contract::{Deed, Exclusion};
 use e2l_billing::{Biller, Preview, Record, TariffName, exact, shortened};
 use e2l_client::LedgerClient;

@@ -1,10 +1,10 @@
 //! Usage for people and programs.
 
 use crate::error::CliResult;
-use crate::event_sink::EventSink;
-use crate::event_view::{EventView, Lines};
-use crate::history_read::Reader;
 use crate::output::{Cell, Column, Style, Table, Terminal, print_list, sanitise, short_id, stamp};
+use crate::reading::event_sink::EventSink;
+use crate::reading::event_view::{EventView, Lines};
+use crate::reading::history::Reader;
 use crate::session::Session;
 use e2l_usage::{
     COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Run, Why,

@@ -3,11 +3,11 @@
 
 use super::place::DevPlace;
 use super::report::Report;
-use crate::actor_process::run_as;
 use crate::commands::chaincode::contract::write_file;
 use crate::commands::proposal::record;
-use crate::component::Component;
+use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
+use crate::process::as_actor::run_as;
 use e2l_ledger::Digest;
 use e2l_ledger::governance::{ProposalRecord, ProposalStatus};
 use std::ffi::OsStr;

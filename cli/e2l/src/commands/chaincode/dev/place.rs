@@ -3,7 +3,7 @@
 use super::DevArgs;
 use crate::demo::{DemoArgs, Narrator, Started, StopSignal, start};
 use crate::error::{CliError, CliResult};
-use crate::network_dir::NetworkDir;
+use crate::network::directory::NetworkDir;
 use crate::output::Terminal;
 use crate::say;
 use crate::session::Session;

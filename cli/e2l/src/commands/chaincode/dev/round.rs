@@ -5,7 +5,7 @@ use super::place::DevPlace;
 use super::report::{Report, RoundView};
 use crate::commands::chaincode::contract::out_path;
 use crate::commands::chaincode::test::{Tally, test_source};
-use crate::component::Component;
+use crate::contracts::component::Component;
 use crate::demo::StopSignal;
 use crate::error::{CliError, CliResult};
 use crate::output::{Terminal, sanitise};

@@ -3,7 +3,7 @@
 use super::case::{Case, Kind, Step};
 use super::judge::{Difference, judge};
 use crate::commands::chaincode::shown;
-use crate::component::Component;
+use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
 use e2l_chaincode_tester::{Contract, TestCall, TestError, TestLedger, TestOutcome};
 use serde::Serialize;

@@ -3,10 +3,10 @@
 use super::draft::Draft;
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
-use crate::strict_json;
 use e2l_ledger::governance::{ApprovedResume, Resume};
 use e2l_ledger::proof::{Anchor, Report};
 use e2l_ledger::{Canonical, Digest, Genesis, Header, NetworkConfig, SignedRequest, Signer, validate_name};
+use e2l_reader::strict_json;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;

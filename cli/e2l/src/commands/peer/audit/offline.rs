@@ -2,8 +2,8 @@
 //! that `e2l` itself needs neither database nor engine.
 
 use super::Finding;
-use crate::daemon::sibling;
 use crate::error::{CliError, CliResult};
+use crate::process::daemon::sibling;
 use crate::session::Session;
 use e2l_daemon::pipe::{Frame, FrameError, read_frame, write_frame};
 use e2l_ledger::Canonical;

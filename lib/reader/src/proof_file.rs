@@ -1,9 +1,9 @@
 //! A proof as a file: what it proves in words, and the bytes that prove it. Only the bytes count; the words must
 //! be exactly what they prove.
 
-use crate::entry_value::entry_value;
-use crate::error::{CliError, CliResult};
-use crate::replace_file::replace_file;
+mod entry_value;
+
+use crate::{Endorsers, EventRecord, Place, lateness};
 use e2l_ledger::event::logs::{Recording, recorded};
 use e2l_ledger::event::{Event, Subject};
 use e2l_ledger::proof::{
@@ -11,10 +11,9 @@ use e2l_ledger::proof::{
     VerifiedTransaction,
 };
 use e2l_ledger::{COLLECTOR, Canonical, DecodeError, Digest, LogEntry, LogHead};
-use e2l_reader::{Endorsers, EventRecord, Place, lateness};
+use entry_value::entry_value;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::path::Path;
 
 /// What a file proves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,8 +121,8 @@ impl ProofFile {
     ///
     /// # Errors
     /// The pages are not a whole history.
-    pub fn of_history(network: Digest, pages: &[LogPageProof], anchor: &Anchor) -> CliResult<Self> {
-        let claim = history_claim(pages, anchor).map_err(untrue)?;
+    pub fn of_history(network: Digest, pages: &[LogPageProof], anchor: &Anchor) -> Result<Self, FileError> {
+        let claim = history_claim(pages, anchor)?;
         Ok(Self::new(ProofKind::History, network, claim, pages))
     }
 
@@ -131,8 +130,12 @@ impl ProofFile {
     ///
     /// # Errors
     /// The pages are not such a list as a whole.
-    pub fn of_recordings(network: Digest, pages: &[LogPageProof], anchor: &Anchor) -> CliResult<Self> {
-        let claim = recordings_claim(pages, anchor).map_err(untrue)?;
+    pub fn of_recordings(
+        network: Digest,
+        pages: &[LogPageProof],
+        anchor: &Anchor,
+    ) -> Result<Self, FileError> {
+        let claim = recordings_claim(pages, anchor)?;
         Ok(Self::new(ProofKind::Recordings, network, claim, pages))
     }
 
@@ -150,8 +153,8 @@ impl ProofFile {
     ///
     /// # Errors
     /// The proof does not hold.
-    pub fn of_final_header(proof: &FinalHeaderProof, anchor: &Anchor) -> CliResult<Self> {
-        let block = proof.verify(anchor).map_err(|error| untrue(error.into()))?;
+    pub fn of_final_header(proof: &FinalHeaderProof, anchor: &Anchor) -> Result<Self, FileError> {
+        let block = proof.verify(anchor)?;
         Ok(Self::of_checkpoint(*anchor.network(), proof, &block).resting_on(anchor))
     }
 
@@ -186,22 +189,6 @@ impl ProofFile {
         }
     }
 
-    /// Checks that `e2l verify` will accept this file. Call it before the file is written.
-    ///
-    /// # Errors
-    /// The file does not hold for somebody who knows only the genesis of `anchor`.
-    pub fn check_complete(&self, anchor: &Anchor) -> CliResult<()> {
-        self.verify(anchor).map(drop).map_err(|error| {
-            CliError::not_proven(
-                format!(
-                    "`e2l verify` would refuse this proof: {}",
-                    crate::output::quoted(error)
-                ),
-                "try again, or ask another actor's peer with --actor NAME",
-            )
-        })
-    }
-
     /// The height up to which a verifier must know the configurations.
     fn height(&self, anchor: &Anchor) -> Result<u64, FileError> {
         // A resume is certified under the configuration that begins above it.
@@ -219,35 +206,6 @@ impl ProofFile {
                 heights.max().unwrap_or_default()
             }
         })
-    }
-
-    /// Writes the file; not over another one.
-    ///
-    /// # Errors
-    /// It cannot be written.
-    pub fn write(&self, path: &Path) -> CliResult<()> {
-        let text = self.text()?;
-        let file = std::fs::File::options().write(true).create_new(true).open(path);
-        let mut file = file.map_err(|error| CliError::file("write", path, &error))?;
-        std::io::Write::write_all(&mut file, text.as_bytes()).map_err(|error| {
-            // A partial file would be in the way of the next try.
-            let _ = std::fs::remove_file(path);
-            CliError::file("write", path, &error)
-        })
-    }
-
-    /// Writes the file in the place of an older one: there is always a whole one.
-    ///
-    /// # Errors
-    /// It cannot be written.
-    pub fn replace(&self, path: &Path) -> CliResult<()> {
-        replace_file(path, self.text()?.as_bytes())
-    }
-
-    fn text(&self) -> CliResult<String> {
-        let text = serde_json::to_string_pretty(self);
-        let text = text.map_err(|error| CliError::usage(error, "report this as a defect"))?;
-        Ok(text + "\n")
     }
 
     /// Checks that the file proves what it claims to whoever has the genesis of this anchor, and nothing else. Returns that
@@ -349,19 +307,6 @@ fn event_of(proven: &VerifiedTransaction, anchor: &Anchor) -> Option<EventRecord
         lateness,
         Endorsers::from(&proven.block),
     ))
-}
-
-fn untrue(error: FileError) -> CliError {
-    if matches!(error, FileError::Nothing(_)) {
-        return CliError::refused(
-            error,
-            "correct the names that you gave; --chaincode names the events contract",
-        );
-    }
-    CliError::refused(
-        error,
-        "do not rely on that peer: ask another actor's with --actor NAME",
-    )
 }
 
 fn decode_all<P: Canonical>(texts: &[String]) -> Result<Vec<P>, FileError> {

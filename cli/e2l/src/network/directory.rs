@@ -1,12 +1,12 @@
 //! A network's directory: the genesis, and the keys, certificates and configurations of one actor or of all.
 
 use crate::error::{CliError, CliResult};
+use crate::network::profile::Profile;
 use crate::output::quoted;
-use crate::profile::Profile;
-use crate::strict_json;
 use e2l_client::PeerAddress;
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::{GenesisFile, Role, check_address, validate_name};
+use e2l_reader::strict_json;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -291,5 +291,5 @@ pub fn write_toml<T: Serialize>(path: &Path, about: &str, value: &T) -> CliResul
 pub fn write_json(path: &Path, value: &impl Serialize) -> CliResult<()> {
     let json =
         serde_json::to_vec_pretty(value).map_err(|error| CliError::file("write", path, &error.into()))?;
-    e2l_identity::replace_file(path, &json, 0o644).map_err(crate::deploy::refuse)
+    e2l_identity::replace_file(path, &json, 0o644).map_err(crate::network::deploy::refuse)
 }

@@ -1,6 +1,6 @@
 //! What changes from one component to another, for those who decide whether it may.
 
-use crate::component::Component;
+use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
 use e2l_ledger::ChaincodeDefinition;
 use e2l_runtime::{Anatomy, Bounds, FunctionDescription};

@@ -1,8 +1,8 @@
 //! Writes events as they come, in any format.
 
 use crate::error::{CliError, CliResult};
-use crate::event_view::EventView;
 use crate::output::{Cell, Format, Layout, Terminal, csv_header, csv_row, sanitise_json};
+use crate::reading::event_view::EventView;
 use e2l_reader::{EVENT_FIELDS, EventRecord};
 use std::io::Write;
 

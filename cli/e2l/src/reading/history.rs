@@ -1,9 +1,9 @@
 //! Logs of the events contract as a whole, proven or on a peer's word.
 
 use crate::error::{CliError, CliResult};
-use crate::progress;
+use crate::files::shelf::CacheShelf;
+use crate::reading::progress;
 use crate::session::Session;
-use crate::shelf::CacheShelf;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Recording;

@@ -1,11 +1,12 @@
 //! The last checkpoint as a file: a proof file that an audit writes and moves on, and that readings rely on.
 
 use crate::error::{CliError, CliResult};
+use crate::files::proof_output::ProofOutput;
 use crate::output::quoted;
-use crate::proof_file::{FileError, ProofFile, ProofKind};
-use crate::strict_json;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof};
 use e2l_reader::Checkpoint;
+use e2l_reader::proof_file::{FileError, ProofFile, ProofKind};
+use e2l_reader::strict_json;
 use std::io::ErrorKind;
 use std::path::Path;
 
@@ -84,7 +85,8 @@ mod tests {
 
     #[test]
     fn a_checkpoint_is_not_replaced_by_one_that_lacks_a_change() {
-        let vectors: Value = serde_json::from_str(include_str!("../../../docs/spec/vectors.json")).unwrap();
+        let vectors: Value =
+            serde_json::from_str(include_str!("../../../../docs/spec/vectors.json")).unwrap();
         let genesis = vectors["proofs"]["genesis_files"]["three-actors"].clone();
         let genesis = Anchor::new(&serde_json::from_value(genesis).unwrap()).unwrap();
         let mut all = vectors["proofs"]["vectors"].as_array().unwrap().iter();

@@ -1,15 +1,15 @@
 //! Where a contract's component comes from.
 
-use crate::component::Component;
+use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 /// The contract that records events, as this release has it. `make chaincode` writes the file, and a test compares it with its source.
-const EVENTS_CONTRACT: &[u8] = include_bytes!("../../../chaincode/eventdb.wasm");
+const EVENTS_CONTRACT: &[u8] = include_bytes!("../../../../chaincode/eventdb.wasm");
 
 /// The contract that keeps tariffs and statements, likewise.
-const BILLING_CONTRACT: &[u8] = include_bytes!("../../../chaincode/billing.wasm");
+const BILLING_CONTRACT: &[u8] = include_bytes!("../../../../chaincode/billing.wasm");
 
 /// Whether this program brings this component.
 pub fn is_built_in(component: &[u8]) -> bool {

@@ -1,6 +1,6 @@
 //! What was verified once, in files of the user's cache.
 
-use crate::cache_dir::cache_dir;
+use crate::files::cache_dir::cache_dir;
 use e2l_ledger::Digest;
 use e2l_reader::Shelf;
 use std::io::Write;

@@ -1,9 +1,9 @@
 //! Resolves a name or the start of an id by the reader's [`Lookup`], and words the result.
 
 use crate::error::{CliError, CliResult};
-use crate::gaps::Gaps;
-use crate::history_read::Reader;
 use crate::output::{sanitise, stamp};
+use crate::reading::gaps::Gaps;
+use crate::reading::history::Reader;
 use e2l_ledger::event::Event;
 use e2l_reader::{Endorsers, EventRecord, Place, actor_of};
 use e2l_usage::{Lookup, Match, Meaning, SHORT_ID};

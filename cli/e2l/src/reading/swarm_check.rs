@@ -1,8 +1,8 @@
 //! Histories that tell whether containers are the Swarm tasks that their labels claim.
 
 use crate::error::CliError;
-use crate::events_contract::events_contract;
-use crate::history_read::Reader;
+use crate::reading::events_contract::events_contract;
+use crate::reading::history::Reader;
 use crate::session::Session;
 use e2l_reader::MemoryUse;
 use e2l_usage::{Histories, SwarmCheck, SwarmLog};

@@ -1,11 +1,10 @@
 //! What a chaincode component says of itself, after the same admission that every peer makes.
 
-use crate::contract_file::{ContractFile, is_built_in};
+use crate::contracts::file::is_built_in;
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
-use crate::session::Session;
 use e2l_chaincode_builder::{Described, PackagedFunction};
-use e2l_ledger::{COLLECTOR, Digest, Domain, EngineProfile, RECORD, StateKey};
+use e2l_ledger::{COLLECTOR, Digest, Domain, EngineProfile, RECORD};
 use e2l_runtime::{
     Description, FunctionDescription, REQUIRED_STACK_BYTES, Runtime, StaticLimits, engine_profile,
 };
@@ -122,37 +121,6 @@ fn describe(runtime: &Runtime, bytes: &[u8], limits: &StaticLimits) -> Result<(D
             .join()
             .map_err(|_| "describing itself crashed".to_owned())?
     })
-}
-
-/// A component as the ledger has it, as an actor's peer on this machine was given it, or as this program brings it: what came with the
-/// genesis is on no ledger. It has the digest either way.
-///
-/// # Errors
-/// No peer answers, or what it sends is not proven.
-pub async fn component_bytes(session: &Session, digest: &Digest) -> CliResult<Option<Vec<u8>>> {
-    let (found, _) = session
-        .verifier()?
-        .state_value(&StateKey::component(digest))
-        .await?;
-    Ok(found
-        .or_else(|| beside_the_peer(session, digest))
-        .or_else(|| built_in(digest)))
-}
-
-/// The contract of this release that has this digest.
-fn built_in(digest: &Digest) -> Option<Vec<u8>> {
-    let mut all = ContractFile::OF_RELEASE
-        .into_iter()
-        .filter_map(|file| file.bytes().ok());
-    all.find(|bytes| Domain::Chaincode.hash(bytes) == *digest)
-        .map(Into::into)
-}
-
-/// What cannot be read there, or was altered, is as good as missing: others have it too.
-fn beside_the_peer(session: &Session, digest: &Digest) -> Option<Vec<u8>> {
-    let file = session.chaincode_dir()?.join(format!("{digest}.wasm"));
-    let bytes = std::fs::read(file).ok()?;
-    (Domain::Chaincode.hash(&bytes) == *digest).then_some(bytes)
 }
 
 /// The engine of this release, as a network's configuration names it.

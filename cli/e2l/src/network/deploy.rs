@@ -1,12 +1,12 @@
 //! A new network's directory: identities and genesis from the identity crate, and every process's
 //! configuration beside them.
 
-use crate::collector_file::CollectorFile;
-use crate::component::engine;
-use crate::contract_file::ContractFile;
+use crate::contracts::component::engine;
+use crate::contracts::file::ContractFile;
 use crate::error::{CliError, CliResult};
-use crate::network_dir::{ActorFile, NEW_ACTOR_FILE, NetworkDir, NetworkFile, write_json, write_toml};
-use crate::profile::{JoinedPeer, Profile};
+use crate::network::collector_file::CollectorFile;
+use crate::network::directory::{ActorFile, NEW_ACTOR_FILE, NetworkDir, NetworkFile, write_json, write_toml};
+use crate::network::profile::{JoinedPeer, Profile};
 use e2l_client::PeerAddress;
 use e2l_identity::{
     ActorPlan, ChaincodePlan, IdentityError, Terms, create_network, create_signer_file, prepare_actor,

@@ -85,7 +85,7 @@ fn words(event: &EventRecord) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sample_event::sample;
+    use crate::reading::sample_event::sample;
     use e2l_ledger::event::made_up_id;
 
     fn event(height: u64, observed: &'static str, actor_id: &str) -> EventRecord {

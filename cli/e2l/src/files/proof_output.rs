@@ -1,0 +1,72 @@
+//! Writes proof files.
+
+use crate::error::{CliError, CliResult};
+use crate::files::replace::replace_file;
+use crate::output::quoted;
+use e2l_ledger::proof::Anchor;
+use e2l_reader::proof_file::{FileError, ProofFile};
+use std::io::Write;
+use std::path::Path;
+
+/// What commands do with a [`ProofFile`].
+pub trait ProofOutput {
+    /// Checks that `e2l verify` will accept this file. Call it before the file is written.
+    ///
+    /// # Errors
+    /// The file does not hold for somebody who knows only the genesis of `anchor`.
+    fn check_complete(&self, anchor: &Anchor) -> CliResult<()>;
+
+    /// Writes a new file.
+    ///
+    /// # Errors
+    /// It exists, or cannot be written.
+    fn write(&self, path: &Path) -> CliResult<()>;
+
+    /// Replaces a file atomically.
+    ///
+    /// # Errors
+    /// It cannot be written.
+    fn replace(&self, path: &Path) -> CliResult<()>;
+}
+
+impl ProofOutput for ProofFile {
+    fn check_complete(&self, anchor: &Anchor) -> CliResult<()> {
+        self.verify(anchor).map(drop).map_err(|error| {
+            CliError::not_proven(
+                format!("`e2l verify` would refuse this proof: {}", quoted(error)),
+                "try again, or ask another actor's peer with --actor NAME",
+            )
+        })
+    }
+
+    fn write(&self, path: &Path) -> CliResult<()> {
+        let text = text(self)?;
+        let file = std::fs::File::options().write(true).create_new(true).open(path);
+        let mut file = file.map_err(|error| CliError::file("write", path, &error))?;
+        file.write_all(text.as_bytes()).map_err(|error| {
+            // A partial file would be in the way of the next try.
+            let _ = std::fs::remove_file(path);
+            CliError::file("write", path, &error)
+        })
+    }
+
+    fn replace(&self, path: &Path) -> CliResult<()> {
+        replace_file(path, text(self)?.as_bytes())
+    }
+}
+
+fn text(file: &ProofFile) -> CliResult<String> {
+    let text = serde_json::to_string_pretty(file);
+    Ok(text.map_err(|error| CliError::usage(error, "report this as a defect"))? + "\n")
+}
+
+/// A peer's answer does not make a proof file.
+impl From<FileError> for CliError {
+    fn from(error: FileError) -> Self {
+        let next = match error {
+            FileError::Nothing(_) => "correct the names that you gave; --chaincode names the events contract",
+            _ => "do not rely on that peer: ask another actor's with --actor NAME",
+        };
+        Self::refused(error, next)
+    }
+}

@@ -1,0 +1,6 @@
+//! Parsers for the values of options that several commands have.
+
+pub(crate) mod collector_name;
+pub(crate) mod limits;
+pub(crate) mod overrides;
+pub(crate) mod peer_address;
