@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the suites of a test program (the first part of its tests' names), each as a process of its own.
+# Runs the suites of a test program (`FEATURE::SUITE`, the beginning of its tests' names), each as a process of its own.
 # scripts/test.sh sets it as cargo's runner for the tests of whole networks.
 #
 # These tests wait for much of their time, so two suites run at once, in two lanes. A suite's output is printed when it has ended.
@@ -8,11 +8,11 @@ program=$1
 shift
 arguments=("$@")
 tests=$("$program" --list --format terse "$@" | sed -n 's/: test$//p')
-suites=$(sed -n 's/::.*//p' <<<"$tests" | sort -u)
+suites=$(sed -En 's/^([^:]+::[^:]+)::.*/\1/p' <<<"$tests" | sort -u)
 [ -n "$suites" ] || exec "$program" "$@"
 
 # These suites may use the machine's Docker engine or fixed addresses. Only the first lane runs them.
-exclusive='attribution|bench|collectors|demo|deploy|docker_engine|swarm'
+exclusive='.*::(attribution|bench|heartbeats|demo|deploy|docker_engine|swarm)'
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 # Otherwise each peer of each test would compile the same contracts (docs/decisions/0004-compiled-code-in-memory.md).

@@ -3,9 +3,9 @@
 # again: its log is in target/test-long/, under the tree's hash. With changes that are not committed nothing is skipped.
 #
 #   E2L_SEEDS=10000     runs of the simulator (tests/simulator)
-#   E2L_ROUNDS=5        rounds of 2,000 random edits of a peer's files (tests/network/tampering.rs)
+#   E2L_ROUNDS=5        rounds of 2,000 random edits of a peer's files (tests/network/tampering/main.rs)
 #   E2L_FUZZ_ROUNDS=10  rounds of 100,000 components that go through admission (host/runtime/tests/fuzzed_admission.rs)
-#   E2L_FAULT_ROUNDS=20 rounds of 50 faults around a collector of a real engine (tests/network/collector_faults.rs)
+#   E2L_FAULT_ROUNDS=20 rounds of 50 faults around a collector of a real engine (tests/network/collecting/collector_faults.rs)
 #   E2L_SEED=1          seed of the first round of each
 #   E2L_SECONDS=60      how long each decoder and verifier is fuzzed
 #   E2L_JOBS=4          rounds of faults at once: they mostly wait. The other suites use all processors by themselves
@@ -78,7 +78,7 @@ E2L_CHANGES=100000 cargo test --workspace --locked --test billing
 # The FinOps Foundation's validator needs Python 3.12 or later: E2L_NEW_PYTHON names one. It does not run with newer versions of pyarrow.
 focus=$(realpath -m "${CARGO_TARGET_DIR:-target}/focus")
 if "${E2L_NEW_PYTHON:-python3}" -m venv "$focus" && "$focus/bin/pip" install --quiet focus-validator==2.2.1 'pyarrow<22'; then
-    E2L_FOCUS_PYTHON=$focus/bin/python cargo test --workspace --locked --test networks -- billing::a_bill billing::foreign::all_focus --nocapture
+    E2L_FOCUS_PYTHON=$focus/bin/python cargo test --workspace --locked --test networks -- statements::a_bill statements::foreign::all_focus --nocapture
 else
     echo "test-long: SKIPPED the FOCUS validator: set E2L_NEW_PYTHON to a Python 3.12 or later" >&2
     rm -rf "$focus"

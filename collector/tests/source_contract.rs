@@ -1,5 +1,5 @@
 //! What holds for every source, also for one whose engine is not there. What holds on the engines themselves is in
-//! `tests/network/conformance.rs`.
+//! `tests/network/collecting/sources.rs`.
 
 use e2l_collector::SharedStats;
 use e2l_collector::source::{

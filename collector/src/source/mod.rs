@@ -223,7 +223,7 @@ fn remedy(error: &std::io::Error) -> &'static str {
 
 /// Gives events until it has none left or nobody takes them.
 ///
-/// What one that reads an engine promises; `tests/network/conformance.rs` holds each to it, on the engine itself:
+/// What one that reads an engine promises; `tests/network/collecting/sources.rs` holds each to it, on the engine itself:
 ///
 /// 1. *It reads, and does nothing else.* One task, or a thread, reads into memory ([`EngineOptions::memory_max_bytes`]) and never waits for
 ///    the spool. What finds no room is counted, and a gap stands before everything that is read later.

@@ -1,5 +1,5 @@
 //! A bill that was issued on a real network, with its genesis.
-//! `E2L_BLESS=1 cargo test --workspace --test networks billing::a_bill_is_agreed` writes both files again.
+//! `E2L_BLESS=1 cargo test --workspace --test networks statements::a_bill_is_agreed` writes both files again.
 
 use e2l_billing::{StatementFile, TariffName};
 use e2l_ledger::GenesisFile;

@@ -1,6 +1,6 @@
 //! A network of three actors, each peer a process.
 
-use crate::binaries::{binary, component, peer_binary};
+use crate::binaries::{binary, peer_binary};
 use crate::host_clock::HostClock;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -59,34 +59,11 @@ pub struct Network {
 }
 
 impl Network {
-    /// Makes a network with `collectors` of the provider, and starts its peers.
-    pub fn start(collectors: usize) -> Self {
-        Self::start_with(collectors, "")
-    }
-
-    /// The same, whose actors have agreed on these labels.
-    pub fn with_labels(collectors: usize, labels: &[&str]) -> Self {
-        let arguments = Vec::from_iter(labels.iter().flat_map(|label| ["--label", *label]));
-        let mut network = Self::laid_out(&free_addresses(), collectors, &arguments);
-        network.start_peers();
-        network
-    }
-
-    /// The same, with lines added to every peer's configuration.
-    pub fn start_with(collectors: usize, peer_settings: &str) -> Self {
-        let mut network = Self::laid_out(&free_addresses(), collectors, &[]);
-        for actor in ACTORS {
-            network.configure_peer(actor, |settings| format!("{settings}\n{peer_settings}\n"));
+    pub(crate) fn in_new_directory() -> Self {
+        Self {
+            directory: tempfile::tempdir().expect("a temporary directory"),
+            peers: BTreeMap::new(),
         }
-        network.start_peers();
-        network
-    }
-
-    /// The same, whose genesis has this contract and no other.
-    pub fn start_on(contract: &Path, collectors: usize) -> Self {
-        let mut network = Self::laid_out_on(contract, &free_addresses(), collectors, &[]);
-        network.start_peers();
-        network
     }
 
     /// Starts all peers, and waits until they have a leader.
@@ -95,40 +72,6 @@ impl Network {
             self.start_peer(actor);
         }
         self.wait_for_leader();
-    }
-
-    /// Makes a network whose genesis names these addresses, with `collectors` of the provider; starts nothing.
-    pub fn laid_out(addresses: &[String], collectors: usize, arguments: &[&str]) -> Self {
-        Self::laid_out_on(component(), addresses, collectors, arguments)
-    }
-
-    /// Makes a network that the provider founds alone; starts nothing.
-    pub fn of_provider_alone() -> Self {
-        Self::laid_out_on(component(), &free_addresses()[..1], 1, &[])
-    }
-
-    fn laid_out_on(contract: &Path, addresses: &[String], collectors: usize, arguments: &[&str]) -> Self {
-        let directory = tempfile::tempdir().expect("a temporary directory");
-        let network = Self {
-            directory,
-            peers: BTreeMap::new(),
-        };
-        let root = network.root();
-        let made = Command::new(binary("e2l"))
-            .args(["network", "init"])
-            .arg(&root)
-            .args(["--actors", &ACTORS[..addresses.len()].join(",")])
-            .args(["--addresses", &addresses.join(",")])
-            .args(["--collectors", &format!("provider={collectors}")])
-            .arg("--chaincode")
-            .arg(contract)
-            // Tests wait for their events, so the leader does not gather any.
-            .args(["--limit", "block_timeout_ms=0"])
-            .args(arguments)
-            .output()
-            .expect("e2l runs");
-        assert_success(&made);
-        network
     }
 
     /// Has an actor's peer listen elsewhere than the genesis says.

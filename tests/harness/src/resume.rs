@@ -1,7 +1,7 @@
 //! The three commands of `e2l network resume`, as the administrators run them.
 
 use crate::network::Network;
-use crate::said::said;
+use crate::output::said;
 use std::process::Output;
 
 /// The files that the signers of one resume exchange.

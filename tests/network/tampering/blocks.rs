@@ -2,7 +2,7 @@
 //! background check, kept aside, and mended in place.
 
 use crate::edits::{Kinds, edit};
-use crate::stage::{Records, Stage};
+use crate::fixture::{PeerFiles, Records};
 use e2l_store::{Intruder, RawRecord};
 use e2l_tests::wait_until;
 use e2l_transport::wire::Incident;
@@ -47,38 +47,38 @@ struct Expected {
 }
 
 /// Makes at least so many edits; returns how many, and how often the files were opened.
-pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> (u64, u64) {
+pub fn tamper(fixture: &PeerFiles, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> (u64, u64) {
     let (mut made, mut rounds) = (0, 0);
     while made < edits {
         rounds += 1;
-        stage.renew();
-        let intruder = stage.intruder();
+        fixture.renew();
+        let intruder = fixture.intruder();
         // One column alone, or all at once: damage in one may hide behind damage in another.
         let alone = random.bool().then(|| random.usize(..COLUMNS.len()));
         for _ in 0..AT_ONCE {
             let at = alone.unwrap_or_else(|| random.usize(..COLUMNS.len()));
             let (column, forge) = COLUMNS[at];
-            let records = editable(stage, &intruder, column);
+            let records = editable(fixture, &intruder, column);
             if records.is_empty() {
                 continue;
             }
-            let edited = edit(&intruder, &records, stage.older_records(column), random, forge);
+            let edited = edit(&intruder, &records, fixture.older_records(column), random, forge);
             kinds.count(column, edited.kind);
             made += 1;
         }
-        let expected = Expected::of(&stage.records, &intruder);
+        let expected = Expected::of(&fixture.records, &intruder);
         drop(intruder);
-        find_and_mend(stage, &expected);
+        find_and_mend(fixture, &expected);
     }
     (made, rounds)
 }
 
 /// The newest block, the genesis and what a start relies on are looked at when the peer is started: see `start`.
-fn editable(stage: &Stage, intruder: &Intruder, column: &str) -> Vec<RawRecord> {
+fn editable(fixture: &PeerFiles, intruder: &Intruder, column: &str) -> Vec<RawRecord> {
     let of_block = matches!(column, "headers" | "blocks" | "transactions" | "votes");
     let is_here = |record: &RawRecord| match column {
         "meta" => is_kept(&record.key),
-        _ if of_block => height_of(&record.key).is_some_and(|height| height > 0 && height < stage.height),
+        _ if of_block => height_of(&record.key).is_some_and(|height| height > 0 && height < fixture.height),
         _ => true,
     };
     intruder
@@ -133,8 +133,8 @@ impl Expected {
     }
 }
 
-fn find_and_mend(stage: &Stage, expected: &Expected) {
-    let mut victim = stage.open();
+fn find_and_mend(fixture: &PeerFiles, expected: &Expected) {
+    let mut victim = fixture.open();
     assert_eq!(
         victim.peer.restoring(),
         None,
@@ -142,7 +142,7 @@ fn find_and_mend(stage: &Stage, expected: &Expected) {
     );
     victim.connect();
     let known = victim.incidents().len();
-    let read = stage.truth.compare(&victim, stage.height);
+    let read = fixture.truth.compare(&victim, fixture.height);
     assert!(
         expected.blocks.is_subset(&read.damaged),
         "served: {:?} of {:?}",
@@ -155,7 +155,7 @@ fn find_and_mend(stage: &Stage, expected: &Expected) {
         victim.peer.failure(),
         victim.status()
     );
-    let read = stage.truth.compare(&victim, stage.height);
+    let read = fixture.truth.compare(&victim, fixture.height);
     assert!(
         read.refused.is_empty(),
         "mended, and not served: {:?}",
@@ -171,7 +171,7 @@ fn find_and_mend(stage: &Stage, expected: &Expected) {
     });
     expected.check_incidents(&victim.incidents(), known);
     victim.close();
-    expected.check_records(&stage.records, &stage.intruder());
+    expected.check_records(&fixture.records, &fixture.intruder());
 }
 
 impl Expected {

@@ -2,8 +2,8 @@
 //! databases.
 
 use crate::edits::Kinds;
+use crate::fixture::PeerFiles;
 use crate::raft::is_used;
-use crate::stage::Stage;
 use crate::start::is_set_aside;
 use e2l_store::Intruder;
 use e2l_tests::copy_dir;
@@ -18,21 +18,21 @@ const FILES: [&str; 5] = ["sst", "log", "MANIFEST", "CURRENT", "OPTIONS"];
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Makes so many edits, each with a start of its own; returns how many.
-pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> u64 {
+pub fn tamper(fixture: &PeerFiles, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> u64 {
     let mut outcomes = [0; 3];
     for number in 0..edits {
-        stage.renew();
+        fixture.renew();
         // Every kind of file of both databases has its turn; which file, and what happens to it, is left to chance.
         let database = if number % 2 == 0 { "ledger" } else { "raft" };
         let file = FILES[usize::try_from(number / 2).unwrap() % FILES.len()];
-        let dir = stage.scratch().join(database);
-        let edit = damage(&dir, &stage.older().join(database), file, random);
+        let dir = fixture.scratch().join(database);
+        let edit = damage(&dir, &fixture.older().join(database), file, random);
         kinds.count(&format!("{database} {file}"), edit);
         let what = format!("{edit} of {database} {file}");
         if database == "raft" {
-            outcomes[raft(stage, &what)] += 1;
+            outcomes[raft(fixture, &what)] += 1;
         } else {
-            outcomes[ledger(stage, &what)] += 1;
+            outcomes[ledger(fixture, &what)] += 1;
         }
     }
     let [found, behind, harmless] = outcomes;
@@ -43,31 +43,31 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
 }
 
 /// The ledger is set aside, or behind and known to be, or whole, as reading all of it shows.
-fn ledger(stage: &Stage, what: &str) -> usize {
-    let mut victim = stage.open();
+fn ledger(fixture: &PeerFiles, what: &str) -> usize {
+    let mut victim = fixture.open();
     let is_behind = victim
         .peer
         .restoring()
         .is_some_and(|why| why.contains("an older one"));
     if victim.peer.restoring().is_some() && !is_behind {
-        is_set_aside(stage, &victim);
+        is_set_aside(fixture, &victim);
         victim.close();
         return 0;
     }
     let height = victim.status().applied_height;
     assert_eq!(
         is_behind,
-        height < stage.height,
+        height < fixture.height,
         "{what}: it ends at height {height}"
     );
     victim.connect();
-    let read = stage.truth.compare(&victim, height);
+    let read = fixture.truth.compare(&victim, height);
     if is_behind {
         victim.close();
         return 1;
     }
     if victim.scrub_until_clean(TIMEOUT) {
-        let again = stage.truth.compare(&victim, height);
+        let again = fixture.truth.compare(&victim, height);
         assert!(
             again.refused.is_empty(),
             "{what}: mended, and not served: {:?}",
@@ -82,22 +82,25 @@ fn ledger(stage: &Stage, what: &str) -> usize {
         "{what}: neither mended nor given up"
     );
     victim.close();
-    let victim = stage.open();
+    let victim = fixture.open();
     assert!(victim.peer.restoring().is_some(), "{what}: found, and used again");
-    is_set_aside(stage, &victim);
+    is_set_aside(fixture, &victim);
     victim.close();
     0
 }
 
 /// The log is not used, or it has the true entries up to some index.
-fn raft(stage: &Stage, what: &str) -> usize {
-    if !is_used(stage) {
+fn raft(fixture: &PeerFiles, what: &str) -> usize {
+    if !is_used(fixture) {
         return 0;
     }
-    let intruder = Intruder::open(&stage.scratch().join("raft")).unwrap();
+    let intruder = Intruder::open(&fixture.scratch().join("raft")).unwrap();
     let entries = intruder.records("entries").unwrap();
-    assert!(stage.raft_entries.starts_with(&entries), "{what}: a false entry");
-    if entries.len() < stage.raft_entries.len() {
+    assert!(
+        fixture.raft_entries.starts_with(&entries),
+        "{what}: a false entry"
+    );
+    if entries.len() < fixture.raft_entries.len() {
         1
     } else {
         2

@@ -1,19 +1,19 @@
 //! Edits of the Raft log and vote: a peer with a damaged log does not start, and one without a log halts.
 
 use crate::edits::{Kinds, Older, edit};
-use crate::stage::Stage;
+use crate::fixture::PeerFiles;
 use crate::victim::Victim;
 use e2l_store::{Intruder, RawRecord, wait_until_closed};
 use e2l_tests::{TIMEOUT, copy_dir};
 use fastrand::Rng;
 
 /// Makes so many edits, each with a start of its own; returns how many.
-pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> u64 {
-    stage.renew();
-    let log = stage.scratch().join("raft");
+pub fn tamper(fixture: &PeerFiles, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> u64 {
+    fixture.renew();
+    let log = fixture.scratch().join("raft");
     for _ in 0..edits {
         std::fs::remove_dir_all(&log).unwrap();
-        copy_dir(&stage.pristine().join("raft"), &log);
+        copy_dir(&fixture.pristine().join("raft"), &log);
         let intruder = Intruder::open(&log).unwrap();
         let column = if random.bool() { "entries" } else { "meta" };
         let records: Vec<RawRecord> = intruder.records(column).unwrap();
@@ -21,11 +21,11 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
         kinds.count(&format!("raft {column}"), edited.kind);
         drop(intruder);
         // Without one of these records the log is an older valid one, and that is not found.
-        let last_entry = &stage.raft_entries.last().unwrap().key;
+        let last_entry = &fixture.raft_entries.last().unwrap().key;
         let newest: [&[u8]; 2] = [b"committed", last_entry];
         let is_older = edited.kind == "deletion" && newest.contains(&edited.keys[0].as_slice());
         assert_eq!(
-            is_used(stage),
+            is_used(fixture),
             is_older,
             "a {} in {column} at {:02x?}",
             edited.kind,
@@ -33,13 +33,13 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
         );
     }
     std::fs::remove_dir_all(&log).unwrap();
-    assert!(!is_used(stage), "a log that is gone as a whole is no new one");
+    assert!(!is_used(fixture), "a log that is gone as a whole is no new one");
     edits
 }
 
 /// Whether a start would vote with the Raft log. If it refuses, it must say what to do.
-pub fn is_used(stage: &Stage) -> bool {
-    match Victim::open(stage.options()) {
+pub fn is_used(fixture: &PeerFiles) -> bool {
+    match Victim::open(fixture.options()) {
         Ok(victim) => {
             let is_halted = victim
                 .status()

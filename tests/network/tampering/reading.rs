@@ -1,6 +1,6 @@
 //! Reads all there is as callers do, and compares it with what another peer says.
 
-use crate::stage::CONTAINERS;
+use crate::fixture::CONTAINERS;
 use crate::victim::Victim;
 use e2l_client::Verifier;
 use e2l_ledger::event::Day;

@@ -3,7 +3,7 @@
 
 use crate::blocks::is_kept;
 use crate::edits::{Edited, Kinds, edit};
-use crate::stage::Stage;
+use crate::fixture::PeerFiles;
 use crate::victim::Victim;
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::FinalHeaderProof;
@@ -23,12 +23,12 @@ const COLUMNS: [(&str, bool); 6] = [
 const NEEDED: [&str; 2] = ["genesis", "tip"];
 
 /// Makes so many edits, each with a start of its own; returns how many.
-pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> u64 {
+pub fn tamper(fixture: &PeerFiles, random: &mut Rng, edits: u64, kinds: &mut Kinds) -> u64 {
     for _ in 0..edits {
-        stage.renew();
-        let intruder = stage.intruder();
+        fixture.renew();
+        let intruder = fixture.intruder();
         let (column, forge) = COLUMNS[random.usize(..COLUMNS.len())];
-        let newest = stage.height.to_be_bytes();
+        let newest = fixture.height.to_be_bytes();
         let is_here = |record: &RawRecord| match column {
             "state" => true,
             "meta" => !is_kept(&record.key),
@@ -36,14 +36,14 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
         };
         let records = intruder.records(column).unwrap();
         let records: Vec<_> = records.into_iter().filter(is_here).collect();
-        let edited = edit(&intruder, &records, stage.older_records(column), random, forge);
+        let edited = edit(&intruder, &records, fixture.older_records(column), random, forge);
         kinds.count(column, edited.kind);
         drop(intruder);
-        let victim = stage.open();
+        let victim = fixture.open();
         if victim.peer.restoring().is_some() {
-            is_set_aside(stage, &victim);
+            is_set_aside(fixture, &victim);
         } else if column == "meta" {
-            is_no_loss(stage, &victim, &edited);
+            is_no_loss(fixture, &victim, &edited);
         } else {
             // No root covers signatures inside a block; they are checked whenever it is read.
             assert!(
@@ -52,7 +52,7 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
             );
             assert!(
                 victim
-                    .block(stage.height)
+                    .block(fixture.height)
                     .is_err_and(|status| status.code() == tonic::Code::DataLoss),
                 "an edit of {column} is not found"
             );
@@ -63,18 +63,18 @@ pub fn tamper(stage: &Stage, random: &mut Rng, edits: u64, kinds: &mut Kinds) ->
 }
 
 /// Nothing of the old ledger is used, and it is evidence.
-pub fn is_set_aside(stage: &Stage, victim: &Victim) {
+pub fn is_set_aside(fixture: &PeerFiles, victim: &Victim) {
     assert_eq!(
         victim.status().applied_height,
         0,
         "nothing of the old ledger is used"
     );
-    let kept = std::fs::read_dir(stage.scratch().join("damaged")).map_or(0, Iterator::count);
+    let kept = std::fs::read_dir(fixture.scratch().join("damaged")).map_or(0, Iterator::count);
     assert_eq!(kept, 1, "the old ledger is evidence");
 }
 
 /// A record of the store's own was removed, or is an older valid one: what is shown is true all the same.
-fn is_no_loss(stage: &Stage, victim: &Victim, edited: &Edited) {
+fn is_no_loss(fixture: &PeerFiles, victim: &Victim, edited: &Edited) {
     let names: Vec<String> = edited
         .keys
         .iter()
@@ -91,15 +91,15 @@ fn is_no_loss(stage: &Stage, victim: &Victim, edited: &Edited) {
         !names.iter().any(|name| NEEDED.contains(&name.as_str())),
         "{names:?} is not missed"
     );
-    for height in 1..=stage.height {
+    for height in 1..=fixture.height {
         let reply = victim.block(height).unwrap().unwrap();
         assert!(
-            reply.block == stage.truth.block(height).encode(),
+            reply.block == fixture.truth.block(height).encode(),
             "a lie is served"
         );
         FinalHeaderProof::decode(&reply.finality)
             .unwrap()
-            .verify(&stage.truth.anchor)
+            .verify(&fixture.truth.anchor)
             .unwrap();
     }
 }

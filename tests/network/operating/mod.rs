@@ -1,0 +1,9 @@
+//! Installing, monitoring and measuring.
+
+mod bench;
+mod daemons;
+mod demo;
+mod deploy;
+mod metrics;
+mod settings_reference;
+mod storage;

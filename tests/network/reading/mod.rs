@@ -1,0 +1,5 @@
+//! Verified histories and proofs.
+
+mod checkpoints;
+mod subjects;
+mod verified_reads;

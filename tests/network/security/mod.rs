@@ -1,0 +1,4 @@
+//! Malicious peers and hostile callers.
+
+mod adversary;
+mod hostile_input;
