@@ -2,7 +2,7 @@
 //! other shares them with busy threads and with other sessions of its engine: every block is the same byte for byte, its
 //! outcomes, fuel and state root with it.
 //!
-//! `E2L_HOSTILE_CALLS` (default 250, and 1000 in `make test-long`) sets how often each is called, `E2L_SEED` their order.
+//! `E2L_HOSTILE_CALLS` (default 100, and 1000 in `make test-long`) sets how often each is called, `E2L_SEED` their order.
 
 #[path = "../../runtime/tests/common/crafted.rs"]
 #[allow(dead_code)]
@@ -26,9 +26,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use wasm_encoder::{BlockType, HeapType, Instruction, MemArg};
 
-/// Lower than what networks have, or thousands of loops and memory bombs would take minutes. A recursion must still come
-/// to the end of its stack with it.
-const FUEL: u64 = 6_000_000;
+/// Enough to fill a contract's 32 MiB of memory, and to overflow its stack.
+const FUEL: u64 = 40_000_000;
 /// Calls in a block.
 const BLOCK: usize = 200;
 
@@ -149,7 +148,7 @@ fn note(seen: &mut [Seen], order: &[usize], block: &Block) {
 
 #[test]
 fn hostile_calls_end_alike_on_an_idle_and_on_a_loaded_host() {
-    let (times, seed) = (setting("E2L_HOSTILE_CALLS", 250), setting("E2L_SEED", 1));
+    let (times, seed) = (setting("E2L_HOSTILE_CALLS", 100), setting("E2L_SEED", 1));
     deep(|| {
         let tables = growing_tables();
         let members = network(&tables);
