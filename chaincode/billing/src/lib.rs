@@ -1,7 +1,8 @@
-//! The contract `billing`: tariffs, statements, and what issuer and customer say of them. It keeps what they say, in order, and
-//! refuses what they may not say. The rules are in the crate `terms`, which readers of the ledger apply as well.
+//! The billing contract. It appends the messages of issuers and customers about tariffs and statements to one
+//! log for each tariff, and rejects those that the rules do not allow. The rules are in the crate in
+//! `terms/`, which readers of the ledger apply as well.
 //!
-//! To write a contract of your own for something that actors settle among themselves, copy this directory and change `terms`.
+//! To write your own contract for an agreement between actors, copy this directory and change `terms/`.
 
 use billing_terms::{
     Deed, EACH_MESSAGE, Exchange, MAX_MESSAGE, MAX_SAID, MAX_UNANSWERED, Message, Place, logs as names,
@@ -11,9 +12,9 @@ use event2ledger::ledger::{logs, state};
 
 wit_bindgen::generate!({ path: "../../wit", world: "contract" });
 
-/// The only function that changes anything.
+/// Name of the only function that writes state.
 const SAY: &str = "say";
-/// Most bytes of a message that is taken beyond [`MAX_SAID`].
+/// Size limit, in bytes, of an undoing message from an actor that has used up [`MAX_SAID`].
 const MAX_UNDOING: u32 = 512;
 
 struct Billing;
@@ -25,7 +26,7 @@ fn reject(message: impl Into<String>) -> Rejection {
     }
 }
 
-/// Applies a message to what was said before, and keeps both.
+/// Validates a message, applies it to its tariff's [`Exchange`], and appends it to the tariff's log.
 fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     if !billing_terms::ROLES.contains(&context.role.as_str()) {
         return Err(reject(format!(
@@ -38,7 +39,7 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     }
     let message: Message =
         serde_json::from_slice(argument).map_err(|error| reject(format!("this is no message: {error}")))?;
-    // The host bounds an argument far below 4 GiB.
+    // The cast is safe: the host limits arguments to far less than 4 GiB.
     let length = argument.len() as u32;
     let log = names::exchange(&message.issuer, &message.tariff);
     let (mut exchange, is_new) = match state::get(&log) {
@@ -73,12 +74,13 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     Ok(Vec::new())
 }
 
-/// Whether the customer has never agreed to a tariff, and has not declined its newest version.
+/// Whether the customer has never agreed to the tariff, and has not declined its newest version.
 fn is_unanswered(exchange: &Exchange) -> bool {
     exchange.agreed_version().is_none() && exchange.unanswered_versions() > 0
 }
 
-/// Counts the tariffs of an issuer that a customer has not answered.
+/// Updates the count of an issuer's tariffs that a customer has not answered. Rejects the call if the count
+/// exceeds [`MAX_UNANSWERED`].
 fn count_unanswered(issuer: &str, customer: &str, change: impl Fn(u32) -> u32) -> Result<(), Rejection> {
     let key = format!("unanswered/{issuer}/{customer}");
     let count = change(counter(&key));
@@ -91,11 +93,12 @@ fn count_unanswered(issuer: &str, customer: &str, change: impl Fn(u32) -> u32) -
     Ok(())
 }
 
-/// Counts the bytes that an actor has said about a tariff.
+/// Adds a message to the bytes that an actor has sent about a tariff, and enforces [`MAX_SAID`].
 fn count_said(actor: &str, message: &Message, length: u32) -> Result<(), Rejection> {
     let key = format!("said/{}/{}/{actor}", message.issuer, message.tariff);
     let said = counter(&key).saturating_add(length).saturating_add(EACH_MESSAGE);
-    // A thief can use up the limit, so its victim must still be able to undo its deeds. Each of these undoes one earlier message.
+    // A stolen key can use up the limit, so its owner must still be able to undo the thief's messages. Each
+    // of these kinds undoes one earlier message, which bounds their number.
     let undoes = matches!(
         message.deed,
         Deed::Retract { .. } | Deed::Decline { .. } | Deed::Include(_) | Deed::Cancel { .. }
@@ -120,7 +123,7 @@ fn read(kept: &[u8]) -> Result<Exchange, Rejection> {
     serde_json::from_slice(kept).map_err(|error| reject(format!("what was kept cannot be read: {error}")))
 }
 
-/// How far a tariff and its statements have come.
+/// Answers the query `standing`: returns the [`Exchange`] of the tariff `ISSUER/TARIFF` as JSON.
 fn standing(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     let name = std::str::from_utf8(argument)
         .ok()

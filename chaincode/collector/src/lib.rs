@@ -1,7 +1,9 @@
-//! What collectors record. `record` is asked about every event of a container or service before it is spooled: whether it
-//! is recorded, and how its action is worded and its attributes are. Everything else of an event is the collector's.
+//! The collector component, which decides what collectors record.
 //!
-//! The peers only keep this contract; the collectors run it, without any state. The same event must get the same answer.
+//! A collector calls `record` for each container or service event before spooling it. The answer says whether
+//! the event is recorded, and with which action and attributes. The collector fills in all other fields.
+//!
+//! Peers only store this component; collectors run it, without state. It must be deterministic.
 
 mod record;
 mod rules;
@@ -10,7 +12,7 @@ use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, Functio
 
 wit_bindgen::generate!({ path: "../../wit", world: "contract" });
 
-/// The one function.
+/// Name of the component's only function.
 const RECORD: &str = "record";
 
 struct Collector;
@@ -46,7 +48,7 @@ impl Guest for Collector {
 
     fn query(_context: CallContext, function: String, argument: Vec<u8>) -> Result<Vec<u8>, Rejection> {
         if function != RECORD {
-            return Err(reject(format!("there is no query `{function}`; the one there is is `{RECORD}`")));
+            return Err(reject(format!("there is no query `{function}`; the only query is `{RECORD}`")));
         }
         record::record(&argument).map_err(reject)
     }

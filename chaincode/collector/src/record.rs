@@ -4,7 +4,7 @@ use crate::rules::redact_action;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// An event as its source gives it; what these rules do not look at is left out.
+/// The fields of a container engine's event that the rules use.
 #[derive(Debug, Deserialize)]
 struct Given {
     #[serde(rename = "Action")]
@@ -13,14 +13,14 @@ struct Given {
     actor: Actor,
 }
 
-/// The object that it is about.
+/// The event's subject, which Docker calls `Actor`.
 #[derive(Debug, Deserialize)]
 struct Actor {
     #[serde(rename = "Attributes", default)]
     attributes: BTreeMap<String, String>,
 }
 
-/// How it is recorded.
+/// The answer of `record`: whether the event is recorded, and with which action and attributes.
 #[derive(Debug, Serialize)]
 struct Recorded {
     recorded: bool,
@@ -28,7 +28,7 @@ struct Recorded {
     attributes: BTreeMap<String, String>,
 }
 
-/// Every event is recorded, with its attributes as they are; command lines are redacted.
+/// Records every event with its attributes unchanged, and redacts command lines in its action.
 pub fn record(argument: &[u8]) -> Result<Vec<u8>, String> {
     let given: Given =
         serde_json::from_slice(argument).map_err(|error| format!("the argument is not an event: {error}"))?;

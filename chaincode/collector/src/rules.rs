@@ -1,11 +1,11 @@
-//! What must not reach an immutable ledger. Collectors have this file compiled in too, for as long as no component is in
-//! force.
+//! Redacts secrets, which must not reach an immutable ledger. Collectors also compile this file in, and use
+//! it while no collector component is active.
 
-/// What stands in place of a command line.
+/// The placeholder for a removed command line.
 const REDACTED: &str = "[redacted]";
 
-/// Cuts the command line out of an `exec_*` action: it carries secrets. Every other action is kept byte for
-/// byte, `health_status: healthy` too.
+/// Removes the command line, which may contain secrets, from an `exec_*` action. Returns every other action
+/// unchanged, including `health_status: healthy`.
 pub fn redact_action(action: &str) -> String {
     match action.split_once(':') {
         Some((verb, _)) if verb.starts_with("exec_") => format!("{verb}: {REDACTED}"),

@@ -1,4 +1,4 @@
-//! `createEvent`.
+//! The function `createEvent`.
 
 use crate::event2ledger::ledger::types::RejectionKind;
 use crate::event2ledger::ledger::{logs, state};
@@ -7,12 +7,16 @@ use e2l_event::logs::{ACTORS, MAX_HEARTBEAT, Recording, days, heartbeat_key, of_
 use e2l_event::report::Heartbeat;
 use e2l_event::{Day, Event, EventError, EventKind, Glance, Subject};
 
-/// Longest action of a service, bytes: it is part of a key.
+/// Maximum length of a service event's action, in bytes. The action becomes part of a state key.
 const MAX_SERVICE_ACTION: usize = 256;
 
-/// Checks the event and appends it to the history that its collector keeps of whom it is about, and to its actor's log of the day. The
-/// host keeps the bytes once, as part of the transaction, with the transaction's id and its sender's CommonName. Of a service's
-/// event each manager of a Swarm reports the same occurrence: the first counts, the others are witnesses.
+/// Validates an event, appends it to its subject's history and to its actor's log of the day, and indexes it.
+///
+/// The logs only refer to the bytes. The host stores them once, in the transaction, with the transaction's id
+/// and the sender's CommonName.
+///
+/// Every manager of a Swarm reports the same service event. An actor's first report is recorded, and the
+/// others are rejected as witnesses.
 pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     if context.role != "collector" {
         return Err(reject(format!(
@@ -29,7 +33,7 @@ pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, R
         }
         _ => {}
     }
-    // An argument has at most 4 GiB: the host's limits are far below.
+    // The cast is safe: the host limits arguments to far less than 4 GiB.
     let length = argument.len() as u32;
     let history = Recording::by(&context.actor, &context.sender, event.subject).log();
     let position = logs::append_argument(&history, 0, length);
@@ -43,7 +47,7 @@ pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, R
     Ok(Vec::new())
 }
 
-/// What is said of a collector is said by itself, so that its statements are a history of their own.
+/// Rejects an event about another collector, so that a collector's history holds only its own reports.
 fn speaks_for_itself(context: &CallContext, event: &Glance) -> Result<(), Rejection> {
     match event.subject {
         Subject::Collector { actor, name } if (actor, name) != (&*context.actor, &*context.sender) => {
@@ -56,7 +60,8 @@ fn speaks_for_itself(context: &CallContext, event: &Glance) -> Result<(), Reject
     }
 }
 
-/// Keeps a collector's newest heartbeat where it is found without reading its history: block time, then the event.
+/// Stores a collector's newest heartbeat in the state, so that readers need not search its history. The value
+/// is the block time followed by the event.
 fn keep_heartbeat(context: &CallContext, argument: &[u8]) {
     let value = [context.block_time_nano.to_be_bytes().as_slice(), argument].concat();
     if value.len() <= MAX_HEARTBEAT {
@@ -64,7 +69,8 @@ fn keep_heartbeat(context: &CallContext, argument: &[u8]) {
     }
 }
 
-/// Keeps the transaction that reported a service's occurrence first; rejects another report of it by the same actor.
+/// Deduplicates service events: stores the id of the transaction that reported one first, and rejects later
+/// reports by the same actor.
 fn occurs_once(context: &CallContext, event: &Glance) -> Result<(), Rejection> {
     if event.action.len() > MAX_SERVICE_ACTION {
         return Err(reject(format!(
@@ -84,9 +90,13 @@ fn occurs_once(context: &CallContext, event: &Glance) -> Result<(), Rejection> {
     })
 }
 
-/// Managers know an occurrence by the time that the Swarm's store gave it, but each takes the time of a removal from its
-/// own clock: a service is removed once. One actor's reports do not stand in the way of another's. An actor's name has no
-/// slash, and ids and times have one length, so that no two occurrences have one key.
+/// Returns the state key by which a service event is deduplicated.
+///
+/// Managers agree on an event's time, which comes from the Swarm's store. The exception is `remove`, which
+/// each manager dates by its own clock; its key has time 0, since a service is removed only once.
+///
+/// The key includes the actor, so that no actor can block another's reports. Keys are unambiguous: an actor's
+/// name has no slash, and ids and times have fixed lengths.
 fn occurrence(context: &CallContext, event: &Glance) -> Vec<u8> {
     let time_nano = if event.action == "remove" { 0 } else { event.time_nano };
     [
@@ -101,7 +111,7 @@ fn occurrence(context: &CallContext, event: &Glance) -> Vec<u8> {
     .concat()
 }
 
-/// Most calls bring good events: only a bad one is decoded, to say what is wrong with it.
+/// Validates an event without decoding it. Only a malformed event is fully decoded, for its error message.
 fn glance(argument: &[u8]) -> Result<Glance<'_>, EventError> {
     match Glance::of(argument) {
         Some(checked) => checked,

@@ -1,5 +1,7 @@
-//! Lists of the containers that have a name, an image, a project and the like. The contract adds a container on each day on which its
-//! collector describes it. So the end of a list has all containers of a recent period.
+//! Index logs, which list containers by name, image, project, service and label.
+//!
+//! A container is appended again on each day on which its collector describes it. The tail of an index
+//! therefore has all containers of a recent period.
 
 use crate::CallContext;
 use crate::event2ledger::ledger::{logs, network, state};
@@ -11,11 +13,12 @@ use e2l_event::{Day, EventKind, Glance, Observation, Subject, is_probe};
 const NAME: &str = "name";
 /// Attribute with a container's image.
 const IMAGE: &str = "image";
-/// Files the id of whom an event is about. `position` is that of the event in its history.
+/// Appends the id of the event's subject to the indexes that need it. `position` is the event's position in
+/// its history.
 pub fn note(context: &CallContext, event: &Glance, position: u64) {
     let is_first = position == 0;
     let (from, length) = event.place_of_id();
-    // By reference: who has recorded it stands beside the entry, and the id is in the argument.
+    // An entry only refers to the id's bytes in the argument. The host records the sender with each entry.
     let file = |log: &[u8]| logs::append_argument(log, from, length);
     let file_under = |index: Index| file(&index.log(&context.actor));
     if is_first && let Some(id) = event.subject.local_id() {
@@ -44,13 +47,13 @@ pub fn note(context: &CallContext, event: &Glance, position: u64) {
     }
 }
 
-/// The lists to which a container's id is to be added because of this event.
+/// Returns the indexes to which this event adds its container's id.
 fn of_container<'a>(context: &CallContext, event: &Glance<'a>, position: u64) -> Vec<Index<'a>> {
-    // Every engine names an image. An event without one says little of the container.
+    // Every container engine names the image, so an event without one does not describe the container.
     let describes = !is_probe(event.action) && event.attributes().any(|(name, _)| name == IMAGE);
     let mut is_due = position == 0 || is_described_anew(event);
     if describes {
-        // The day of the block that last filed it. The key goes with the container.
+        // This key holds the day on which the container was last indexed. `destroy` deletes it.
         let key = ["filed", &context.actor, &context.sender, event.actor_id].join("/").into_bytes();
         let today = Day::of(context.block_time_nano).text();
         let is_filed = position > 0 && state::get(&key).is_some_and(|day| day == today);
@@ -68,12 +71,12 @@ fn of_container<'a>(context: &CallContext, event: &Glance<'a>, position: u64) ->
     }
 }
 
-/// Whether the attributes may differ from those that were filed.
+/// Whether the event's attributes may differ from those under which the container was last indexed.
 fn is_described_anew(event: &Glance) -> bool {
     match event.action {
-        // The id may be reused. Or a `rename`, or a thief's event, has come first.
+        // The id may be reused, or a `rename` or an event from a stolen key may have arrived first.
         "create" => true,
-        // It may follow a gap.
+        // An inferred start may follow a gap in which the container changed.
         "start" => event.observation == Observation::Inferred,
         RELABEL_ACTION => true,
         "update" => event.subject.is_of_containerd(),
@@ -82,8 +85,8 @@ fn is_described_anew(event: &Glance) -> bool {
 }
 
 
-/// The list to which a service's id is to be added: with the first event of each actor that has its name. What managers say of its tasks
-/// comes before, and has none.
+/// Returns the name index for a service, once for each actor: at the first event that has the service's name.
+/// Managers' reports on its tasks may arrive earlier, and have no name.
 fn of_service<'a>(context: &CallContext, event: &Glance<'a>) -> Vec<Index<'a>> {
     let key = format!("named/{}/{}", context.actor, event.actor_id);
     if state::get(key.as_bytes()).is_some() {
@@ -96,13 +99,13 @@ fn of_service<'a>(context: &CallContext, event: &Glance<'a>) -> Vec<Index<'a>> {
     names
 }
 
-/// The list of all with an event's `name`, if it has one.
+/// Returns the index for the event's `name` attribute, if there is one.
 fn of_name<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
     let names = event.attributes().filter(|(name, _)| *name == NAME);
     names.map(|(_, value)| Index::Name(value)).collect()
 }
 
-/// The lists of all that a container with an event's attributes belongs to.
+/// Returns all indexes to which a container with the event's attributes belongs.
 fn belongs_to<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
     let agreed = network::label_keys();
     let matters = |name| name == NAME || name == IMAGE || PLACEMENT.contains(&name) || is_agreed(&agreed, name);

@@ -1,6 +1,10 @@
-//! The events contract, with the functions of the thesis: `createEvent` stores a life-cycle event in the history that its
-//! collector keeps of a container or service, `getHistory` returns the events of one, `queryAllEvents` those of all, day by day,
-//! in ledger order. All these lists are append-only logs of the host, so that a verifier can tell that they are complete.
+//! The events contract. It has the three functions of the thesis:
+//!
+//! - `createEvent` appends a life-cycle event to its collector's history of a container or service.
+//! - `getHistory` returns the events of one history.
+//! - `queryAllEvents` returns all events of a day, in ledger order.
+//!
+//! Histories and indexes are append-only logs of the host, so a reader can verify that they are complete.
 
 mod create_event;
 mod index;

@@ -1,4 +1,4 @@
-//! `getHistory` and `queryAllEvents`.
+//! The queries `getHistory` and `queryAllEvents`.
 
 use crate::event2ledger::ledger::logs;
 use crate::event2ledger::ledger::types::LogEntry;
@@ -8,19 +8,19 @@ use e2l_event::{Day, Event, Facts, Subject};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Most events in one page.
+/// Maximum number of events in one page.
 const MAX_LIMIT: u32 = 1000;
-/// A page ends when its events have this many bytes. In JSON a byte can become six, and a page must stay below the
-/// 4 MiB that a query may return.
+/// A page ends when its events have this many bytes. In JSON a byte can become six, and a page must stay
+/// below the 4 MiB that a query may return.
 const MAX_PAGE_BYTES: usize = 512 << 10;
 /// Entries read from the host at once.
 const STRIDE: u32 = 50;
-/// Collectors that are named where several have recorded one id.
+/// How many collectors an error message lists when several have recorded the same id.
 const NAMED: u32 = 10;
 
-/// How `getHistory` is asked.
+/// An example argument of `getHistory`, for error messages.
 const HISTORY_LIKE: &str = "{\"id\": \"...\", \"collector\": \"ACTOR/NAME\", \"from\": 0, \"limit\": 100}";
-/// How `queryAllEvents` is asked.
+/// An example argument of `queryAllEvents`, for error messages.
 const ALL_LIKE: &str = "{\"day\": \"2026-12-19\", \"actor\": \"provider\", \"from\": 0, \"limit\": 100}";
 
 fn default_limit() -> u32 {
@@ -89,8 +89,9 @@ struct Row<'a> {
     role: &'a str,
 }
 
-/// What one collector has recorded of a container, an actor's collectors of a service, or a collector of itself; nothing for an
-/// id that the ledger does not know. Where several have recorded the same id, one must be named.
+/// Returns a page of the history of a container, service or collector. The page is empty for an unknown id.
+///
+/// If several collectors have recorded the same id, the argument must name one of them.
 pub fn get_history(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     let argument: HistoryArgument = parse(argument, HISTORY_LIKE)?;
     let subject = Subject::of(&argument.id).ok_or_else(|| {
@@ -102,7 +103,7 @@ pub fn get_history(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     let log = match (&argument.collector, subject) {
         (_, Subject::Collector { actor, name }) => Some(Recording::by(actor, name, subject).log()),
         (Some(named), _) => {
-            // Of a service the actor is enough.
+            // A service's history belongs to an actor, so the collector's name may be omitted.
             let (actor, name) = named.split_once('/').unwrap_or((named, ""));
             let recording = Recording::by(actor, name, subject);
             let log = recording.log();
@@ -117,7 +118,8 @@ pub fn get_history(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     json(&entries.page(argument.from))
 }
 
-/// The log of the only one who has recorded an id; `None` if nobody has.
+/// Returns the log name of an id's only history, or `None` if the id has no history. Rejects the query if the
+/// id has several.
 fn only_recording(id: &str, subject: Subject) -> Result<Option<Vec<u8>>, Rejection> {
     let by = logs::read(&recorded(id), 0, NAMED);
     let mut recordings = by
@@ -134,8 +136,10 @@ fn only_recording(id: &str, subject: Subject) -> Result<Option<Vec<u8>>, Rejecti
     )))
 }
 
-/// The events of one day of UTC, of one actor or of all. Without a day, those of the newest that has any, up to the day of the newest block: events of a clock that
-/// is ahead are found by `after`.
+/// Returns a page of the events of one UTC day, of one actor or of all.
+///
+/// The default is the newest day with events that is not after the newest block's day. Events from a clock
+/// that runs ahead are reached through the answer's `after`.
 pub fn query_all_events(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     let argument = if argument.is_empty() { b"{}" } else { argument };
     let argument: AllArgument = parse(argument, ALL_LIKE)?;
@@ -160,7 +164,7 @@ pub fn query_all_events(context: &CallContext, argument: &[u8]) -> Result<Vec<u8
     })
 }
 
-/// All entries of a log of names.
+/// Reads all entries of a log as strings.
 pub fn texts(log: &[u8]) -> Vec<String> {
     let pages = (0..logs::length(log)).step_by(MAX_LIMIT as usize);
     let entries = pages.flat_map(|from| logs::read(log, from, MAX_LIMIT));
@@ -181,11 +185,11 @@ struct Cursor<'a> {
     log: &'a [u8],
     /// The positions that are not read yet.
     unread: std::ops::Range<u64>,
-    /// Entries that are read, and not taken yet.
+    /// Entries that were read ahead and not yet returned.
     buffer: VecDeque<LogEntry>,
 }
 
-/// Several logs as one, in the order of the ledger.
+/// A k-way merge of several logs into ledger order.
 struct Merge<'a>(Vec<Cursor<'a>>);
 
 impl<'a> Merge<'a> {
@@ -206,7 +210,8 @@ impl<'a> Merge<'a> {
                 only.unread.start = only.unread.start.saturating_add(count);
                 return;
             }
-            // Each log offers an equal share. The share that ends first lies wholly within the entries to skip.
+            // Each log offers an equal share. The share that ends first lies wholly within the entries to
+            // skip.
             let share = (count / self.0.len().max(1) as u64).max(1);
             let end = |cursor: &Cursor| cursor.unread.end.min(cursor.unread.start.saturating_add(share));
             let place = |cursor: &&mut Cursor| logs::read(cursor.log, end(cursor) - 1, 1).first().map(place);
@@ -219,7 +224,7 @@ impl<'a> Merge<'a> {
         }
     }
 
-    /// The next entry. It reads at most `stride` entries of a log ahead.
+    /// Returns the next entry in ledger order. Reads ahead at most `stride` entries of each log.
     fn next(&mut self, stride: u32) -> Option<LogEntry> {
         for cursor in self.0.iter_mut().filter(|cursor| cursor.buffer.is_empty() && !cursor.unread.is_empty()) {
             cursor.buffer = logs::read(cursor.log, cursor.unread.start, stride).into();
@@ -241,7 +246,7 @@ struct Entries {
 }
 
 impl Entries {
-    /// Reads as many as a page takes. `from` and the entries' positions count the entries of all logs together.
+    /// Reads one page. `from` and the returned positions count the entries of all logs together.
     fn read(logs: &[Vec<u8>], from: u64, limit: u32) -> Result<Self, Rejection> {
         check_limit(limit)?;
         let mut merge = Merge::of(logs);

@@ -5,20 +5,21 @@ use crate::event2ledger::ledger::{logs, state};
 use e2l_event::logs::routine;
 use e2l_event::{Day, EventKind, Glance, Stretch};
 
-/// Fewer events than this are cheaper to read than to skip.
+/// Minimum length of a listed stretch. Fewer events are cheaper to read than to skip.
 const SHORTEST: u64 = 32;
 /// A stretch that is still growing is listed again after this many events at the latest.
 const LISTED_EVERY: u64 = 256;
 
-/// Adds an event at `position` of `history` to the current stretch, or begins a new stretch. The state keeps the current one.
+/// Extends the history's current stretch by the event at `position`, or begins a new stretch. The current
+/// stretch is kept in the state, and appended to the `routine/` log from time to time.
 pub fn note(context: &CallContext, event: &Glance, history: &[u8], position: u64) {
     if position < SHORTEST || !event.is_routine() {
         return;
     }
     let is_collector = event.kind == EventKind::Collector;
-    // Readers date a sign of life no later than its block.
+    // Capped at the block time, as readers cap the time at which a subject was last known to be alive.
     let nano = event.time_nano.min(context.block_time_nano);
-    // Readers must see on which days a collector spoke.
+    // A collector's stretch ends at midnight, so that readers can see on which days it reported.
     let goes_on = |open: &Stretch| {
         open.last + 1 == position && open.last_nano <= nano && (!is_collector || Day::of(open.last_nano) == Day::of(nano))
     };
@@ -46,7 +47,7 @@ fn length(stretch: &Stretch) -> u64 {
     stretch.last - stretch.first + 1
 }
 
-/// Whether a growing stretch is listed at this length.
+/// Whether a growing stretch is appended to the log at its current length.
 fn is_due(stretch: &Stretch) -> bool {
     length(stretch).is_power_of_two() || length(stretch).is_multiple_of(LISTED_EVERY)
 }

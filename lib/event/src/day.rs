@@ -1,56 +1,58 @@
-//! Days of UTC: events are filed by the day on which they happened.
+//! UTC days, by which events are grouped into logs.
 
 use std::fmt;
 
-/// Nanoseconds of a day. UTC as computers count it has no leap seconds.
+/// Nanoseconds in a day. Unix time has no leap seconds.
 const NANOS: i64 = 86_400_000_000_000;
-/// Days from the first of March of the year 0 to 1970.
+/// Days from 0000-03-01 to 1970-01-01.
 const SINCE_MARCH_0: u32 = 719_468;
-/// Days of 400 years, after which the calendar repeats.
+/// Days in 400 years, after which the Gregorian calendar repeats.
 const ERA: u32 = 146_097;
 
-/// A day of UTC, from 1970-01-01 on. In text: `2026-12-19`.
+/// A UTC day, from 1970-01-01 on. Its text form is `2026-12-19`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Day(u32);
 
 impl Day {
-    /// The day of a moment, nanoseconds since the Unix epoch; of an earlier one the first.
+    /// Returns the day of a time in nanoseconds since the Unix epoch. A negative time gives 1970-01-01.
     pub fn of(time_nano: i64) -> Self {
-        // At most 106,751.
+        // The quotient is at most 106,751, so only a negative one fails.
         Self(u32::try_from(time_nano / NANOS).unwrap_or_default())
     }
 
-    /// The day under which an event is filed, from its own time and that of its block: the day of the event, and at most the day
-    /// after that of the block. No event happens after it was recorded, and a clock that is far ahead would begin days that
-    /// nobody expects. Clocks that differ a little file an event around midnight rightly.
+    /// Returns the day under which an event is filed: the event's own day, but at most the day after its
+    /// block's.
+    ///
+    /// The cap keeps a clock that is far ahead from opening logs for future days. The one day of slack lets a
+    /// clock that is slightly ahead file events around midnight correctly.
     pub fn filed(time_nano: i64, block_time_nano: i64) -> Self {
         Self::of(time_nano).min(Self(Self::of(block_time_nano).0 + 1))
     }
 
-    /// This day and the following ones, up to and including `last`.
+    /// Iterates from this day up to and including `last`.
     pub fn through(self, last: Self) -> impl Iterator<Item = Self> {
         (self.0..=last.0).map(Self)
     }
 
-    /// Reads the text. `None` for another form, and for a day that the calendar or this type does not have.
+    /// Parses `YYYY-MM-DD`. Returns `None` for any other form, an invalid date, or a date before 1970.
     pub fn parse(text: &str) -> Option<Self> {
         let number = |from: usize, to: usize| text.get(from..to)?.parse::<u32>().ok();
         let (year, month, day) = (number(0, 4)?, number(5, 7)?, number(8, 10)?);
         if year < 1970 || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
             return None;
         }
-        // Years begin in March here, so that the day that some of them lack is their last.
+        // Count years from March, so that the leap day is the last day of a year.
         let (year, month) = match month {
             1 | 2 => (year - 1, month + 9),
             _ => (year, month - 3),
         };
         let of_year = (153 * month + 2) / 5 + day - 1;
         let days = (year / 400) * ERA + (year % 400) * 365 + (year % 400) / 4 - (year % 400) / 100 + of_year;
-        // The 30th of February is the first or second of March.
+        // The round trip rejects dates such as February 30, which the arithmetic moves into March.
         Some(Self(days - SINCE_MARCH_0)).filter(|day| day.to_string() == text)
     }
 
-    /// Its text.
+    /// Returns the day as `YYYY-MM-DD` in ASCII.
     pub fn text(self) -> [u8; 10] {
         let days = self.0 + SINCE_MARCH_0;
         let of_era = days % ERA;

@@ -10,16 +10,16 @@ pub(crate) const VERSION: u8 = 1;
 /// What kind of object an event is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize)]
 pub enum EventKind {
-    /// A container of the engine.
+    /// A container.
     Container,
     /// A Swarm service.
     Service,
-    /// The collector itself: what it has to say about its own observation, such as a gap.
+    /// A collector's report on its own observation, such as a gap or a heartbeat.
     Collector,
 }
 
 impl EventKind {
-    /// The engine's `Type` field.
+    /// Returns the value of the container engine's `Type` field.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Container => "container",
@@ -28,7 +28,7 @@ impl EventKind {
         }
     }
 
-    /// Reads the engine's `Type` field; `None` for the types that the ledger does not record.
+    /// Parses the container engine's `Type` field. `None` for the types that the ledger does not record.
     pub fn parse(text: &str) -> Option<Self> {
         match text {
             "container" => Some(Self::Container),
@@ -45,19 +45,19 @@ impl fmt::Display for EventKind {
     }
 }
 
-/// How the collector came to know of an event. What was inferred never looks observed.
+/// How the collector learned of an event. An inferred event is never marked as observed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize)]
 pub enum Observation {
-    /// Read from the engine's event stream.
+    /// Read from the container engine's event stream.
     Observed,
-    /// Concluded from the engine's state, because the stream did not carry it.
+    /// Derived from the container engine's state, because the stream did not carry the event.
     Inferred,
-    /// A statement that events may be missing.
+    /// A report that events may be missing.
     Gap,
 }
 
 impl Observation {
-    /// The word used in every output.
+    /// Returns the lower-case name that all output uses.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Observed => "observed",
@@ -66,7 +66,7 @@ impl Observation {
         }
     }
 
-    /// Reads the word used in every output.
+    /// Parses the name that [`as_str`](Self::as_str) returns.
     pub fn parse(text: &str) -> Option<Self> {
         match text {
             "observed" => Some(Self::Observed),
@@ -83,8 +83,9 @@ impl fmt::Display for Observation {
     }
 }
 
-/// What the engine's inspection says, which labels cannot forge. Times are nanoseconds
-/// since the Unix epoch. In JSON, wherever facts are shown, each has the name of its field.
+/// The results of inspecting a container. Unlike attributes, they cannot be forged by labels.
+///
+/// Times are nanoseconds since the Unix epoch. All JSON output uses these field names.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize)]
 pub struct Facts {
     /// Digest of the image the container runs.
@@ -93,65 +94,67 @@ pub struct Facts {
     pub started_nano: Option<i64>,
     /// When the container's process ended.
     pub finished_nano: Option<i64>,
-    /// Its exit code.
+    /// The exit code of the container's process.
     pub exit_code: Option<i64>,
-    /// Whether the kernel killed it for lack of memory.
+    /// Whether the kernel killed the container for lack of memory.
     pub oom_killed: Option<bool>,
-    /// What it may use and what is reserved for it, from the event on; `None` where that was not read.
+    /// The container's limits and reservations from this event on. `None` if they were not read.
     pub resources: Option<Resources>,
 }
 
-/// A container's share of its host, as it was asked for: whoever bills needs it. `None` is the engine's default: no bound, the
-/// same share as others.
+/// A container's CPU and memory limits and reservations, which bills are computed from.
+///
+/// `None` means the container engine's default: no limit, and the same weight as other containers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize)]
 pub struct Resources {
-    /// CPUs that it may use, in billionths of one.
+    /// CPU limit, in billionths of a CPU.
     pub nano_cpus: Option<i64>,
-    /// CPU time that it may use in each period, microseconds.
+    /// CPU time that the container may use in each `cpu_period`, in microseconds.
     pub cpu_quota: Option<i64>,
-    /// That period, microseconds.
+    /// Length of the scheduling period of `cpu_quota`, in microseconds.
     pub cpu_period: Option<i64>,
-    /// Its weight where CPUs are scarce; 1024 is the default.
+    /// Relative CPU weight under contention. The default is 1024.
     pub cpu_shares: Option<i64>,
-    /// The CPUs that it may run on, such as `0-2,4`.
+    /// The CPUs on which the container may run, such as `0-2,4`.
     pub cpuset_cpus: Option<String>,
-    /// Memory that it may use, bytes.
+    /// Memory limit, in bytes.
     pub memory: Option<i64>,
-    /// Memory that it is left with where memory is scarce, bytes.
+    /// Soft memory limit, which applies when the host is short of memory, in bytes.
     pub memory_reservation: Option<i64>,
-    /// Its Kubernetes CPU request, in billionths of a CPU.
+    /// Kubernetes CPU request, in billionths of a CPU.
     pub requested_nano_cpus: Option<i64>,
-    /// Its Kubernetes memory request, bytes.
+    /// Kubernetes memory request, in bytes.
     pub requested_memory: Option<i64>,
 }
 
-/// One life-cycle event of a container or service, with what its collector knows about it.
+/// One life-cycle event of a container or service, or one report of a collector.
 ///
-/// `kind`, `action`, `actor_id`, `attributes`, `scope`, `time` and `time_nano` are the engine's own fields
-/// `Type`, `Action`, `Actor.ID`, `Actor.Attributes`, `scope`, `time` and `timeNano`.
+/// `kind`, `action`, `actor_id`, `attributes`, `scope`, `time` and `time_nano` are the container engine's
+/// fields `Type`, `Action`, `Actor.ID`, `Actor.Attributes`, `scope`, `time` and `timeNano`.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Event {
-    /// What it is about.
+    /// The kind of the event's subject.
     pub kind: EventKind,
     /// What happened: `start`, `die`, `update`, ...
     pub action: String,
-    /// Id of whom it is about: see [`Subject`].
+    /// Id of the event's [`Subject`]. The name is Docker's, and unrelated to the network's actors.
     pub actor_id: String,
-    /// Labels and facts the engine attaches. Labels overwrite the engine's own facts: not to be billed from.
+    /// Labels, and attributes that the container engine adds. A label can overwrite such an attribute, so
+    /// bills must not rely on them.
     pub attributes: BTreeMap<String, String>,
-    /// `local` or `swarm`.
+    /// Docker's scope of the event: `local` or `swarm`.
     pub scope: String,
-    /// Engine's time in seconds since the Unix epoch.
+    /// The container engine's time, in seconds since the Unix epoch.
     pub time: i64,
-    /// Engine's time in nanoseconds since the Unix epoch.
+    /// The container engine's time, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
     /// Collector's clock when it read the event, nanoseconds since the Unix epoch.
     pub received_nano: i64,
     /// Position among the events of this collector incarnation, counted from 1.
     pub sequence: u64,
-    /// How the collector knows.
+    /// Whether the event was observed or inferred, or marks a gap.
     pub observation: Observation,
-    /// What inspection says, where the collector asked.
+    /// The results of inspecting the container, if the collector inspected it.
     pub facts: Option<Facts>,
 }
 
@@ -162,9 +165,9 @@ pub enum EventError {
     Encoding(String),
     /// The first byte names a version this code does not know.
     Version(u8),
-    /// A parameter that must be there is empty.
+    /// The named parameter is required, but empty or not positive.
     Missing(&'static str),
-    /// A parameter is out of its range.
+    /// The named parameter is malformed or out of range, for the given reason.
     Malformed(&'static str, String),
 }
 
@@ -186,11 +189,11 @@ impl fmt::Display for EventError {
 
 impl std::error::Error for EventError {}
 
-/// Longest `Action`, in bytes: health checks put a command line into it, which collectors redact.
+/// Maximum length of `Action`, in bytes. Health checks put a command line into it, which collectors redact.
 const MAX_ACTION: usize = 1024;
 
 impl Event {
-    /// The canonical encoding: a version byte, then Borsh.
+    /// Returns the canonical encoding: a version byte, then Borsh.
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(640);
         bytes.push(VERSION);
@@ -200,12 +203,12 @@ impl Event {
         bytes
     }
 
-    /// Bytes of the canonical encoding.
+    /// Returns the length of the canonical encoding, in bytes.
     pub fn encoded_len(&self) -> usize {
         borsh::object_length(self).map_or(usize::MAX, |length| 1 + length)
     }
 
-    /// Reads the canonical encoding.
+    /// Decodes the canonical encoding.
     ///
     /// # Errors
     /// Bytes of another version, truncated, with trailing bytes, or with attributes out of order.
@@ -219,7 +222,7 @@ impl Event {
         }
     }
 
-    /// Checks the parameters as `createEvent` must (thesis, chaincode `createEvent`).
+    /// Validates the parameters by the rules of the events contract's `createEvent`.
     ///
     /// # Errors
     /// Names the parameter that is missing or malformed.
@@ -235,7 +238,7 @@ impl Event {
     }
 }
 
-/// Checks them; returns whom the event is about.
+/// Validates an event's parameters, and returns its subject.
 pub(crate) fn check_parameters<'a>(
     kind: EventKind,
     (actor_id, action): (&'a str, &str),
@@ -256,7 +259,8 @@ pub(crate) fn check_parameters<'a>(
     Ok(subject)
 }
 
-/// Whom an event of this kind is about. A collector speaks of itself, and of what it watches.
+/// Parses an event's subject, and checks that it fits the event's kind. A collector's report may be about any
+/// subject.
 fn subject(kind: EventKind, actor_id: &str) -> Result<Subject<'_>, EventError> {
     let malformed = |why: &str| EventError::Malformed("Actor.ID", why.to_owned());
     let Some(subject) = Subject::of(actor_id) else {
@@ -274,7 +278,7 @@ fn subject(kind: EventKind, actor_id: &str) -> Result<Subject<'_>, EventError> {
     }
 }
 
-/// Most texts are ASCII, and their bytes need not be put together to characters.
+/// Whether a text contains a control character. The fast path for ASCII avoids decoding UTF-8.
 fn holds_control(text: &str) -> bool {
     if text.is_ascii() {
         text.bytes().any(|byte| byte.is_ascii_control())

@@ -1,27 +1,28 @@
-//! A look at an encoded event without decoding it: a contract that only files the bytes need not copy every text.
+//! Zero-copy validation of an encoded event. The events contract only stores the bytes, so it saves fuel by
+//! not decoding them.
 
 use crate::event::{EventError, EventKind, Observation, VERSION, check_parameters};
 use crate::subject::Subject;
 
-/// What `createEvent` needs to know of an event.
+/// A validated, borrowed view of an encoded event, with the fields that `createEvent` needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Glance<'a> {
-    /// What it is about.
+    /// The kind of the event's subject.
     pub kind: EventKind,
-    /// What happened.
+    /// The event's action, such as `start` or `die`.
     pub action: &'a str,
-    /// Id of whom it is about.
+    /// Id of the event's subject.
     pub actor_id: &'a str,
-    /// Whom it is about.
+    /// The subject, parsed from `actor_id`.
     pub subject: Subject<'a>,
-    /// Engine's time in nanoseconds since the Unix epoch.
+    /// The container engine's time, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// How the collector knows.
+    /// Whether the event was observed or inferred, or marks a gap.
     pub observation: Observation,
     attributes: Attributes<'a>,
 }
 
-/// The attributes of an encoded event, names ascending.
+/// An iterator over the attributes of an encoded event, sorted by name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Attributes<'a> {
     rest: Scan<'a>,
@@ -38,11 +39,13 @@ impl<'a> Iterator for Attributes<'a> {
 }
 
 impl<'a> Glance<'a> {
-    /// Accepts just the bytes that [`Event::decode`](crate::Event::decode) and
+    /// Validates an encoded event. Accepts exactly the bytes that [`Event::decode`](crate::Event::decode) and
     /// [`Event::check`](crate::Event::check) accept.
     ///
+    /// Returns `None` if the bytes are not an encoded event; `Event::decode` then gives the reason.
+    ///
     /// # Errors
-    /// A parameter that is missing or malformed; `None` for bytes that are no encoded event: decoding them says why.
+    /// A parameter is missing or malformed.
     pub fn of(bytes: &'a [u8]) -> Option<Result<Self, EventError>> {
         let mut rest = Scan::new(bytes);
         if rest.byte()? != VERSION {
@@ -61,7 +64,7 @@ impl<'a> Glance<'a> {
         for _ in 0..left {
             let name = rest.text()?;
             rest.text()?;
-            // The encoding of a map: sorted, each name once.
+            // A canonical map has strictly ascending keys.
             if previous.is_some_and(|previous| !precedes(previous, name)) {
                 return None;
             }
@@ -95,34 +98,36 @@ impl<'a> Glance<'a> {
         }))
     }
 
-    /// Its attributes.
+    /// Iterates over the event's attributes as name and value.
     pub fn attributes(&self) -> Attributes<'a> {
         self.attributes
     }
 
-    /// Where the id stands in the encoded event: its first byte, and how many it has.
+    /// Returns the offset and the length of the subject's id in the encoded event, in bytes.
     pub fn place_of_id(&self) -> (u32, u32) {
-        // Behind version, kind, and two lengths of four bytes. Neither text is longer than some hundred bytes.
+        // The id follows version, kind, the action and two 4-byte lengths. The casts are safe, because action
+        // and id have validated lengths.
         let before = 1 + 1 + 4 + self.action.len() + 4;
         (before as u32, self.actor_id.len() as u32)
     }
 }
 
-/// Whether a text comes before another one. Labels often begin alike: eight bytes at a time cost a fraction of single ones, as
-/// WebAssembly pays fuel for each turn of a loop.
+/// Whether `text` sorts before `other`. Compares eight bytes at a time, because labels often share long
+/// prefixes and WebAssembly pays fuel for each loop iteration.
 fn precedes(text: &[u8], other: &[u8]) -> bool {
     let blocks = text.as_chunks::<8>().0.iter().zip(other.as_chunks::<8>().0);
     let alike = 8 * blocks.take_while(|(one, two)| one == two).count();
     text[alike..] < other[alike..]
 }
 
-/// Where the reading stands.
+/// A cursor in an encoded event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Scan<'a> {
     bytes: &'a [u8],
     at: usize,
-    /// How many of the first bytes are ASCII, in steps of 16: most of an event, as between its texts lie only their lengths.
-    /// One check of all costs a fraction of many short ones.
+    /// Length of the prefix of `bytes` that is known to be ASCII, a multiple of 16. Strings within the prefix
+    /// need no UTF-8 check. It usually covers most of an event, and one pass is far cheaper than a check of
+    /// each string.
     ascii: usize,
 }
 
@@ -157,7 +162,7 @@ impl<'a> Scan<'a> {
         self.array().map(u64::from_le_bytes)
     }
 
-    /// Steps over a text: its bytes, which are UTF-8.
+    /// Reads a string as bytes, after checking that they are UTF-8.
     fn text(&mut self) -> Option<&'a [u8]> {
         let bytes = self.prefixed()?;
         (self.at <= self.ascii || std::str::from_utf8(bytes).is_ok()).then_some(bytes)
@@ -167,7 +172,7 @@ impl<'a> Scan<'a> {
         std::str::from_utf8(self.prefixed()?).ok()
     }
 
-    /// Bytes behind their length.
+    /// Reads a length-prefixed byte string.
     fn prefixed(&mut self) -> Option<&'a [u8]> {
         let length = self.length()?;
         let end = self.at.checked_add(length)?;
@@ -176,7 +181,7 @@ impl<'a> Scan<'a> {
         Some(bytes)
     }
 
-    /// Whether there is a value.
+    /// Reads the tag of an `Option`: true for `Some`.
     fn option(&mut self) -> Option<bool> {
         match self.byte()? {
             0 => Some(false),
@@ -204,7 +209,7 @@ impl<'a> Scan<'a> {
     }
 
     fn resources(&mut self) -> Option<()> {
-        // Numbers, but for the fifth, which is a text.
+        // All fields of `Resources` are numbers, except the fifth, `cpuset_cpus`.
         for field in 0..9 {
             if self.option()? {
                 if field == 4 {

@@ -1,44 +1,47 @@
-//! Which labels are recorded, and what they say about where a container belongs (docs/spec/event.md, "Labels").
+//! Which labels are recorded, and what they say about where a container belongs (docs/spec/event.md,
+//! "Labels").
 
-/// Prefix of the collector's own attributes. No label and no component can set them.
+/// Prefix of the collector's own attributes. Neither a label nor the collector component can set them.
 pub const RESERVED: &str = "event2ledger.";
 /// Longest key of a recorded label, bytes.
 pub const MAX_KEY: usize = 128;
 /// Longest value of a recorded attribute, bytes.
 pub const MAX_VALUE: usize = 512;
-/// The inferred action that records a container's labels again, after the actors have agreed on other keys, or after [`RELABEL_EVERY`].
+/// Action of the inferred event that records a container's labels again: after the actors have changed the
+/// recorded label keys, or after [`RELABEL_EVERY`].
 pub const RELABEL_ACTION: &str = "labels";
-/// A collector records the labels of a running container again when they are a week old; nanoseconds. The contract then files the
-/// container again, so that readers find all that runs at the end of a list.
+/// Age at which a collector records a running container's labels again: one week, in nanoseconds. The
+/// contract then indexes the container again, so that the tail of an index has all running containers.
 pub const RELABEL_EVERY: i64 = 7 * 86_400_000_000_000;
 
-/// Name of a Compose project.
+/// Label with the name of a Compose project.
 pub const COMPOSE_PROJECT: &str = "com.docker.compose.project";
-/// Name of a Compose service.
+/// Label with the name of a Compose service.
 pub const COMPOSE_SERVICE: &str = "com.docker.compose.service";
-/// Name of a Swarm stack.
+/// Label with the name of a Swarm stack.
 pub const STACK: &str = "com.docker.stack.namespace";
-/// Name of a Swarm service: `STACK_SERVICE` within a stack.
+/// Label with the name of a Swarm service. Within a stack, that name is `STACK_SERVICE`.
 pub const SWARM_SERVICE: &str = "com.docker.swarm.service.name";
-/// Id of a Swarm service.
+/// Label with the id of a Swarm service.
 pub const SWARM_SERVICE_ID: &str = "com.docker.swarm.service.id";
-/// Id of a Swarm task.
+/// Label with the id of a Swarm task.
 pub const SWARM_TASK_ID: &str = "com.docker.swarm.task.id";
-/// Id of a Swarm node.
+/// Label with the id of a Swarm node.
 pub const SWARM_NODE_ID: &str = "com.docker.swarm.node.id";
 
-/// The Kubernetes namespace of a container's pod.
+/// Label with the Kubernetes namespace of a container's pod.
 pub const NAMESPACE: &str = "io.kubernetes.pod.namespace";
-/// Name of a container's pod.
+/// Label with the name of a container's pod.
 pub const POD: &str = "io.kubernetes.pod.name";
-/// UID of a container's pod.
+/// Label with the UID of a container's pod.
 pub const POD_UID: &str = "io.kubernetes.pod.uid";
-/// A container's name within its pod.
+/// Label with a container's name within its pod.
 pub const POD_CONTAINER: &str = "io.kubernetes.container.name";
-/// The workload that controls a container's pod, as `KIND/NAME`: `Deployment/web`. A pod without a controller is `Pod/NAME`.
+/// Attribute with the workload that controls a container's pod, as `KIND/NAME`: `Deployment/web`. A pod
+/// without a controller is `Pod/NAME`.
 pub const WORKLOAD: &str = "event2ledger.workload";
 
-/// The attributes from which a [`Placement`] follows.
+/// The attributes from which a [`Placement`] is derived.
 pub const PLACEMENT: [&str; 7] = [
     COMPOSE_PROJECT,
     COMPOSE_SERVICE,
@@ -87,7 +90,8 @@ pub fn is_always_recorded(name: &str) -> bool {
     !is_label(name) || PLACEMENT.contains(&name) || ORCHESTRATORS.contains(&name)
 }
 
-/// Whether a network's list of labels covers an attribute. An entry is a key, or a prefix of labels followed by `*`.
+/// Whether an attribute matches the network's list of recorded labels. Each entry is an exact key, or a
+/// prefix followed by `*`, which matches only labels.
 pub fn is_agreed<'a>(list: impl IntoIterator<Item = &'a String>, name: &str) -> bool {
     list.into_iter().any(|entry| match entry.strip_suffix('*') {
         Some(prefix) => name.starts_with(prefix) && name.len() <= MAX_KEY && is_label(name),
@@ -95,8 +99,8 @@ pub fn is_agreed<'a>(list: impl IntoIterator<Item = &'a String>, name: &str) -> 
     })
 }
 
-/// Whether a text stands for a container's name. A Kubernetes container is named `NAMESPACE/POD/CONTAINER`, and also answers to `POD`,
-/// `NAMESPACE/POD` and `POD/CONTAINER`.
+/// Whether `text` refers to the container called `name`. A Kubernetes container is named
+/// `NAMESPACE/POD/CONTAINER`, and also matches `POD`, `NAMESPACE/POD` and `POD/CONTAINER`.
 pub fn answers_to(name: &str, text: &str) -> bool {
     let of_pod = || {
         let ((_, in_namespace), (qualified_pod, _)) = (name.split_once('/')?, name.rsplit_once('/')?);
@@ -109,18 +113,19 @@ pub fn answers_to(name: &str, text: &str) -> bool {
 /// The project and the service that a container belongs to.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Placement<'a> {
-    /// Its Swarm stack, Compose project or Kubernetes namespace.
+    /// The container's Swarm stack, Compose project or Kubernetes namespace.
     pub project: Option<&'a str>,
-    /// Its Swarm or Compose service, as the project's file names it, or its Kubernetes workload: `db`.
+    /// The container's Swarm or Compose service, or its Kubernetes workload, without the project: `db`.
     pub service: Option<&'a str>,
-    /// The name of its service in the Swarm: `shop_db`.
+    /// The full name of the container's Swarm service: `shop_db`.
     pub swarm_service: Option<&'a str>,
-    /// Its Kubernetes pod.
+    /// The container's Kubernetes pod.
     pub pod: Option<&'a str>,
 }
 
 impl<'a> Placement<'a> {
-    /// Reads a container's attributes. Swarm's labels come before those of Kubernetes, and Compose's last.
+    /// Derives the placement from a container's attributes. Swarm labels take precedence over Kubernetes
+    /// labels, and those over Compose labels.
     pub fn of(label: impl Fn(&str) -> Option<&'a str>) -> Self {
         let label = |key| label(key).filter(|value| !value.is_empty());
         let Some(name) = label(SWARM_SERVICE) else {
@@ -172,7 +177,8 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// Whether the container belongs to a service: `shop/db`, `db` in any project, or the Swarm's name `shop_db`.
+    /// Whether the container belongs to a service: `shop/db`, `db` in any project, or the Swarm's name
+    /// `shop_db`.
     pub fn is_service(self, name: &str) -> bool {
         match name.rsplit_once('/') {
             Some((project, service)) => (self.project, self.service) == (Some(project), Some(service)),

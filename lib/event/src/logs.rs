@@ -1,50 +1,55 @@
-//! The logs of the events contract, by name (docs/spec/event.md). Contract, peers and readers make the names here.
+//! Names of the events contract's logs (docs/spec/event.md). The contract, peers and readers all build the
+//! names here.
 //!
-//! A name is text, its parts separated by slashes. Names of actors and collectors have none, and whatever may have one comes
-//! last, so that no two logs have one name.
+//! A name consists of parts separated by slashes. Names are unambiguous: actor and collector names contain no
+//! slash, and any part that may contain one comes last.
 
 use crate::day::Day;
 use crate::subject::{Subject, short};
 
-/// The actors that have recorded anything: one entry with each name, in the order in which they began.
+/// Name of the log that lists every actor that has recorded an event, in the order of their first events.
 pub const ACTORS: &[u8] = b"actors";
-/// Longest value in the name of an index, bytes. What is longer is cut there, and its containers are in one log with others.
+/// Maximum length of a value in an index's name, in bytes. Longer values are truncated, and may share an
+/// index.
 pub const MAX_INDEXED: usize = 256;
 
 const CONTAINER: &str = "container";
 const SERVICE: &str = "service";
 const COLLECTOR: &str = "collector";
 
-/// A history: what was recorded of one container, service or collector, by those who speak for it alone.
+/// Identifies a history: the events of one container, service or collector, as one collector or actor has
+/// recorded them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Recording<'a> {
-    /// What one collector has recorded of a container.
+    /// One collector's history of a container.
     Container {
         /// The collector's actor.
         actor: &'a str,
         /// The collector's name.
         collector: &'a str,
-        /// The container.
+        /// The container's id.
         id: &'a str,
     },
-    /// What an actor's collectors have recorded of a Swarm service: each occurrence once, whoever reported it first.
+    /// One actor's history of a Swarm service. It has each event once, from the collector that reported it
+    /// first.
     Service {
-        /// Their actor.
+        /// The actor whose collectors record the service.
         actor: &'a str,
-        /// The service.
+        /// The service's id.
         id: &'a str,
     },
-    /// What a collector says of itself.
+    /// A collector's reports about itself.
     Collector {
-        /// Its actor.
+        /// The collector's actor.
         actor: &'a str,
-        /// Its name.
+        /// The collector's name.
         collector: &'a str,
     },
 }
 
 impl<'a> Recording<'a> {
-    /// Where this collector records what it says of a subject. What it says of a collector it says of itself.
+    /// Returns the history to which a collector's events about `subject` belong. For a subject that is a
+    /// collector, this is always the sender's own history.
     pub fn by(actor: &'a str, collector: &'a str, subject: Subject<'a>) -> Self {
         match subject {
             Subject::Container(id) => Self::Container { actor, collector, id },
@@ -53,7 +58,7 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// Name of its log.
+    /// Returns the name of the history's log.
     pub fn log(self) -> Vec<u8> {
         match self {
             Self::Container { actor, collector, id } => join(&[CONTAINER, actor, collector, id]),
@@ -62,7 +67,8 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// Reads a log's name; `None` if it is no history's, or its id is not whole.
+    /// Parses a log's name. Returns `None` if the log is not a history, or if a name or id in it is
+    /// malformed.
     pub fn of_log(log: &'a [u8]) -> Option<Self> {
         let (kind, rest) = std::str::from_utf8(log).ok()?.split_once('/')?;
         let (actor, rest) = rest.split_once('/')?;
@@ -81,7 +87,7 @@ impl<'a> Recording<'a> {
         found.is_sound().then_some(found)
     }
 
-    /// Whether its names are names, and its id is a whole one of its kind.
+    /// Whether the actor and collector names are valid, and the id is a full id of the right kind.
     fn is_sound(self) -> bool {
         let is_collector = |actor: &str, name: &str| {
             matches!(
@@ -93,7 +99,7 @@ impl<'a> Recording<'a> {
             Self::Container { actor, collector, id } => {
                 is_collector(actor, collector) && matches!(Subject::of(id), Some(Subject::Container(_)))
             }
-            // An actor's name has the form of a collector's.
+            // Actor names follow the same rules as collector names, so this validates the actor's name.
             Self::Service { actor, id } => {
                 is_collector(actor, actor) && matches!(Subject::of(id), Some(Subject::Service(_)))
             }
@@ -101,7 +107,7 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// The actor whose collectors have recorded it.
+    /// Returns the actor whose collectors have recorded the history.
     pub fn actor(self) -> &'a str {
         match self {
             Self::Container { actor, .. } | Self::Service { actor, .. } | Self::Collector { actor, .. } => {
@@ -110,7 +116,7 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// `container`, `service` or `collector`.
+    /// Returns the kind of the history's subject: `container`, `service` or `collector`.
     pub fn kind(self) -> &'static str {
         match self {
             Self::Container { .. } => CONTAINER,
@@ -119,7 +125,7 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// Id of whom it is about.
+    /// Returns the id of the history's subject.
     pub fn id(self) -> String {
         match self {
             Self::Container { id, .. } | Self::Service { id, .. } => id.to_owned(),
@@ -127,7 +133,8 @@ impl<'a> Recording<'a> {
         }
     }
 
-    /// Who has recorded it: a collector, as `actor/name`; of a service, which all of an actor's managers report, the actor.
+    /// Returns who has recorded the history: `ACTOR/COLLECTOR`, or only `ACTOR` for a service, which all of
+    /// an actor's Swarm managers report.
     pub fn recorder(self) -> String {
         match self {
             Self::Container { actor, collector, .. } | Self::Collector { actor, collector } => {
@@ -138,67 +145,75 @@ impl<'a> Recording<'a> {
     }
 }
 
-/// Most bytes under a [`heartbeat_key`]. An honest heartbeat has some 600, and peers read those of all collectors for one answer.
+/// Maximum size of the value under a [`heartbeat_key`], in bytes. An honest heartbeat has about 600, and a
+/// peer reads those of all collectors for one answer.
 pub const MAX_HEARTBEAT: usize = 4096;
 
-/// Key of the contract's state with a collector's newest heartbeat: the time of its block (i64, big-endian), then the event.
+/// Returns the state key of a collector's newest heartbeat. The value is the block time (i64, big-endian)
+/// followed by the event.
 pub fn heartbeat_key(actor: &str, collector: &str) -> Vec<u8> {
     join(&["heartbeat", actor, collector])
 }
 
-/// The [`Stretch`](crate::Stretch)es of routine events in a history. `history` is the name of its log.
+/// Names the log of a history's [`Stretch`](crate::Stretch)es of routine events. `history` is the name of the
+/// history's log.
 pub fn routine(history: &[u8]) -> Vec<u8> {
     [b"routine/", history].concat()
 }
 
-/// The days on which an actor has events: one entry with the text of each, in the order in which they came.
+/// Names the log of the days on which an actor has events. Each day appears once, as text, in the order in
+/// which its first event arrived.
 pub fn days(actor: &str) -> Vec<u8> {
     join(&["days", actor])
 }
 
-/// An actor's events of a day. Each actor has its own, so that no reader has to read another's.
+/// Names the log of an actor's events of one day. Each actor has its own, so that a reader need not read
+/// other actors' events.
 pub fn of_day(actor: &str, day: Day) -> Vec<u8> {
     [b"day/", actor.as_bytes(), b"/", &day.text()].concat()
 }
 
-/// Who has recorded something of a container or service: an entry for each history that there is, made with its first entry
-/// by the same transaction.
+/// Names the log that has one entry for each history of a container or service. The entry is appended by the
+/// transaction that begins the history, so its sender identifies the history.
 pub fn recorded(id: &str) -> Vec<u8> {
     join(&["recorded", id])
 }
 
-/// The collectors of an actor: an entry with the id of each that has recorded a container, or reported on itself.
+/// Names the log of the ids of an actor's collectors. A collector is listed once it has recorded a container
+/// or reported on itself.
 pub fn collectors(actor: &str) -> Vec<u8> {
     join(&["collectors", actor])
 }
 
-/// Ids of the containers that belong to something, as one actor's collectors say. Entries may repeat themselves.
+/// An index: a log of the ids of the containers that share a property, as recorded by one actor's collectors.
+/// An id may appear more than once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Index<'a> {
-    /// Those whose id begins like this text, in the 12 characters that engines print of an id; services, too. The namespace of
-    /// containerd does not count.
+    /// Containers and services whose id has the same first 12 characters as this text: the short id that
+    /// container engines print. containerd's namespace is ignored.
     Short(&'a str),
-    /// Those that have or had a name; services, too.
+    /// Containers and services that have or had this name.
     Name(&'a str),
-    /// Those of an image, as it is called where they were created.
+    /// Containers of this image, by the name under which their host knew it.
     Image(&'a str),
-    /// Those of a Swarm or Compose service of this name, in any project.
+    /// Containers of a service with this name, in any project.
     Service(&'a str),
-    /// Those of a Swarm stack or Compose project.
+    /// Containers of this project: a Swarm stack, a Compose project or a Kubernetes namespace.
     Project(&'a str),
-    /// Those of which the collector of this name has recorded anything: all of its host.
+    /// All containers that the collector with this name has recorded.
     Host(&'a str),
-    /// Those with this value of a label whose key the actors have agreed on.
+    /// Containers with this label, whose key must be on the network's list of recorded labels.
     Label {
         /// The label's key.
         key: &'a str,
-        /// Its value.
+        /// The label's value.
         value: &'a str,
     },
 }
 
 impl Index<'_> {
-    /// Name of the log that an actor's collectors fill: nobody makes another's longer.
+    /// Returns the name of an actor's log for this index. Each actor has its own, so that no actor can
+    /// inflate another's.
     pub fn log(self, actor: &str) -> Vec<u8> {
         let (what, key, value) = match self {
             Self::Short(text) => ("short", "", short(text)),
@@ -215,7 +230,7 @@ impl Index<'_> {
     }
 }
 
-/// The first bytes of a value; they may end within a character.
+/// Truncates a value to [`MAX_INDEXED`] bytes, possibly within a character.
 fn cut(value: &str) -> &[u8] {
     let bytes = value.as_bytes();
     bytes.get(..MAX_INDEXED).unwrap_or(bytes)

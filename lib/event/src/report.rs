@@ -1,8 +1,9 @@
-//! What a collector reports about its own observation: gaps, heartbeats, inventories and its container engine.
+//! What a collector reports about its own observation: gaps, heartbeats, inventories and its container
+//! engine.
 //!
-//! A report is an event of kind `collector`, with one attribute for each field (docs/spec/event.md, "Reports"). Collectors write these
-//! types and readers read them. An attribute that is missing or malformed reads as `None`, or as an empty list. Times are nanoseconds
-//! since the Unix epoch.
+//! A report is an event of kind `collector`, with one attribute for each field (docs/spec/event.md,
+//! "Reports"). Collectors write these types and readers read them. An attribute that is missing or malformed
+//! reads as `None`, or as an empty list. Times are nanoseconds since the Unix epoch.
 
 use crate::event::{Event, EventKind};
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -11,10 +12,10 @@ use std::fmt;
 use std::ops::Range;
 use std::str::FromStr;
 
-/// A field of a report, as the text of an attribute.
+/// Converts a report's field from and to the text of an attribute.
 trait Field {
     fn read(text: Option<&str>) -> Self;
-    /// `None` if the attribute is omitted.
+    /// Returns the attribute's text, or `None` to omit the attribute.
     fn write(&self) -> Option<String>;
 }
 
@@ -40,7 +41,7 @@ impl<T: FromStr + ToString> Field for Vec<T> {
     }
 }
 
-/// Defines a report. Each field's name is that of its attribute.
+/// Defines a report struct and its conversions. Each field maps to the attribute of the same name.
 macro_rules! report {
     ($(#[$doc:meta])* $name:ident = $action:literal { $($(#[$field_doc:meta])* $field:ident: $type:ty,)* }) => {
         $(#[$doc])*
@@ -50,23 +51,23 @@ macro_rules! report {
         }
 
         impl $name {
-            /// The action of its events.
+            /// The `action` of events with this report.
             pub const ACTION: &str = $action;
 
-            /// Reads an event; `None` if it is of another kind or action.
+            /// Reads the report from an event. Returns `None` if the event has another kind or action.
             pub fn of(event: &Event) -> Option<Self> {
                 let is_report = event.kind == EventKind::Collector && event.action == Self::ACTION;
                 is_report.then(|| Self::from_attributes(&event.attributes))
             }
 
-            /// Reads the attributes of its event.
+            /// Reads the report from an event's attributes.
             pub fn from_attributes(attributes: &BTreeMap<String, String>) -> Self {
                 Self {
                     $($field: Field::read(attributes.get(stringify!($field)).map(String::as_str)),)*
                 }
             }
 
-            /// The attributes of its event.
+            /// Returns the report as an event's attributes.
             pub fn attributes(&self) -> BTreeMap<String, String> {
                 let fields = [$((stringify!($field), self.$field.write())),*];
                 fields.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))).collect()
@@ -76,15 +77,16 @@ macro_rules! report {
 }
 
 report! {
-    /// Events may be missing: of the container or service that the event names, or else of all that the collector watches.
+    /// A report that events may be missing. It covers the container or service that the event names, or else
+    /// everything that the collector watches.
     Gap = "gap" {
-        /// What happened. Usage and bills depend on it.
+        /// The cause of the gap. Usage and bills depend on it.
         kind: Option<GapKind>,
-        /// A sentence for people. Nothing depends on it.
+        /// A human-readable explanation, which no computation uses.
         reason: Option<String>,
-        /// Start of the interval.
+        /// Start of the interval, nanoseconds since the Unix epoch.
         from: Option<i64>,
-        /// Its end.
+        /// End of the interval, nanoseconds since the Unix epoch.
         to: Option<i64>,
         /// How many events are affected.
         events: Option<u64>,
@@ -94,17 +96,17 @@ report! {
 }
 
 impl Gap {
-    /// Its kind. An unknown one counts as [`GapKind::Unread`].
+    /// Returns the gap's kind. A missing or unknown kind counts as [`GapKind::Unread`].
     pub fn kind(&self) -> GapKind {
         self.kind.unwrap_or(GapKind::Unread)
     }
 
-    /// Its interval, if it has both ends.
+    /// Returns the gap's interval, if it has both ends.
     pub fn time(&self) -> Option<Range<i64>> {
         Some(self.from?..self.to?)
     }
 
-    /// The interval in which events may be lost.
+    /// Returns the interval in which events may be lost. `None` if events were only delayed.
     pub fn lost_time(&self) -> Option<Range<i64>> {
         self.time().filter(|_| self.kind() != GapKind::Delayed)
     }
@@ -115,9 +117,9 @@ impl Gap {
 pub enum GapKind {
     /// The collector did not get events from its container engine.
     Unread,
-    /// It read events, and had no room for them.
+    /// The collector read events, but had no room to spool them.
     Dropped,
-    /// It has lost its spool, and no longer knows which containers ran.
+    /// The collector has lost its spool, and no longer knows which containers ran.
     Reset,
     /// The ledger did not accept events.
     Rejected,
@@ -134,7 +136,7 @@ impl GapKind {
         Self::Delayed,
     ];
 
-    /// The word on the ledger and in statements.
+    /// Returns the name that is used on the ledger and in statements.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Unread => "unread",
@@ -161,65 +163,66 @@ impl FromStr for GapKind {
 }
 
 report! {
-    /// The collector is alive. Counts begin at its start.
+    /// A periodic report that the collector is running. Its counters start at 0 when the collector starts.
     Heartbeat = "heartbeat" {
         /// Seconds until the next heartbeat; 0 if none is promised.
         every_s: Option<u64>,
-        /// When the collector was started.
+        /// When the collector was started, nanoseconds since the Unix epoch.
         started_nano: Option<i64>,
-        /// Its release.
+        /// The collector's software version.
         version: Option<String>,
-        /// Where it reads events.
+        /// The source from which the collector reads events.
         source: Option<String>,
-        /// The containers to which it is limited, such as `project=shop`.
+        /// The selector that limits which containers are recorded, such as `project=shop`.
         selector: Option<String>,
-        /// Digest of the component that it records by, or `built in`.
+        /// Digest of the collector component in use, or `built in`.
         component: Option<String>,
-        /// BLAKE3 of its executable.
+        /// BLAKE3 hash of the collector's executable.
         executable: Option<String>,
-        /// What keeps it from recording everything, for people.
+        /// A human-readable list of the alarms that keep the collector from recording everything.
         troubles: Option<String>,
-        /// Events that are not final yet.
+        /// Number of spooled events that are not final yet.
         spooled: Option<u64>,
-        /// Age of the oldest of them, milliseconds.
+        /// Age of the oldest event that is not final yet, in milliseconds.
         lag_ms: Option<i64>,
-        /// How far the container engine's clock is ahead, milliseconds.
+        /// How far the container engine's clock is ahead of the collector's, in milliseconds.
         engine_ahead_ms: Option<i64>,
-        /// How far the leader's clock is ahead, milliseconds.
+        /// How far the leader's clock is ahead of the collector's, in milliseconds.
         peers_ahead_ms: Option<i64>,
-        /// Gaps that it has recorded.
+        /// Number of gaps that the collector has recorded.
         gaps: Option<u64>,
-        /// Events that it has inferred.
+        /// Number of events that the collector has inferred.
         inferred: Option<u64>,
-        /// Up to when its record of every known container is complete, apart from gaps.
+        /// The time up to which the record of every known container is complete, apart from gaps.
         watched_nano: Option<i64>,
-        /// When its certificate ends, Unix seconds; only once renewal is due.
+        /// When the collector's certificate expires, in Unix seconds. Present only once renewal is due.
         certificate_expires: Option<i64>,
-        /// The runs that it cannot confirm.
+        /// The open runs whose end the collector may have missed.
         unconfirmed: Vec<UnconfirmedRun>,
     }
 }
 
 report! {
-    /// One part of the list of the containers that have a process.
+    /// One part of a collector's periodic list of the containers that have a process.
     Inventory = "inventory" {
         /// The containers of this part.
         containers: Vec<RunningContainer>,
-        /// The ids of those that are paused, in the first inventory after the collector's start.
+        /// Ids of the paused containers, in the first inventory after the collector's start.
         paused: Vec<String>,
-        /// The same in later inventories, which readers may skip.
+        /// Ids of the paused containers in later inventories. Readers may skip those inventories.
         still_paused: Vec<String>,
         /// Number of this part, from 1.
         part: Option<u64>,
-        /// How many parts there are.
+        /// Total number of parts of the inventory.
         parts: Option<u64>,
-        /// Containers in all parts.
+        /// Total number of containers in all parts.
         alive: Option<u64>,
-        /// Containers that changed during the comparison.
+        /// Number of containers that changed while the collector compared its record with the container
+        /// engine.
         unsettled: Option<u64>,
         /// Seconds until the next inventory.
         every_s: Option<u64>,
-        /// The runs that the collector cannot confirm.
+        /// The open runs whose end the collector may have missed.
         unconfirmed: Vec<UnconfirmedRun>,
     }
 }
@@ -229,38 +232,38 @@ report! {
     EngineReport = "engine" {
         /// `Docker Engine`, `Podman Engine`, `containerd` or [`KUBERNETES`](Self::KUBERNETES).
         name: Option<String>,
-        /// Its version.
+        /// The container engine's version.
         version: Option<String>,
-        /// The version of its API.
+        /// The version of the container engine's API.
         api: Option<String>,
-        /// Where the collector reaches it.
+        /// The address at which the collector reaches the container engine.
         address: Option<String>,
-        /// Its own id.
+        /// The id that the container engine reports for itself.
         engine_id: Option<String>,
-        /// Its host's name.
+        /// The host's name.
         host: Option<String>,
-        /// Its id as a Swarm node.
+        /// The host's id as a Swarm node.
         swarm_node: Option<String>,
-        /// Its host's CPUs.
+        /// Number of the host's CPUs.
         cpus: Option<u64>,
-        /// Its host's memory, bytes.
+        /// The host's memory, in bytes.
         memory: Option<u64>,
-        /// The containers to which the collector is limited, such as `project=shop`.
+        /// The selector that limits which containers are recorded, such as `project=shop`.
         selector: Option<String>,
     }
 }
 
 impl EngineReport {
-    /// The `name` if the collector watches a Kubernetes node.
+    /// The value of `name` if the collector watches a Kubernetes node.
     pub const KUBERNETES: &str = "containerd with Kubernetes";
 }
 
 /// A container in an [`Inventory`]. In text: `ID@STARTED`, or `ID`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunningContainer {
-    /// Its id.
+    /// The container's id.
     pub id: String,
-    /// When its process started, if that is known.
+    /// When the container's process started, if known, in nanoseconds since the Unix epoch.
     pub started_nano: Option<i64>,
 }
 
@@ -288,7 +291,7 @@ impl FromStr for RunningContainer {
 pub struct UnconfirmedRun {
     /// When the container was last known to run.
     pub since_nano: i64,
-    /// Its id, or [`OTHERS`](Self::OTHERS).
+    /// The container's id, or [`OTHERS`](Self::OTHERS).
     pub id: String,
 }
 

@@ -1,7 +1,8 @@
 //! Routine events: health checks and `exec` of a container, heartbeats and inventories of a collector.
 //!
-//! They make up most of a long history, and only say that something is still alive. The contract lists where they stand, so that a reader
-//! can skip them and still prove that it has missed nothing else (docs/decisions/0015-histories-per-collector.md).
+//! They make up most of a long history, and only show that their subject is still alive. The contract lists
+//! their positions, so that a reader can skip them and still prove that it has missed no other event
+//! (docs/decisions/0015-histories-per-collector.md).
 
 use crate::event::{EventKind, Observation};
 use crate::glance::Glance;
@@ -18,7 +19,8 @@ pub fn is_probe(action: &str) -> bool {
 }
 
 impl Glance<'_> {
-    /// Whether the event is routine. An inventory that names a paused container is not: it may be the only record of the pause.
+    /// Whether the event is routine. An inventory that names a paused container is not: it may be the only
+    /// record of the pause.
     pub fn is_routine(&self) -> bool {
         let is_pause = |(name, value): (&str, &str)| name == "paused" && !value.is_empty();
         self.observation != Observation::Gap
@@ -50,13 +52,14 @@ pub struct Stretch {
 const VERSION: u8 = 1;
 
 impl Stretch {
-    /// The version, then the four fields, little-endian.
+    /// Encodes the stretch: a version byte, then the four fields in little-endian order.
     pub fn encode(self) -> Vec<u8> {
         // Writing to memory cannot fail.
         borsh::to_vec(&(VERSION, self)).unwrap_or_default()
     }
 
-    /// `None` for other bytes. A reader then skips nothing, which is always correct.
+    /// Decodes a stretch, or returns `None` for malformed bytes. A reader then skips nothing, which is always
+    /// safe.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (version, stretch): (u8, Self) = borsh::from_slice(bytes).ok()?;
         (version == VERSION && stretch.first <= stretch.last).then_some(stretch)

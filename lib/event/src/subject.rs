@@ -1,14 +1,14 @@
-//! What an event is about, as its id says.
+//! An event's subject, recognised by the form of its id.
 
-/// Digits of a container's id with Docker and Podman.
+/// Length of a Docker or Podman container id, in hexadecimal digits.
 const CONTAINER_ID: usize = 64;
-/// Letters and digits of a Swarm service's id.
+/// Length of a Swarm service id.
 const SERVICE_ID: usize = 25;
-/// Second part of a collector's id.
+/// The middle part of a collector's id, `ACTOR/collector/NAME`.
 const COLLECTOR: &str = "collector";
-/// Longest id, bytes: only those of containerd are not of one length.
+/// Maximum length of an id, in bytes. It matters for containerd, whose ids have no fixed length.
 pub(crate) const MAX_ID: usize = 256;
-/// Characters of the short ids that engines and their tools print.
+/// Length of the short ids that container engines and their tools print.
 const SHORT_ID: usize = 12;
 /// Longest name of an actor or collector, bytes.
 const MAX_NAME: usize = 63;
@@ -24,31 +24,33 @@ const IS_HEX_DIGIT: [bool; 256] = {
     is_digit
 };
 
-/// By a table and eight at a time: every event's id is checked, and WebAssembly pays fuel for each turn of a loop.
+/// Whether all eight bytes are lower-case hexadecimal digits. Uses a table and no branches, because every
+/// event's id is checked and WebAssembly pays fuel for each loop iteration.
 fn are_hex_digits(bytes: &[u8; 8]) -> bool {
     let is_digit = |byte: &u8| IS_HEX_DIGIT[usize::from(*byte)];
     bytes.iter().fold(true, |all, byte| all & is_digit(byte))
 }
 
-/// What an id names. The forms have nothing in common, so that no id can be taken for one of another kind, and hold only
-/// what can be seen.
+/// The container, service or collector that an event is about.
+///
+/// The three id formats are disjoint, so an id determines its kind. Ids contain only printable characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject<'a> {
-    /// A container: of Docker or Podman 64 hexadecimal digits, of containerd `NAMESPACE/ID`.
+    /// A container: 64 hexadecimal digits with Docker or Podman, `NAMESPACE/ID` with containerd.
     Container(&'a str),
     /// A Swarm service: 25 lower-case letters and digits.
     Service(&'a str),
     /// A collector: `ACTOR/collector/NAME`.
     Collector {
-        /// Its actor.
+        /// The collector's actor.
         actor: &'a str,
-        /// Its name.
+        /// The collector's name.
         name: &'a str,
     },
 }
 
 impl<'a> Subject<'a> {
-    /// Reads an id; `None` for what is no whole id.
+    /// Parses a full id. Returns `None` for any other text, including a short id.
     pub fn of(id: &'a str) -> Option<Self> {
         let bytes = id.as_bytes();
         if bytes.len() == CONTAINER_ID && bytes.as_chunks::<8>().0.iter().all(are_hex_digits) {
@@ -72,12 +74,12 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Whether it is a container of containerd, whose id may be given again to another one once it is gone.
+    /// Whether this is a containerd container, whose id may be reused after the container is removed.
     pub fn is_of_containerd(self) -> bool {
         matches!(self, Self::Container(id) if id.contains('/'))
     }
 
-    /// The id as people type it: what containerd's tools print has no namespace. `None` for a collector.
+    /// Returns the id without containerd's namespace, as containerd's tools print it. `None` for a collector.
     pub fn local_id(self) -> Option<&'a str> {
         match self {
             Self::Container(id) => Some(id.split_once('/').map_or(id, |(_, local)| local)),
@@ -86,7 +88,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// `container`, `service` or `collector`.
+    /// Returns the subject's kind: `container`, `service` or `collector`.
     pub fn kind(self) -> &'static str {
         match self {
             Self::Container(_) => "container",
@@ -96,27 +98,27 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// The first characters of a text, as many as a short id has.
+/// Truncates a text to the length of a short id.
 pub(crate) fn short(text: &str) -> &str {
     text.char_indices()
         .nth(SHORT_ID)
         .map_or(text, |(end, _)| &text[..end])
 }
 
-/// What containerd allows in the names of namespaces and containers.
+/// Whether a text is a valid containerd namespace or container name.
 fn is_identifier(text: &str) -> bool {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-');
     !text.is_empty() && text.bytes().all(allowed)
 }
 
-/// What a network allows in the names of its members.
+/// Whether a text is a valid name of an actor or member.
 fn is_name(text: &str) -> bool {
     let allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     (1..=MAX_NAME).contains(&text.len()) && !text.starts_with('-') && text.bytes().all(allowed)
 }
 
-/// A whole id for a container that no engine has made, in tests and examples: the hexadecimal digits of a short name, and
-/// zeros. Other names have other ids, as far as they differ in their first 32 bytes.
+/// Returns a valid container id for tests and examples: `name` in hexadecimal, padded with zeros. Names that
+/// differ in their first 32 bytes get different ids.
 pub fn made_up_id(name: &str) -> String {
     const DIGITS: &[u8; 16] = b"0123456789abcdef";
     let digits = name.bytes().flat_map(|byte| [byte >> 4, byte & 15]);

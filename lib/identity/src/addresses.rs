@@ -1,10 +1,10 @@
-//! Host names and addresses in a certificate: only other tools look at them.
+//! The host names and IP addresses in a certificate. Only third-party tools check them.
 
 use std::net::IpAddr;
 use x509_parser::prelude::{FromDer, GeneralName, X509Certificate};
 
-/// The DNS names and IP addresses in a certificate, as [`issue`](crate::Authority::issue) takes them; none if the bytes are
-/// no certificate.
+/// Returns the DNS names and IP addresses in a DER certificate, in the form that
+/// [`issue`](crate::Authority::issue) takes. The list is empty if the certificate cannot be parsed.
 pub fn addresses_in(der: &[u8]) -> Vec<String> {
     let Ok((_, parsed)) = X509Certificate::from_der(der) else {
         return Vec::new();

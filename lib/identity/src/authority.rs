@@ -1,5 +1,5 @@
-//! An actor's certificate authorities. The main one stays offline. The enrolment authority is kept by the actor's peer, and the ledger
-//! accepts only collectors' certificates from it.
+//! An actor's certificate authorities. The main one stays offline. The enrolment authority is kept by the
+//! actor's peer, and the ledger accepts only collectors' certificates from it.
 
 use crate::error::IdentityError;
 use crate::files::{replace_file, write_public, write_secret};
@@ -14,20 +14,20 @@ use std::path::Path;
 use time::{Duration, OffsetDateTime};
 use zeroize::Zeroizing;
 
-/// Clocks of members may differ: certificates begin this much before they are issued.
+/// How long before its issue a certificate becomes valid, to allow for clock skew between members.
 const BACKDATE: Duration = Duration::minutes(10);
 
-/// From when until when a certificate holds.
+/// A certificate's validity period.
 #[derive(Debug, Clone, Copy)]
 pub struct Validity {
-    /// First moment.
+    /// Start of the period (inclusive).
     pub not_before: OffsetDateTime,
-    /// Last moment.
+    /// End of the period (inclusive).
     pub not_after: OffsetDateTime,
 }
 
 impl Validity {
-    /// From shortly before `now` for `days` days.
+    /// Returns a period from ten minutes before `now` until `days` days after `now`.
     pub fn days(now: OffsetDateTime, days: i64) -> Self {
         Self {
             not_before: now - BACKDATE,
@@ -36,7 +36,7 @@ impl Validity {
     }
 }
 
-/// A certificate with its key, as PEM.
+/// A newly issued certificate with its private key.
 pub struct Issued {
     /// Certificate, PEM.
     pub certificate_pem: String,
@@ -59,8 +59,8 @@ impl Issued {
         )
     }
 
-    /// Puts certificate and key in the place of others. Each file changes at once, the key first; a process that runs on
-    /// them notices when both have.
+    /// Replaces existing certificate and key files. Each file is replaced atomically, the key first. A
+    /// running process reloads them once both have changed.
     ///
     /// # Errors
     /// A file cannot be written.
@@ -78,15 +78,15 @@ pub struct Authority {
 }
 
 impl Authority {
-    /// Makes a new main authority with an Ed25519 key.
+    /// Creates a main authority with a new Ed25519 key.
     ///
     /// # Errors
-    /// The name cannot be used, or there is no randomness.
+    /// The actor's name is invalid, or the system provides no randomness.
     pub fn create(actor: &str, validity: Validity) -> Result<Self, IdentityError> {
         Self::certified(actor, new_key(actor)?, validity, false)
     }
 
-    /// Makes a new enrolment authority with an Ed25519 key.
+    /// Creates an enrolment authority with a new Ed25519 key.
     ///
     /// # Errors
     /// As for [`create`](Self::create).
@@ -94,10 +94,11 @@ impl Authority {
         Self::certified(actor, new_key(actor)?, validity, true)
     }
 
-    /// The main authority that has this key, PKCS #8 PEM of Ed25519: the same key and validity give the same certificate.
+    /// Creates a main authority from an Ed25519 key in PKCS #8 PEM. The same key and validity give the same
+    /// certificate.
     ///
     /// # Errors
-    /// The name cannot be used, or the text is no such key.
+    /// The actor's name or the key is invalid.
     pub fn with_key(actor: &str, key_pem: &str, validity: Validity) -> Result<Self, IdentityError> {
         let key = KeyPair::from_pem(key_pem).map_err(|error| issue_error(actor, &error))?;
         Self::certified(actor, key, validity, false)
@@ -128,14 +129,15 @@ impl Authority {
             .ok_or(IdentityError::KeyMismatch { key, certificate })
     }
 
-    /// The one of these certificates (DER) whose key is in a file. `None` if that is the key of none.
+    /// Loads the authority whose key is in the file `key`, choosing its certificate from `certificates`
+    /// (DER). Returns `None` if none of them matches the key.
     ///
     /// # Errors
     /// The file cannot be read, is readable by others, or holds no key.
     pub fn among(actor: &str, certificates: &[Vec<u8>], key: &Path) -> Result<Option<Self>, IdentityError> {
         validate_name(actor)?;
         let key = read_key_pair(key)?;
-        // The raw public key stands in the certificate's subject public key info.
+        // A certificate contains its raw public key, so a byte search finds the match without parsing.
         let raw = key.public_key_raw();
         let mut certificates = certificates.iter();
         let own = certificates.find(|der| der.windows(raw.len()).any(|window| window == raw));
@@ -154,7 +156,7 @@ impl Authority {
         self.save_as(&directory.join("ca.pem"), &directory.join("ca.key"))
     }
 
-    /// Writes its certificate, and its key with mode 0600.
+    /// Writes the authority's certificate, and its key with mode 0600.
     ///
     /// # Errors
     /// A file exists, or cannot be written.
@@ -168,11 +170,11 @@ impl Authority {
         &self.certificate_der
     }
 
-    /// Issues a certificate for a member of this actor: one SPIFFE id, the member's name as CommonName, and
-    /// the addresses (IP or DNS) that other tools want to see in a server's certificate.
+    /// Issues a certificate and a new key for a member of this actor. The certificate has one SPIFFE id, the
+    /// member's name as CommonName, and `addresses` (IP or DNS), which third-party tools expect of a server.
     ///
     /// # Errors
-    /// A member of another actor, a name that cannot be used, an address that is none.
+    /// The member belongs to another actor, or a name or an address is invalid.
     pub fn issue(
         &self,
         network: &str,
@@ -190,10 +192,11 @@ impl Authority {
         )
     }
 
-    /// Like [`issue`](Self::issue), for this key: PKCS #8 PEM of Ed25519. The same arguments give the same certificate.
+    /// Like [`issue`](Self::issue), but for a given Ed25519 key in PKCS #8 PEM. The same arguments give the
+    /// same certificate.
     ///
     /// # Errors
-    /// As for `issue`, or the text is no such key.
+    /// As for `issue`, or the key is invalid.
     pub fn issue_for_key(
         &self,
         key_pem: &str,
@@ -280,7 +283,7 @@ impl PublicKeyData for Ed25519Public {
     }
 }
 
-/// A certificate (DER) as PEM.
+/// Encodes a DER certificate as PEM.
 pub fn certificate_pem(der: &[u8]) -> String {
     let config = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
     pem::encode_config(&pem::Pem::new("CERTIFICATE", der), config)

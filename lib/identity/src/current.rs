@@ -1,46 +1,50 @@
-//! Who this process is now: an identity that can change while it runs.
+//! The identity that a process uses now. It can be rotated while the process runs.
 
 use crate::identity::Identity;
 use e2l_ledger::{Certificate, CertificateError, InForce, Member, Signer};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// Why a new identity does not take the place of the one in use.
+/// Why a new identity cannot replace the one in use.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Unfit {
-    /// Somebody else's.
+    /// The new identity belongs to another member or network.
     #[error(
-        "it is that of {found} in network `{network}`, and this is {expected}: a process stays who it is"
+        "it is that of {found} in network `{network}`, and this is {expected}: a running process cannot \
+         change its member or network, so install a certificate for {expected}"
     )]
     OtherMember {
-        /// Whose it is.
+        /// The member named in the new certificate.
         found: String,
-        /// The network that it is for.
+        /// The network named in the new certificate.
         network: String,
-        /// Whose place it should take.
+        /// The member that this process runs as.
         expected: String,
     },
-    /// The configuration in force does not trust it.
+    /// The current configuration does not trust the new certificate.
     #[error("{0}")]
     NotTrusted(#[from] CertificateError),
 }
 
-/// An identity that was judged, and may be published.
+/// A new identity that has passed [`CurrentIdentity::judge`], and may be published.
 #[derive(Debug)]
 pub struct Successor(Arc<Identity>);
 
 impl Successor {
-    /// Its certificate.
+    /// Returns the new identity's certificate.
     pub fn certificate(&self) -> &Certificate {
         self.0.certificate()
     }
 }
 
-/// Who this process is now. Whoever signs takes the identity once, and signs with that one; handshakes take it by
-/// themselves. A new one is judged first and then published: one that does not fit changes nothing.
+/// The identity that a process uses now, shared between its tasks.
+///
+/// To sign, call [`get`](Self::get) once and use that identity throughout; TLS handshakes fetch it
+/// themselves. Rotation has two steps: [`judge`](Self::judge) validates a new identity, and
+/// [`publish`](Self::publish) activates it.
 #[derive(Debug)]
 pub struct CurrentIdentity {
-    /// Stays the same, whatever its certificate.
+    /// The member, which stays the same when the certificate is rotated.
     member: Member,
     network: String,
     current: watch::Sender<Arc<Identity>>,
@@ -49,7 +53,7 @@ pub struct CurrentIdentity {
 }
 
 impl CurrentIdentity {
-    /// Begins with an identity.
+    /// Starts with `identity`, which fixes the member and the network.
     pub fn new(identity: Identity) -> Arc<Self> {
         let certificate = identity.certificate();
         Arc::new(Self {
@@ -60,37 +64,37 @@ impl CurrentIdentity {
         })
     }
 
-    /// Whose identity it is.
+    /// Returns the member that this process runs as.
     pub fn member(&self) -> &Member {
         &self.member
     }
 
-    /// The network that it is for.
+    /// Returns the name of the identity's network.
     pub fn network(&self) -> &str {
         &self.network
     }
 
-    /// The identity now.
+    /// Returns the identity in use.
     pub fn get(&self) -> Arc<Identity> {
         self.current.borrow().clone()
     }
 
-    /// The identity that was [judged](Self::judge) last, if it is this member's and the known configuration does not trust it.
-    /// A newer configuration may.
+    /// Returns the last [judged](Self::judge) identity, if it belongs to this member but the known
+    /// configuration does not trust it. A newer configuration may trust it.
     pub fn waiting(&self) -> Option<Arc<Identity>> {
         self.waiting.borrow().clone()
     }
 
-    /// Follows it.
+    /// Subscribes to rotations of the identity.
     pub fn watch(&self) -> watch::Receiver<Arc<Identity>> {
         self.current.subscribe()
     }
 
-    /// Whether an identity may take the place of the one in use: the same member's, and trusted by the configuration in
-    /// force at `now_nano` (nanoseconds since the Unix epoch). `None` if it is in use.
+    /// Checks whether `candidate` may replace the identity in use. Returns `None` if it is in use already.
+    /// `now_nano` is in nanoseconds since the Unix epoch.
     ///
     /// # Errors
-    /// Why it may not.
+    /// The candidate belongs to another member or network, or `config` does not trust it at `now_nano`.
     pub fn judge(
         &self,
         candidate: Identity,
@@ -118,7 +122,7 @@ impl CurrentIdentity {
         verdict
     }
 
-    /// Makes an identity the one in use, for all signatures and handshakes from now on.
+    /// Activates a new identity for all later signatures and handshakes.
     pub fn publish(&self, successor: Successor) {
         let certificate = successor.certificate();
         tracing::info!(

@@ -1,10 +1,10 @@
-//! What can be wrong with identities.
+//! The crate's error type.
 
 use e2l_ledger::{CertificateError, ConfigError, InvalidName};
 use std::io;
 use std::path::PathBuf;
 
-/// Why an identity cannot be made, read or used.
+/// Why an identity cannot be created, read or used.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// A file cannot be read.
@@ -12,7 +12,7 @@ pub enum IdentityError {
     Read {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// A file cannot be written.
@@ -20,7 +20,7 @@ pub enum IdentityError {
     Write {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The underlying I/O error.
         source: io::Error,
     },
     /// The genesis cannot be read, or is not approved.
@@ -38,27 +38,27 @@ pub enum IdentityError {
     OtherGenesis {
         /// The genesis file.
         path: PathBuf,
-        /// Whose certificate it is.
+        /// The member named in the certificate.
         member: String,
-        /// How that shows.
+        /// The mismatch that was found.
         why: String,
     },
-    /// A key that others can read.
+    /// A private key file is accessible to other users.
     #[error(
         "the key {path} can be read by others (mode {mode:o}): run `chmod 600 {path}`, or mount it with mode 0440"
     )]
     KeyIsPublic {
         /// The file.
         path: PathBuf,
-        /// Its mode.
+        /// The file's permission bits.
         mode: u32,
     },
-    /// A file is not what its name says.
+    /// A file does not contain the expected PEM object.
     #[error("{path} is not {what} in PEM")]
     NotPem {
         /// The file.
         path: PathBuf,
-        /// What was expected.
+        /// The expected kind of object, such as "a certificate".
         what: &'static str,
     },
     /// Key and certificate do not belong together.
@@ -72,18 +72,16 @@ pub enum IdentityError {
         /// Certificate file.
         certificate: PathBuf,
     },
-    /// A key that is not of the kind that its certificate names.
-    #[error(
-        "the key beside the certificate of {member} is not a PKCS #8 key of the kind that the certificate names"
-    )]
+    /// The private key is not a PKCS #8 key of the certificate's algorithm.
+    #[error("the private key of {member} is not a PKCS #8 key of the algorithm that its certificate names")]
     KeyKind {
-        /// Whose certificate.
+        /// The member named in the certificate.
         member: String,
     },
-    /// A key that is another certificate's.
-    #[error("the key beside the certificate of {member} does not belong to it")]
+    /// The private key does not match the certificate's public key.
+    #[error("the private key of {member} does not belong to its certificate")]
     OtherKey {
-        /// Whose certificate.
+        /// The member named in the certificate.
         member: String,
     },
     /// A certificate is not acceptable.
@@ -91,33 +89,33 @@ pub enum IdentityError {
     Certificate {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// Why the certificate is refused.
         source: CertificateError,
     },
-    /// A certificate or key cannot be made.
+    /// A certificate or key cannot be generated.
     #[error("cannot make a certificate for {subject}: {why}")]
     Issue {
-        /// Whom for.
+        /// The member or authority that the certificate was for.
         subject: String,
-        /// Why.
+        /// The underlying error's message.
         why: String,
     },
-    /// A name cannot be used.
+    /// The name of a network, actor or member is invalid.
     #[error(transparent)]
     Name(#[from] InvalidName),
-    /// A planned network makes no sense.
+    /// The configuration of a new network is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// The directory for a new network is taken.
+    /// The directory for a new network is not empty.
     #[error("{0} is not empty: give a new directory, or remove it first")]
     NotEmpty(PathBuf),
-    /// An agent gives no identity.
+    /// The SPIFFE agent provides no usable identity.
     #[error("the SPIFFE Workload API gives no identity: {why}")]
     Workload {
-        /// What it says, or what is wrong with what it gives.
+        /// The agent's error, or the defect in its certificate.
         why: String,
     },
-    /// A signal cannot be waited for.
+    /// The handler for SIGHUP cannot be installed.
     #[error("SIGHUP cannot be caught: {0}")]
     Signal(io::Error),
     /// rustls refuses the identity.

@@ -1,4 +1,4 @@
-//! When a certificate ends, and when it should be replaced.
+//! When a certificate expires, and when its renewal is due.
 
 use crate::current::CurrentIdentity;
 use e2l_ledger::{Certificate, Signer};
@@ -6,25 +6,25 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// Seconds of a day.
+/// Seconds in a day.
 const DAY: i64 = 86_400;
-/// A certificate should be replaced so long before its end, seconds. One that holds for less than three times as long should
-/// be when a third of its time is left: by then whoever replaces it without being asked has done so.
+/// How long before expiry renewal is due, in seconds. For a short-lived certificate it is due when a third of
+/// the lifetime is left, by which time automatic renewal has normally happened.
 const NOTICE: i64 = 60 * DAY;
-/// Shortest time between two looks at a certificate.
+/// Shortest interval between two expiry checks, in seconds.
 const SHORTEST_LOOK: i64 = 60;
 
-/// The end of a certificate. Times are seconds since the Unix epoch.
+/// A certificate's expiry and renewal times, in seconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Expiry {
-    /// Last second of its validity.
+    /// Last second of the certificate's validity.
     pub ends: i64,
-    /// From when on it should be replaced.
+    /// When renewal becomes due: 60 days before expiry, or a third of the lifetime if that is less.
     pub due: i64,
 }
 
 impl Expiry {
-    /// That of a certificate.
+    /// Computes both times from a certificate's validity period.
     pub fn of(certificate: &Certificate) -> Self {
         Self::between(certificate.not_before(), certificate.not_after())
     }
@@ -42,24 +42,25 @@ impl Expiry {
         now >= self.due
     }
 
-    /// Whether little time is left for that: the last week of sixty days.
+    /// Whether renewal is urgent: only the last eighth of the renewal period is left, about a week of 60
+    /// days.
     pub fn is_urgent(self, now: i64) -> bool {
         now >= self.ends.saturating_sub(self.ends.saturating_sub(self.due) / 8)
     }
 
-    /// How long to wait before it is worth looking again: a day, or less for a certificate that holds for days.
+    /// Returns the time until the next expiry check: a day, or less for a short-lived certificate.
     fn pause(self) -> Duration {
         let pause = (self.ends.saturating_sub(self.due) / 10).clamp(SHORTEST_LOOK, DAY);
         Duration::from_secs(pause.unsigned_abs())
     }
 }
 
-/// An end as people read it: `ends in 59 days`, `ended 3 hours ago`.
+/// Displays an expiry relative to now: `ends in 59 days`, `ended 3 hours ago`.
 #[derive(Debug, Clone, Copy)]
 pub struct EndsIn {
-    /// Last second of the validity, since the Unix epoch.
+    /// Last second of the certificate's validity, since the Unix epoch.
     pub ends: i64,
-    /// The moment from which it is seen, likewise.
+    /// The current time, in seconds since the Unix epoch.
     pub now: i64,
 }
 
@@ -79,14 +80,15 @@ impl fmt::Display for EndsIn {
     }
 }
 
-/// Seconds since the Unix epoch.
+/// Returns the system time in seconds since the Unix epoch.
 pub fn unix_now() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
 }
 
-/// Says in the log when the certificate in use should be replaced, and again each day. `tell` learns the end of each
-/// certificate that comes into use, the first one at once. Runs until it is dropped.
+/// Logs a warning, at least daily, while the certificate in use is due for renewal. Runs until it is dropped.
+///
+/// Calls `tell` with the certificate's expiry at the start, after each rotation, and at each check.
 pub async fn watch_expiry(identity: Arc<CurrentIdentity>, tell: impl Fn(Expiry)) {
     let mut current = identity.watch();
     loop {
@@ -96,8 +98,8 @@ pub async fn watch_expiry(identity: Arc<CurrentIdentity>, tell: impl Fn(Expiry))
         if expiry.is_due(now) {
             tracing::warn!(
                 member = %identity.member(),
-                "the certificate of this process {}: put a new one in its place, such as `e2l network cert renew` makes; after \
-                 its end nobody talks to this process",
+                "the certificate of this process {}: renew it, for example with `e2l network cert renew`; \
+                 other members refuse an expired certificate",
                 EndsIn { ends: expiry.ends, now }
             );
         }

@@ -1,4 +1,4 @@
-//! Files that appear whole or not at all.
+//! Atomic, durable file writes.
 
 use crate::error::IdentityError;
 use std::fs::{File, OpenOptions};
@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-/// Writes a secret: mode 0600, never over a file that is there.
+/// Atomically creates a file with mode 0600. Never overwrites an existing file.
 ///
 /// # Errors
 /// The file exists, or cannot be written.
@@ -14,7 +14,7 @@ pub fn write_secret(path: &Path, content: &[u8]) -> Result<(), IdentityError> {
     write(path, content, 0o600)
 }
 
-/// Writes what everyone may read: mode 0644, never over a file that is there.
+/// Atomically creates a file with mode 0644. Never overwrites an existing file.
 ///
 /// # Errors
 /// The file exists, or cannot be written.
@@ -29,10 +29,11 @@ fn write(path: &Path, content: &[u8], mode: u32) -> Result<(), IdentityError> {
     })
 }
 
-/// Puts a new file of this mode in the place of another, at once: whoever opens it sees the old one or the new one, whole.
+/// Atomically creates or replaces a file with the given mode. A reader sees either all of the old content or
+/// all of the new.
 ///
 /// # Errors
-/// It cannot be written.
+/// The file cannot be written.
 pub fn replace_file(path: &Path, content: &[u8], mode: u32) -> Result<(), IdentityError> {
     let replaced = beside(path, content, mode).and_then(|temporary| std::fs::rename(temporary, path));
     replaced
@@ -49,7 +50,7 @@ fn parent(path: &Path) -> &Path {
         .unwrap_or(Path::new("."))
 }
 
-/// Writes beside the target and links it into place, which fails if the target exists.
+/// Writes a temporary file and hard-links it into place, which fails if the target exists.
 fn create(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     std::fs::create_dir_all(parent(path))?;
     let temporary = beside(path, content, mode)?;
@@ -59,14 +60,14 @@ fn create(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     File::open(parent(path))?.sync_all()
 }
 
-/// Writes a file beside the target, durably, and says where.
+/// Writes and syncs a temporary file in the target's directory, and returns its path.
 fn beside(path: &Path, content: &[u8], mode: u32) -> io::Result<PathBuf> {
     let name = path
         .file_name()
         .ok_or(io::ErrorKind::InvalidInput)?
         .to_string_lossy();
     let temporary = parent(path).join(format!(".{name}.{}.new", std::process::id()));
-    // A crash can leave one behind, and in a container the process id is always the same.
+    // A crash can leave a temporary file behind, and in a container the next process has the same id.
     let _ = std::fs::remove_file(&temporary);
     let mut file = OpenOptions::new()
         .write(true)

@@ -18,10 +18,10 @@ enum Key {
     P256(p256::ecdsa::SigningKey),
 }
 
-/// DER bytes of a certificate file (PEM).
+/// Reads a PEM certificate file, and returns the certificate as DER.
 ///
 /// # Errors
-/// It cannot be read, or is not PEM.
+/// The file cannot be read, or is not PEM.
 pub fn read_certificate(path: &Path) -> Result<Vec<u8>, IdentityError> {
     let pem = std::fs::read(path).map_err(|source| IdentityError::Read {
         path: path.to_owned(),
@@ -34,7 +34,7 @@ pub fn read_certificate(path: &Path) -> Result<Vec<u8>, IdentityError> {
     Ok(der.to_vec())
 }
 
-/// A certificate with its key. Signs, and shows itself to others over TLS; its key is wiped from memory when it goes.
+/// A member's certificate with its private key, for signatures and TLS. The key is zeroized on drop.
 pub struct Identity {
     certificate: Certificate,
     key: Key,
@@ -78,10 +78,10 @@ impl Identity {
         }
     }
 
-    /// A certificate with its key, PKCS #8 DER.
+    /// Combines a certificate with its private key, given as PKCS #8 DER.
     ///
     /// # Errors
-    /// The key is of another kind than the certificate's, or another key.
+    /// The key has another algorithm than the certificate, or does not match its public key.
     pub fn new(certificate: Certificate, pkcs8: &[u8]) -> Result<Self, IdentityError> {
         let member = || certificate.member().to_string();
         let (key, public) = parse_key(certificate.algorithm(), pkcs8)
@@ -104,7 +104,7 @@ impl Identity {
     }
 }
 
-/// The key, and its public key as the certificate has it.
+/// Parses a private key. Also returns its public key, in the encoding that certificates use.
 fn parse_key(algorithm: Algorithm, pkcs8: &[u8]) -> Option<(Key, Vec<u8>)> {
     match algorithm {
         Algorithm::Ed25519 => {
@@ -120,7 +120,8 @@ fn parse_key(algorithm: Algorithm, pkcs8: &[u8]) -> Option<(Key, Vec<u8>)> {
     }
 }
 
-/// Reads a key file that only its owner and its group may use. Orchestrators mount secrets for a group.
+/// Reads a private key file, unless its mode gives access to other users. Group access is allowed, because
+/// orchestrators mount secrets for a group.
 pub(crate) fn read_key(path: &Path) -> Result<Zeroizing<String>, IdentityError> {
     let fail = |source| IdentityError::Read {
         path: path.to_owned(),
@@ -146,7 +147,7 @@ impl Signer for Identity {
             Key::Ed25519(key) => ed25519_dalek::Signer::sign(key, digest.as_bytes()).to_bytes(),
             Key::P256(key) => {
                 let signature: p256::ecdsa::Signature = key.sign(digest.as_bytes());
-                // Only the low form of a signature is accepted.
+                // Verifiers accept only low-S signatures, which are not malleable.
                 signature.normalize_s().unwrap_or(signature).to_bytes().into()
             }
         };

@@ -5,7 +5,7 @@ use crate::identity::Identity;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// Tells one state of a file from another: a file that is put in its place is another one.
+/// File metadata that changes whenever a file is written or replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Stamp {
     inode: u64,
@@ -28,7 +28,7 @@ impl Stamp {
 
 type Stamps = [Option<Stamp>; 2];
 
-/// The two files, and the state of them that needs no further look.
+/// Polls a certificate file and a key file for a new identity.
 #[derive(Debug)]
 pub struct IdentityFiles {
     certificate: PathBuf,
@@ -38,7 +38,7 @@ pub struct IdentityFiles {
 }
 
 impl IdentityFiles {
-    /// These files.
+    /// Watches these two PEM files. Nothing is read yet.
     pub fn new(certificate: &Path, key: &Path) -> Self {
         Self {
             certificate: certificate.to_owned(),
@@ -48,10 +48,11 @@ impl IdentityFiles {
         }
     }
 
-    /// The identity in the files, unless they are as they were when it was settled. They are written one after the other:
-    /// a pair that does not fit is an error now, and may fit the next time.
+    /// Loads the identity, or returns `None` if the files are unchanged since [`settle`](Self::settle).
+    ///
+    /// The two files are replaced one after the other, so an error about a mismatched pair may be transient.
     pub fn candidate(&mut self) -> Option<Result<Identity, IdentityError>> {
-        // Taken before the files are read: what is written meanwhile is seen the next time.
+        // Take the stamps before reading, so that a concurrent write is noticed by the next call.
         let now = [Stamp::of(&self.certificate), Stamp::of(&self.key)];
         if self.settled == Some(now) {
             return None;
@@ -60,7 +61,7 @@ impl IdentityFiles {
         Some(Identity::load(&self.certificate, &self.key))
     }
 
-    /// What [`candidate`](Self::candidate) gave last is in use.
+    /// Marks the last [`candidate`](Self::candidate) as being in use, so that it is not returned again.
     pub fn settle(&mut self) {
         self.settled = self.seen;
     }

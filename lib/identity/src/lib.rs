@@ -1,5 +1,5 @@
-//! Who is who, on disk and on the wire: actors' certificate authorities, members' keys, a new network's files,
-//! and TLS that trusts exactly the members of the configuration in force.
+//! Who is who, on disk and on the wire: actors' certificate authorities, members' keys, a new network's
+//! files, and TLS that trusts exactly the members of the configuration in force.
 
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 

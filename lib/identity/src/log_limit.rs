@@ -1,12 +1,12 @@
-//! A bound on what strangers can write into a log.
+//! Rate limiting for log lines that unauthenticated clients can cause.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Time between two lines for one reason, at first. It doubles with each line as long as others are held back.
+/// Initial interval between two lines with the same reason. It doubles while lines are being suppressed.
 const PAUSE: Duration = Duration::from_secs(1);
-/// It grows no longer than this: a member that is refused for a year must not fill the disk either.
+/// Maximum interval between two lines with the same reason.
 const LONGEST: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -16,15 +16,18 @@ struct Slot {
     suppressed: u64,
 }
 
-/// Lets few log lines pass for each reason, and counts the others: whoever can connect could fill the disk
-/// with refusals otherwise. Reasons are a fixed set, so that the bound cannot be escaped by inventing new ones.
+/// Rate-limits log lines by reason, and counts the suppressed ones. Without it, anyone who can connect could
+/// fill the disk with refusals.
+///
+/// Reasons are static strings, so that an attacker cannot escape the limit by inventing new ones.
 #[derive(Debug, Default)]
 pub struct LogLimit {
     slots: Mutex<BTreeMap<&'static str, Slot>>,
 }
 
 impl LogLimit {
-    /// Whether a line for this reason may be written now; if so, how many were not since the last one.
+    /// Returns `None` if a line with this reason must be suppressed. Otherwise returns how many were
+    /// suppressed since the last one.
     pub fn admit(&self, reason: &'static str) -> Option<u64> {
         self.admit_at(reason, Instant::now())
     }

@@ -1,4 +1,5 @@
-//! Founding: each actor prepares its keys, the public halves and the agreed terms make a genesis, and every actor installs that.
+//! Founding a network. Each actor generates its keys, the public keys and the agreed [`Terms`] form the
+//! genesis, and each actor installs that genesis.
 
 use crate::authority::{Authority, Validity};
 use crate::error::IdentityError;
@@ -15,41 +16,41 @@ use std::io;
 use std::path::{Path, PathBuf};
 use time::OffsetDateTime;
 
-/// The enrolment authority's key in a peer's directory.
+/// File name of the enrolment authority's key in a peer's directory.
 pub const ENROLMENT_KEY_FILE: &str = "enrolment.key";
 
-/// How long an authority's certificate holds, days.
+/// Lifetime of an authority's certificate, in days.
 const AUTHORITY_DAYS: i64 = 3650;
-/// How long a member's first certificate holds at most, days.
+/// Maximum lifetime of a member's first certificate, in days.
 const MEMBER_DAYS: i64 = 825;
-/// Actors after which the first one's days come again.
+/// Number of staggered expiry slots. Further actors reuse them.
 const ROUND: usize = 8;
-/// Days between the ends of two actors' certificates. Those of one actor end within these days.
+/// Days between two actors' expiry slots. One actor's certificates expire within its slot.
 const APART: usize = 7;
 /// Name of an actor's first peer.
 const PEER: &str = "peer";
 
-/// An actor to be.
+/// The plan for one founding actor.
 #[derive(Debug, Clone)]
 pub struct ActorPlan {
-    /// Its name.
+    /// The actor's name.
     pub name: String,
-    /// `host:port` of its peer, if it runs one.
+    /// `host:port` of the actor's peer, if it runs one.
     pub peer_address: Option<String>,
-    /// Whether its peer is to vote.
+    /// Whether the actor is a voter. Ignored if it has no peer.
     pub votes: bool,
-    /// How many collectors it gets: `collector-1`, `collector-2`, ...
+    /// Number of collector certificates to issue: `collector-1`, `collector-2`, ...
     pub collectors: usize,
 }
 
-/// A contract of the first block.
+/// A contract that is active from the genesis on.
 #[derive(Debug, Clone)]
 pub struct ChaincodePlan {
-    /// Name that calls use.
+    /// The name by which calls address the contract.
     pub name: String,
-    /// Version, for people.
+    /// A human-readable version.
     pub version: String,
-    /// Bytes of the component.
+    /// The WebAssembly component's bytes.
     pub component: Vec<u8>,
 }
 
@@ -58,26 +59,26 @@ pub struct ChaincodePlan {
 pub struct Terms {
     /// The network's name: the trust domain of every certificate.
     pub network: String,
-    /// Bounds.
+    /// The network's limits.
     pub limits: Limits,
     /// How many voters must sign a header to make it final.
     pub finality: Policy,
-    /// Approvals that change contracts and configuration.
+    /// How many voters must approve a governance proposal.
     pub lifecycle: Policy,
-    /// Keys of labels by which containers are to be found.
+    /// The labels that collectors record: keys, or prefixes followed by `*`.
     pub labels: BTreeSet<String>,
     /// Contracts that are active from the first block on.
     pub chaincodes: Vec<ChaincodePlan>,
-    /// Profile of the WebAssembly engine that executes the contracts.
+    /// The engine profile with which peers execute contracts.
     pub engine: EngineProfile,
 }
 
 impl Terms {
-    /// The genesis of these founders, at `created_nano` (nanoseconds since the Unix epoch). Their order does not matter, so each founder
-    /// computes the same one.
+    /// Builds the genesis for these founders, dated `created_nano` (nanoseconds since the Unix epoch). The
+    /// order of `founders` does not matter, so every founder computes the same genesis.
     ///
     /// # Errors
-    /// The configuration is not usable.
+    /// The resulting configuration is invalid.
     pub fn genesis(&self, founders: &[NewActor], created_nano: i64) -> Result<Genesis, IdentityError> {
         let mut founders = founders.to_vec();
         founders.sort_by(|a, b| a.name.cmp(&b.name));
@@ -126,10 +127,11 @@ impl Terms {
     }
 }
 
-/// Writes the directory of a network with every actor's keys, and returns its genesis. The directory appears whole or not at all.
+/// Creates a network's directory with every actor's keys, and returns the approved genesis. The directory
+/// appears atomically.
 ///
 /// # Errors
-/// The directory is not empty, a name or address cannot be used, or a file cannot be written.
+/// The directory is not empty, a name or address is invalid, or a file cannot be written.
 pub fn create_network(
     directory: &Path,
     terms: &Terms,
@@ -166,8 +168,8 @@ pub fn create_network(
     })
 }
 
-/// Writes a directory with one actor's keys for the network of this name, and returns their public halves. The directory appears whole or
-/// not at all.
+/// Creates a directory with one actor's keys, and returns the public parts that the genesis needs. The
+/// directory appears atomically.
 ///
 /// # Errors
 /// As [`create_network`].
@@ -177,15 +179,15 @@ pub fn prepare_actor(
     actor: &ActorPlan,
     now: OffsetDateTime,
 ) -> Result<NewActor, IdentityError> {
-    // It does not know the other actors, so its name staggers the ends of its certificates.
+    // The other actors are unknown here, so the expiry slot is derived from this actor's name.
     let place = actor.name.bytes().map(usize::from).sum();
     make_whole(directory, |directory| {
         create_keys(directory, network, now, (place, actor))
     })
 }
 
-/// Gives each member in a network's directory its copy of the genesis, and each peer the components that the genesis names. It can be
-/// repeated. The directory's own `genesis.json` is written last.
+/// Copies the genesis to each member in a network's directory, and the contracts' components to each peer.
+/// Idempotent. The top-level `genesis.json` is written last.
 ///
 /// # Errors
 /// A file cannot be read or written.
@@ -210,10 +212,10 @@ pub fn install_genesis(
     replace_file(&path, &json, 0o644)
 }
 
-/// Reads a genesis that every actor has approved.
+/// Reads a genesis file, and checks that every actor has approved it.
 ///
 /// # Errors
-/// The file cannot be read, is no genesis, or lacks an approval.
+/// The file cannot be read, is not a valid genesis, or lacks an approval.
 pub fn read_genesis(path: &Path) -> Result<GenesisFile, IdentityError> {
     let fail = |why: &dyn std::fmt::Display| IdentityError::Genesis {
         path: path.to_owned(),
@@ -239,7 +241,7 @@ fn write_error(path: &Path) -> impl FnOnce(io::Error) -> IdentityError {
     |source| IdentityError::Write { path, source }
 }
 
-/// Makes a directory that appears whole or not at all.
+/// Creates a directory atomically: `build` fills a temporary one, which is then renamed.
 fn make_whole<T>(
     directory: &Path,
     build: impl FnOnce(&Path) -> Result<T, IdentityError>,
@@ -260,7 +262,7 @@ fn make_whole<T>(
     let built = match build(&temporary) {
         Ok(built) => built,
         Err(error) => {
-            // What was begun is of no use; the error that stopped it is what counts.
+            // Clean up on a best-effort basis: the original error is the one to report.
             let _ = std::fs::remove_dir_all(&temporary);
             return Err(error);
         }
@@ -272,15 +274,17 @@ fn make_whole<T>(
     Ok(built)
 }
 
-/// How long the certificate of an actor's member holds, days. Certificates that all end in one second would stop the whole
-/// network, and every collector of an actor, at once; `place` is the actor's among the actors, `number` the member's among
-/// its members, the peer first.
+/// Returns the lifetime of a member's first certificate, in days. Lifetimes are staggered, because
+/// certificates that expire together would stop the whole network at once.
+///
+/// `place` is the actor's index among the actors, and `number` is the member's index in its actor.
 fn member_days(place: usize, number: usize) -> i64 {
     let earlier = APART * (place % ROUND) + number % APART;
     MEMBER_DAYS - i64::try_from(earlier).unwrap_or_default()
 }
 
-/// Writes an actor's authorities, and its members' keys and certificates. `place` is the actor's among the actors.
+/// Writes an actor's authorities, and its members' keys and certificates. `place` is the actor's index among
+/// the actors.
 fn create_keys(
     directory: &Path,
     network: &str,

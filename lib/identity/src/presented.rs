@@ -1,4 +1,4 @@
-//! What a handshake shows of this side.
+//! The identity that this side presents in a TLS handshake.
 
 use crate::current::CurrentIdentity;
 use crate::identity::Identity;
@@ -8,7 +8,8 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use std::sync::Arc;
 
-/// The identity that handshakes show: always the same, or whichever is in use when the handshake is made.
+/// The identity to present in TLS handshakes: either a fixed one, or a [`CurrentIdentity`], which is resolved
+/// at each handshake.
 #[derive(Debug, Clone)]
 pub struct Presented(Kind);
 

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-/// Longest text taken over from a certificate, characters.
+/// Maximum length, in characters, of error text that may quote an untrusted certificate.
 const MAX_QUOTED: usize = 300;
 
-/// What is wrong, as far as it decides on the alert and on what to do.
+/// The reason for a refusal, which determines the TLS alert and the suggested remedy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Malformed,
@@ -21,7 +21,7 @@ enum Kind {
     Unexpected,
 }
 
-/// A refused certificate: whose, why, and what to do about it.
+/// A certificate that was refused in a TLS handshake. Displays its member, the reason and a remedy.
 #[derive(Debug, Clone)]
 pub struct CertificateRefused {
     kind: Kind,
@@ -38,21 +38,21 @@ impl fmt::Display for CertificateRefused {
 impl std::error::Error for CertificateRefused {}
 
 impl CertificateRefused {
-    /// Bytes that are not a member's certificate. Anyone can make them up, so the text is cut and stays on one
-    /// line.
+    /// Refuses bytes that are not a member's certificate. An attacker controls them, so the text is truncated
+    /// and control characters are replaced.
     pub(crate) fn malformed(error: &CertificateError) -> Self {
         let why = error.to_string();
         let why = why.chars().take(MAX_QUOTED);
         Self {
             kind: Kind::Malformed,
-            who: "a certificate that is no member's".to_owned(),
+            who: "a malformed member certificate".to_owned(),
             why: why
                 .map(|char| if char.is_control() { '?' } else { char })
                 .collect(),
         }
     }
 
-    /// A certificate that the configuration does not trust at `now` (seconds since the Unix epoch).
+    /// Refuses a certificate that the configuration does not trust at `now` (seconds since the Unix epoch).
     pub(crate) fn untrusted(certificate: &Certificate, error: &CertificateError, now: i64) -> Self {
         let (kind, why) = match error {
             CertificateError::Revoked { .. } => (Kind::Revoked, "its key is revoked".to_owned()),
@@ -76,7 +76,7 @@ impl CertificateRefused {
         }
     }
 
-    /// A good certificate of somebody else than was expected.
+    /// Refuses a valid certificate of another member than the expected one.
     pub(crate) fn unexpected(certificate: &Certificate, expected: &str) -> Self {
         Self {
             kind: Kind::Unexpected,
@@ -85,7 +85,7 @@ impl CertificateRefused {
         }
     }
 
-    /// One word for the reason, out of a fixed set.
+    /// Returns the reason as one word from a fixed set, for logs and their rate limit.
     pub(crate) fn reason(&self) -> &'static str {
         match self.kind {
             Kind::Malformed => "malformed",
@@ -108,7 +108,7 @@ impl CertificateRefused {
         }
     }
 
-    /// The alert that tells the other side what to do about it.
+    /// Returns the TLS alert that tells the other side the kind of problem.
     pub(crate) fn alert(&self) -> TlsCertificateError {
         match self.kind {
             Kind::Malformed => TlsCertificateError::BadEncoding,
@@ -120,7 +120,8 @@ impl CertificateRefused {
         }
     }
 
-    /// The whole text, for the caller on this side; the other side learns only that it is refused.
+    /// Returns a TLS error that carries the full text to the local caller. The other side learns only that it
+    /// is refused.
     pub(crate) fn in_full(self) -> TlsCertificateError {
         TlsCertificateError::Other(OtherError(Arc::new(self)))
     }

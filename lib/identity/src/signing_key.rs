@@ -1,4 +1,4 @@
-//! The file of the key with which a peer signs headers.
+//! The files of a peer's signing key, with which it signs block headers.
 
 use crate::error::IdentityError;
 use crate::files::write_secret;
@@ -13,7 +13,7 @@ use std::io;
 use std::path::Path;
 use zeroize::Zeroizing;
 
-/// The file's name in a peer's directory.
+/// File name of the signing key in a peer's directory.
 pub const SIGNING_KEY_FILE: &str = "signing.key";
 
 /// Reads a signing key: Ed25519, PKCS #8, PEM.
@@ -24,7 +24,7 @@ pub fn read_signing_key(path: &Path) -> Result<SigningKey, IdentityError> {
     parse(&read_key(path)?, path)
 }
 
-/// Writes a new signing key with mode 0600, and returns its public half.
+/// Generates a signing key, writes it with mode 0600, and returns its public key.
 ///
 /// # Errors
 /// The file exists, or cannot be written.
@@ -41,7 +41,7 @@ pub fn create_signing_key(path: &Path) -> Result<PublicKey, IdentityError> {
 /// Creates the empty signer file of a new signing key. A peer does not start without one.
 ///
 /// # Errors
-/// It cannot be written, or another key has used it.
+/// The file cannot be written, or another key has already used it.
 pub fn create_signer_file(data_dir: &Path) -> io::Result<()> {
     std::fs::create_dir_all(data_dir)?;
     let file = File::options()

@@ -9,25 +9,26 @@ use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::sleep;
 
-/// Between two looks at the files, and at what did not fit before: the configuration may trust it now.
+/// Polling interval for new identities. A refused one is retried too, since the configuration may trust it by
+/// then.
 const LOOK: Duration = Duration::from_secs(2);
 
 /// Where an identity comes from, as configured.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IdentityOrigin {
-    /// Two files, PEM.
+    /// A certificate file and a key file, both PEM.
     Files {
         /// The certificate.
         certificate: PathBuf,
-        /// Its key.
+        /// The private key.
         key: PathBuf,
     },
-    /// An agent.
+    /// A SPIFFE agent's Workload API.
     Workload(WorkloadOptions),
 }
 
 impl IdentityOrigin {
-    /// A daemon's identity source: the SPIFFE agent if one is configured, else the files.
+    /// Chooses the SPIFFE agent if one is configured, and otherwise the files.
     pub fn of(certificate: &Path, key: &Path, agent: Option<&WorkloadOptions>) -> Self {
         match agent {
             Some(agent) => Self::Workload(agent.clone()),
@@ -38,10 +39,11 @@ impl IdentityOrigin {
         }
     }
 
-    /// The first identity, and the source of those after it. Waits for an agent.
+    /// Loads the initial identity, and returns it with a source of later ones. With a SPIFFE agent, waits
+    /// until the agent provides one.
     ///
     /// # Errors
-    /// The files do not hold one, or the agent is none.
+    /// The files hold no valid identity, or the endpoint is not a Workload API.
     pub async fn open(&self, wanted: Wanted) -> Result<(Identity, IdentitySource), IdentityError> {
         match self {
             Self::Files { certificate, key } => {
@@ -76,7 +78,7 @@ enum Kind {
     Workload(WorkloadApi),
 }
 
-/// Gives new identities while a process runs.
+/// Watches the identity files or the SPIFFE agent for new identities while a process runs.
 #[derive(Debug)]
 pub struct IdentitySource {
     kind: Kind,
@@ -103,7 +105,7 @@ impl IdentitySource {
         }
     }
 
-    /// Waits until it is worth looking.
+    /// Waits for the polling interval, SIGHUP, or an update from the SPIFFE agent.
     async fn wait(&mut self) {
         let given = async {
             match &mut self.kind {
@@ -118,8 +120,10 @@ impl IdentitySource {
         }
     }
 
-    /// Offers every new identity to `take`, again and again while it is refused: what does not fit now may do so when the
-    /// configuration has changed. Looks at once on SIGHUP. Runs until it is dropped.
+    /// Passes each new identity to `take`. Checks every two seconds, and at once on SIGHUP. Runs until it is
+    /// dropped.
+    ///
+    /// An identity that `take` refuses is offered again, because a later configuration may trust it.
     pub async fn follow(mut self, mut take: impl FnMut(Identity) -> Result<(), String>) {
         let mut refusals = Refusals::default();
         loop {
@@ -136,7 +140,7 @@ impl IdentitySource {
                     if refusals.is_worth_saying(&why) {
                         tracing::error!(
                             alarm = true, %why,
-                            "the new certificate is not used: the one in use stays"
+                            "the new certificate is not used: the process keeps its current one"
                         );
                     }
                 }
@@ -145,7 +149,8 @@ impl IdentitySource {
     }
 }
 
-/// Says each refusal once, and not the first time: files are written one after the other.
+/// Logs each refusal once, at its second occurrence. The first may be transient, because certificate and key
+/// are replaced one after the other.
 #[derive(Debug, Default)]
 struct Refusals {
     last: String,

@@ -1,5 +1,6 @@
-//! TLS 1.3 with both sides verified against the configuration in force. No session is ever resumed: a revoked
-//! certificate could resume one.
+//! Mutual TLS 1.3, with certificates verified against the network's current configuration.
+//!
+//! Session resumption is disabled, because it would let a revoked certificate reconnect.
 
 use crate::error::IdentityError;
 use crate::log_limit::LogLimit;
@@ -24,8 +25,8 @@ use std::sync::Arc;
 /// HTTP/2, the only protocol spoken.
 const ALPN: &[u8] = b"h2";
 
-/// The accepting side: demands a certificate of a member of the configuration in force. Shows the identity in use at each
-/// handshake.
+/// Builds a TLS server configuration that requires the client certificate of a network member, or the key of
+/// an enrolment token. Each handshake presents the identity then in use.
 ///
 /// # Errors
 /// rustls refuses the identity.
@@ -47,8 +48,8 @@ pub fn server_config(
     Ok(Arc::new(config))
 }
 
-/// The connecting side: demands a peer of the configuration in force, or one certain peer. Shows the identity in use at
-/// each handshake.
+/// Builds a TLS client configuration that requires the server to be the `expected` peer of the network. Each
+/// handshake presents the identity then in use.
 ///
 /// # Errors
 /// rustls refuses the identity.
@@ -80,8 +81,10 @@ fn client_config_with(
     Ok(Arc::new(config))
 }
 
-/// TLS for asking a peer how the configuration has changed. The peer need not be trusted, because changes prove themselves.
-/// Use it for nothing else.
+/// A TLS client configuration for asking a peer how the network's configuration has changed.
+///
+/// It does not check that the peer is trusted, because configuration changes come with proofs. Use it for
+/// nothing else.
 #[derive(Debug, Clone)]
 pub struct IntroductionConfig {
     tls: Arc<ClientConfig>,
@@ -89,12 +92,13 @@ pub struct IntroductionConfig {
 }
 
 impl IntroductionConfig {
-    /// Shows the identity in use.
+    /// Returns the TLS configuration that presents the identity in use.
     pub fn current(&self) -> Arc<ClientConfig> {
         self.tls.clone()
     }
 
-    /// Shows the [waiting identity](crate::CurrentIdentity::waiting), if there is one.
+    /// Returns a TLS configuration that presents the [waiting identity](crate::CurrentIdentity::waiting), if
+    /// there is one.
     pub fn waiting(&self) -> Option<Arc<ClientConfig>> {
         let waiting = self.identity.waiting()?;
         let mut tls = self.current();
@@ -103,7 +107,7 @@ impl IntroductionConfig {
     }
 }
 
-/// The connecting side of an introduction. It accepts any certificate that names a peer of `network`.
+/// Builds an [`IntroductionConfig`], which accepts any certificate that names a peer of `network`.
 ///
 /// # Errors
 /// rustls refuses the identity.
@@ -132,9 +136,9 @@ enum Accepts {
     PeerToAsk { network: String },
 }
 
-/// Verifies the other side's certificate as the ledger does, and its handshake as TLS demands.
+/// Verifies the other side's certificate by the ledger's rules, and its handshake signature by those of TLS.
 struct MemberVerifier {
-    /// `None` where nobody need be trusted.
+    /// `None` for an introduction, in which the other side need not be trusted.
     trust: Option<Arc<dyn Trust>>,
     accepts: Accepts,
     algorithms: WebPkiSupportedAlgorithms,

@@ -1,11 +1,13 @@
-//! An enrolment token: with it a collector finds its actor's peer, recognises the network, and gets its first certificate.
+//! An enrolment token: with it a collector finds its actor's peer, recognises the network, and gets its first
+//! certificate.
 //!
 //! ```text
 //!   e2l1.NETWORK.ACTOR.PIN.SECRET@HOST:PORT
 //! ```
 //!
-//! The secret is the seed of an Ed25519 key, which the collector proves in the TLS handshake. So the secret is never sent, and the peer
-//! stores only the public key's digest. The pin commits to the genesis and to the enrolment authority.
+//! The secret is the seed of an Ed25519 key, which the collector proves in the TLS handshake. So the secret
+//! is never sent, and the peer stores only the public key's digest. The pin commits to the genesis and to the
+//! enrolment authority.
 
 use crate::authority::{Authority, Validity};
 use crate::error::IdentityError;
@@ -18,35 +20,35 @@ use zeroize::Zeroizing;
 
 /// DER prefix of the seed in an Ed25519 key of PKCS #8 (RFC 8410, section 7).
 const PKCS8_PREFIX: &[u8] = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20";
-/// Names the form of a token's text.
+/// The prefix of a token's text, which identifies its format.
 const VERSION: &str = "e2l1";
 
-/// A token. It is a secret.
+/// An enrolment token, with which a collector gets its first certificate. It is a secret.
 pub struct Token {
     /// The network's name.
     pub network: String,
-    /// The actor whose collectors it enrols.
+    /// The actor whose collectors the token enrols.
     pub actor: String,
     /// `host:port` of that actor's peer.
     pub address: String,
     /// See [`Token::pin_of`].
     pub pin: Digest,
-    /// Random bytes.
+    /// The random seed of the token's Ed25519 key.
     pub secret: Zeroizing<[u8; 32]>,
 }
 
-/// A text is not a token. It is not quoted, because it may be most of one.
+/// A text is not a valid token. The error does not quote the text, which may contain most of the secret.
 #[derive(Debug, thiserror::Error)]
 #[error("it is not a token: copy the whole line that `e2l network token create` has printed")]
 pub struct InvalidToken;
 
 impl Token {
-    /// Commits to a genesis's hash, and to an enrolment authority (DER).
+    /// Computes a token's pin: a hash of the genesis hash and of the enrolment authority's certificate (DER).
     pub fn pin_of(genesis: &Digest, authority: &[u8]) -> Digest {
         Domain::ConfigPart.hash_pair(genesis, &Domain::Certificate.hash(authority))
     }
 
-    /// The digest of its public key, by which a peer knows it.
+    /// Returns the digest of the token's public key, by which a peer identifies the token.
     ///
     /// # Errors
     /// As for [`identity`](Self::identity).
@@ -54,10 +56,11 @@ impl Token {
         Ok(self.identity("any")?.certificate().key_digest())
     }
 
-    /// The TLS client identity for enrolling under `name`: the token's key, in a certificate from a throwaway CA.
+    /// Returns the TLS client identity for enrolling under `name`: the token's key, in a certificate from a
+    /// throwaway CA.
     ///
     /// # Errors
-    /// The name cannot be used, or there is no randomness.
+    /// The name is invalid, or the system provides no randomness.
     pub fn identity(&self, name: &str) -> Result<Identity, IdentityError> {
         let member = Member {
             actor: self.actor.clone(),

@@ -1,22 +1,22 @@
-//! What TLS trusts: the configuration in force, asked at every handshake.
+//! The source of trust for TLS: the network's current configuration, fetched at every handshake.
 
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Certificate, InForce, Member};
 use std::sync::Arc;
 
-/// Knows the configuration in force.
+/// Supplies the network configuration against which TLS verifies certificates.
 pub trait Trust: Send + Sync {
-    /// The configuration now. A new handshake sees what governance has changed, without a restart.
+    /// Returns the current configuration. Called at each handshake, so governance changes need no restart.
     fn config(&self) -> Arc<InForce>;
 
-    /// Whether this certificate has the key of an enrolment [token](crate::Token). No authority vouches for it: its holder may connect,
-    /// but only to enrol.
+    /// Whether this certificate has the key of an enrolment [token](crate::Token). No authority has issued
+    /// such a certificate: its holder may connect, but only to enrol.
     fn is_token(&self, _certificate: &Certificate) -> bool {
         false
     }
 }
 
-/// The newest configuration that was proven.
+/// Trusts the newest configuration that the anchor has verified.
 impl Trust for Anchor {
     fn config(&self) -> Arc<InForce> {
         self.newest()
@@ -37,6 +37,6 @@ impl Trust for StaticTrust {
 pub enum ExpectedPeer {
     /// Any peer of the network.
     Any,
-    /// This one.
+    /// Exactly this peer.
     Member(Member),
 }

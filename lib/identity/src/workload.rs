@@ -1,4 +1,5 @@
-//! The SPIFFE Workload API: a local agent gives a process its certificate and key, and new ones before they expire.
+//! The SPIFFE Workload API: a local agent gives a process its certificate and key, and new ones before they
+//! expire.
 
 use crate::error::IdentityError;
 use crate::identity::Identity;
@@ -9,9 +10,9 @@ use spiffe::{X509Source, X509SourceBuilder, X509SourceError, X509SourceUpdates, 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-/// After so long without an identity it is said that one is waited for.
+/// How long to wait for the first identity before logging a warning and trying again.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Between two attempts to reach an agent.
+/// Minimum and maximum backoff between attempts to reach the agent.
 const RECONNECT: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(10));
 
 /// The section `[identity]` of a daemon's configuration.
@@ -25,18 +26,18 @@ pub struct WorkloadOptions {
     pub spiffe_id: Option<String>,
 }
 
-/// Which of the agent's identities is this process's.
+/// Selects this process's identity among those that a SPIFFE agent offers.
 #[derive(Debug, Clone)]
 pub struct Wanted {
     /// Name of the network: the trust domain.
     pub network: String,
-    /// What the process is.
+    /// The role that the identity must have.
     pub role: Role,
 }
 
 struct Picker {
     wanted: Wanted,
-    /// Once one was taken, only that one.
+    /// The SPIFFE id to use. It is configured, or pinned by the first identity.
     id: Arc<OnceLock<String>>,
 }
 
@@ -58,7 +59,7 @@ impl SvidPicker for Picker {
     }
 }
 
-/// A stream of identities from an agent.
+/// A stream of identities from a SPIFFE agent.
 #[derive(Debug)]
 pub struct WorkloadApi {
     source: X509Source,
@@ -68,10 +69,10 @@ pub struct WorkloadApi {
 }
 
 impl WorkloadApi {
-    /// Waits until the agent gives an identity that is wanted.
+    /// Connects to the agent, and waits until it provides an identity that matches `wanted`.
     ///
     /// # Errors
-    /// The endpoint is none, or what answers there is no Workload API.
+    /// The endpoint is invalid or is not a Workload API, or the identity is unusable.
     pub async fn open(options: &WorkloadOptions, wanted: Wanted) -> Result<(Identity, Self), IdentityError> {
         let id = Arc::new(OnceLock::new());
         if let Some(configured) = &options.spiffe_id {
@@ -93,7 +94,7 @@ impl WorkloadApi {
         Ok((identity, api))
     }
 
-    /// The agent's newest identity, unless it is settled.
+    /// Returns the agent's newest identity, or `None` if that one is in use already.
     pub fn candidate(&mut self) -> Option<Result<Identity, IdentityError>> {
         self.seen = self.updates.last();
         if self.settled == Some(self.seen) {
@@ -114,14 +115,14 @@ impl WorkloadApi {
         Identity::new(certificate, svid.private_key().as_bytes())
     }
 
-    /// What was given last is in use.
+    /// Marks the last candidate as being in use, so that it is not returned again.
     pub fn settle(&mut self) {
         self.settled = Some(self.seen);
     }
 
-    /// Waits for the agent to give something new.
+    /// Waits until the agent sends an update.
     pub async fn changed(&mut self) {
-        // It ends only with the process.
+        // The stream closes only at shutdown. Returning at once would make the caller spin.
         if self.updates.changed().await.is_err() {
             std::future::pending::<()>().await;
         }

@@ -1,24 +1,26 @@
-//! Where peers are found: `host:port`. What the actors agree on must be an address, or others cannot use that peer.
+//! Validation of peers' `host:port` addresses. A malformed address in the configuration would make its peer
+//! unreachable.
 
 use std::net::{IpAddr, Ipv6Addr};
 
-/// What is no address of a peer, and why.
+/// A text that is not a valid peer address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{}` is no address of a peer: {why}; write host:port, such as peer.example:7051, 192.0.2.1:7051 or [2001:db8::1]:7051",
     address.escape_debug()
 )]
 pub struct InvalidAddress {
-    /// The text.
+    /// The invalid text.
     pub address: String,
-    /// What is wrong with it.
+    /// The rule that the text violates.
     pub why: &'static str,
 }
 
-/// Checks a peer's address, `host:port`: a name or an IP, of version 6 in brackets.
+/// Validates a peer's address, `host:port`. The host is a DNS name, an IPv4 address, or an IPv6 address in
+/// brackets.
 ///
 /// # Errors
-/// Says what is wrong and what is accepted.
+/// The port is not 1 to 65535, the host is malformed, or it is a wildcard address such as `0.0.0.0`.
 pub fn check_address(text: &str) -> Result<(), InvalidAddress> {
     let refuse = |why| {
         Err(InvalidAddress {
@@ -50,7 +52,7 @@ pub fn check_address(text: &str) -> Result<(), InvalidAddress> {
     }
 }
 
-/// Whether it is a name in the sense of DNS.
+/// Whether `host` is a valid DNS name. Underscores are allowed.
 fn is_name(host: &str) -> bool {
     let is_label = |label: &str| {
         let allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');

@@ -1,5 +1,8 @@
-//! Who may say what, and in which order: the rules that decide on an envelope as a whole. A peer applies
-//! them at its door and again, with the ledger's state, when it executes a block.
+//! Admission rules: who may send which envelope, and in which order. They accept or refuse an envelope as a
+//! whole.
+//!
+//! A peer applies them when it receives an envelope, and again against the ledger's state when it executes
+//! the block.
 
 use crate::batch::BatchHeader;
 use crate::canonical::Canonical;
@@ -13,16 +16,16 @@ use crate::member::Role;
 use crate::proposal::Envelope;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// How far above a sender's last incarnation its next may be: bounded, so that the numbers do not come to an end.
+/// Maximum jump from a sender's last incarnation to its next. It keeps a sender from exhausting the numbers.
 const MAX_LATER: u64 = 1024;
 
-/// An envelope is refused as a whole.
+/// The refusal of a whole envelope or a governance call.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct Refused {
-    /// Its validation code.
+    /// The validation code.
     pub code: ValidationCode,
-    /// Why, in one sentence. Part of the result: the same on every peer.
+    /// The reason, in one sentence. It is recorded in the result, so it must be identical on every peer.
     pub reason: String,
 }
 
@@ -35,11 +38,13 @@ impl Refused {
     }
 }
 
-/// Checks an envelope apart from its signature bytes and its place in the sender's sequence: network, epoch, form,
-/// limits, certificate, sender, role.
+/// Checks an envelope's network, epoch, form, limits, certificate, sender and role at `time_nano`
+/// (nanoseconds since the Unix epoch).
+///
+/// [`check_signature`] checks the signature, and [`SenderHead::check_next`] a batch's sequence number.
 ///
 /// # Errors
-/// The first rule it breaks.
+/// The first rule that the envelope violates.
 pub fn check_envelope(
     envelope: &Envelope,
     inspection: &Inspection,
@@ -94,7 +99,7 @@ fn check_sender(envelope: &Envelope, certificate: &Certificate) -> Result<(), Re
     }
     let (allowed, what) = match envelope {
         Envelope::Batch(_) => (holder.role == Role::Collector, "collectors submit batches"),
-        // An admin cannot speak for its actor's peer.
+        // An administrator may not make calls on behalf of its actor's peer.
         Envelope::Request(request) if request.call.is_of_peers() => {
             (holder.role == Role::Peer, "a peer says what it can do")
         }
@@ -115,7 +120,7 @@ fn check_sender(envelope: &Envelope, certificate: &Certificate) -> Result<(), Re
     ))
 }
 
-/// Checks the signature bytes.
+/// Verifies the sender's signature on an envelope.
 ///
 /// # Errors
 /// `BAD_CREATOR_SIGNATURE`.
@@ -126,17 +131,17 @@ pub fn check_signature(envelope: &Envelope, certificate: &Certificate) -> Result
         .map_err(|error| Refused::new(ValidationCode::BadCreatorSignature, error.to_string()))
 }
 
-/// Where a sender of batches stands on the ledger.
+/// A collector's last accepted batch on the ledger, which its next batch must follow.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SenderHead {
     /// Incarnation of the last batch; 0 before the first.
     pub incarnation: u64,
-    /// Its sequence number; 0 before the first.
+    /// Sequence number of the last batch; 0 before the first.
     pub sequence: u64,
-    /// Digest of its header; zero before the first.
+    /// Header digest of the last batch; zero before the first.
     pub digest: Digest,
-    /// Calls of all its batches that have failed ([`ValidationCode::is_failure`]). What was refused as a whole is not on
-    /// the ledger as one of its batches, and is not counted.
+    /// Number of failed calls ([`ValidationCode::is_failure`]) in all of the collector's accepted batches.
+    /// Batches that were refused as a whole do not count.
     pub failed: u64,
 }
 
@@ -145,7 +150,7 @@ impl Canonical for SenderHead {
 }
 
 impl SenderHead {
-    /// The place after a batch, for who has not executed it: no calls have failed by this head.
+    /// Returns the head after a batch, with `failed` set to 0. For callers that have not executed the batch.
     pub fn after(header: &BatchHeader) -> Self {
         Self {
             incarnation: header.incarnation,
@@ -155,7 +160,7 @@ impl SenderHead {
         }
     }
 
-    /// The head after the batch that follows this one, of whose calls so many have failed.
+    /// Returns the head after the next batch, in which `failed` calls have failed.
     pub fn next(&self, header: &BatchHeader, failed: u64) -> Self {
         Self {
             failed: self.failed.saturating_add(failed),
@@ -168,8 +173,8 @@ impl SenderHead {
         (header.incarnation, header.sequence) <= (self.incarnation, self.sequence)
     }
 
-    /// Checks that a batch follows this head: the next of its incarnation, or the first of a later one, and
-    /// linked to the last.
+    /// Checks that a batch follows this head. It must be the next batch of the same incarnation or the first
+    /// of a later one, and must name the last batch's digest.
     ///
     /// # Errors
     /// `DUPLICATE_TXID` for a batch at or below the head, else `SEQUENCE_GAP` with what is expected.
@@ -184,7 +189,8 @@ impl SenderHead {
             ));
         }
         let continues = header.incarnation == self.incarnation && header.sequence == self.sequence + 1;
-        // A collector may have given up an incarnation of which nothing came on the ledger.
+        // Incarnations may be skipped: a collector can abandon one before any of its batches reaches the
+        // ledger.
         let later = self.incarnation.saturating_add(1)..=self.incarnation.saturating_add(MAX_LATER);
         let begins = later.contains(&header.incarnation) && header.sequence == 1;
         // Before the first batch there is no incarnation to continue.

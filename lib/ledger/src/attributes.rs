@@ -1,35 +1,40 @@
-//! Names of attributes that are a collector's own: no label can set them.
+//! Names of the event attributes that collectors add. No label can set them.
 
-/// What an event's attributes claim and inspection denies.
+/// Attribute that lists where an event's attributes contradict the container's inspection.
 pub const CONFLICT: &str = "event2ledger.conflict";
 
-/// How many of the container's labels the event lacks.
+/// Attribute with the number of the container's labels that the event omits.
 pub const LABELS_LEFT_OUT: &str = "event2ledger.labels_left_out";
 
-/// The height from which the list of labels is in force by which the event describes its container. It is omitted for the list of the
-/// genesis, and on events of containers that are described already.
+/// Attribute that identifies the list of recorded labels which the event uses, by the height from which that
+/// list applies. Omitted for the genesis's list, and for containers that are described already.
 pub const LABELS_FROM: &str = "event2ledger.labels_from";
 
-/// Present if the image's labels could not be read, so that the event may have some of them.
+/// Attribute that is present if the image's labels could not be read. The event may then include labels that
+/// the container has inherited from its image.
 pub const IMAGE_LABELS: &str = "event2ledger.image_labels";
 
-/// How many health probes of the container were only counted since its previous event.
+/// Attribute with the number of health probes that were counted, but not recorded, since the container's
+/// previous event.
 pub const PROBES: &str = "event2ledger.probes";
 
-/// What the kernel did for lack of memory, where that did not end the container.
+/// Attribute that describes an out-of-memory kill which did not end the container.
 pub const OOM: &str = "event2ledger.oom";
 
-/// With which validation code the ledger did not execute the event before.
+/// Attribute of a resubmitted event: the validation code with which the ledger refused the event before.
 pub const REFUSED: &str = "event2ledger.refused";
 
-/// Where the ledger first refused the event, as `HEIGHT:INDEX` of that transaction. Readers count the event at that place.
+/// Attribute of a resubmitted event: `HEIGHT:INDEX` of the transaction in which the ledger first refused it.
+/// Readers order the event at that position.
 pub const REFUSED_AT: &str = "event2ledger.refused_at";
 
-/// Marks an event of a throttled container. The value is the number of its events that were skipped just before this one.
+/// Attribute that marks an event of a throttled container. The value is the number of the container's events
+/// that were skipped just before this one.
 pub const THROTTLED: &str = "event2ledger.throttled";
 
-/// How often Kubernetes had restarted the container before this run.
+/// Attribute with the number of times that Kubernetes had restarted the container before this run.
 pub const RESTART_COUNT: &str = "event2ledger.restart_count";
 
-/// Present if the Kubernetes API server has not told the container's pod. The value says what the event lacks.
+/// Attribute that is present if the Kubernetes API server did not provide the container's pod. The value
+/// names the missing information.
 pub const MISSING: &str = "event2ledger.missing";

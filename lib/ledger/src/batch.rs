@@ -1,4 +1,4 @@
-//! What a collector signs: a chained, numbered list of calls.
+//! Batches: numbered, hash-chained lists of calls that a collector signs.
 
 use crate::canonical::Canonical;
 use crate::governance::{GOVERNANCE, function};
@@ -12,11 +12,11 @@ use borsh::{BorshDeserialize, BorshSerialize};
 /// One contract call.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Call {
-    /// Name of the chaincode.
+    /// Name of the contract.
     pub chaincode: String,
     /// Name of the function.
     pub function: String,
-    /// Its argument, in the encoding that the function describes.
+    /// The argument, in the encoding that the function's description names.
     pub argument: Vec<u8>,
 }
 
@@ -26,12 +26,12 @@ impl Call {
         self.digest_with(&Domain::Value.hash(&self.argument))
     }
 
-    /// The same from the digest of its argument ([`Domain::Value`]).
+    /// Computes the call's digest from the precomputed digest of its argument ([`Domain::Value`]).
     pub fn digest_with(&self, argument: &Digest) -> Digest {
         Domain::Call.hash_encoded(&(&self.chaincode, &self.function, argument))
     }
 
-    /// Whether only a peer may make this call, because it says something about itself.
+    /// Whether this is a governance call in which a peer reports on itself. Only peers may make such calls.
     pub(crate) fn is_of_peers(&self) -> bool {
         self.chaincode == GOVERNANCE
             && [function::READY, function::CAN_EXECUTE].contains(&self.function.as_str())
@@ -43,29 +43,30 @@ impl Call {
     }
 }
 
-/// What the signature covers. It names the calls by their root, so that one call can be proven alone.
+/// The signed part of a batch. It commits to the calls by their Merkle root, so that one call can be proven
+/// without the others.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct BatchHeader {
     /// Hash of the genesis.
     pub network: Digest,
     /// The collector.
     pub sender: Member,
-    /// Incarnation of the collector's spool, counted from 1: a lost spool opens the next.
+    /// Incarnation of the collector's spool, counted from 1. A lost spool begins a new incarnation.
     pub incarnation: u64,
     /// Number of the batch in its incarnation, counted from 1.
     pub sequence: u64,
-    /// Digest of the sender's previous batch, of the last incarnation too; zero for the first of all.
+    /// Header digest of the sender's previous batch, even across incarnations. Zero for its very first batch.
     pub previous: Digest,
-    /// Collector's clock when it was signed, nanoseconds since the Unix epoch.
+    /// The collector's clock when it signed the batch, nanoseconds since the Unix epoch.
     pub created_nano: i64,
     /// Number of calls.
     pub count: u32,
     /// Merkle root over the calls' digests.
     pub calls_root: Digest,
-    /// The component by which the collector recorded the events ([`Domain::Chaincode`]); `None` for the rules that it has
-    /// built in.
+    /// Digest ([`Domain::Chaincode`]) of the collector component that recorded the events. `None` for the
+    /// built-in rules.
     pub component: Option<Digest>,
-    /// BLAKE3 of the collector's executable, as an honest host reads it.
+    /// BLAKE3 hash of the collector's executable. Self-reported, so reliable only on an honest host.
     pub executable: Digest,
 }
 
@@ -74,13 +75,15 @@ impl Canonical for BatchHeader {
 }
 
 impl BatchHeader {
-    /// What is signed and what the next batch names. Leaves out signature and certificate, so that an old
-    /// batch can be signed again after its certificate was renewed.
+    /// Returns the digest that the collector signs, and that its next batch names as `previous`.
+    ///
+    /// It covers neither signature nor certificate, so an old batch can be signed again after a certificate
+    /// renewal.
     pub fn digest(&self) -> Digest {
         self.digest_as(Domain::Batch)
     }
 
-    /// How it is told from the sender's others.
+    /// Returns the sender, incarnation and sequence number, which identify the batch.
     pub(crate) fn source(&self) -> EnvelopeSource {
         EnvelopeSource::Batch(self.sender.clone(), self.incarnation, self.sequence)
     }
@@ -90,7 +93,7 @@ impl BatchHeader {
         self.transaction_ids().at(index)
     }
 
-    /// Ids of this batch's transactions.
+    /// Returns a generator for the ids of this batch's transactions.
     pub fn transaction_ids(&self) -> TransactionIds {
         let mut hasher = Domain::TransactionId.hasher();
         let batch = (&self.network, &self.sender, self.incarnation, self.sequence);
@@ -100,7 +103,7 @@ impl BatchHeader {
     }
 }
 
-/// Ids of a batch's transactions: what they share is hashed once.
+/// Computes the ids of a batch's transactions, hashing their common prefix only once.
 pub struct TransactionIds(Hasher);
 
 impl TransactionIds {
@@ -113,11 +116,11 @@ impl TransactionIds {
 /// A batch with its calls and its collector's signature.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SignedBatch {
-    /// What the signature covers.
+    /// The signed header.
     pub header: BatchHeader,
     /// The calls.
     pub calls: Vec<Call>,
-    /// By the collector.
+    /// The collector's signature on the header's digest.
     pub signature: Signature,
 }
 
@@ -126,7 +129,7 @@ impl Canonical for SignedBatch {
 }
 
 impl SignedBatch {
-    /// Root over `calls`.
+    /// Computes the Merkle root over the digests of `calls`.
     pub fn calls_root(calls: &[Call]) -> Digest {
         merkle_root(&calls.iter().map(Call::digest).collect::<Vec<_>>())
     }
@@ -141,12 +144,13 @@ impl SignedBatch {
         }
     }
 
-    /// Whether the header describes the calls.
+    /// Whether the header's `count` and `calls_root` match the calls.
     pub fn is_consistent(&self) -> bool {
         self.is_consistent_with(self.calls.iter().map(Call::digest))
     }
 
-    /// The same from the calls' digests. They are not asked for when the number of calls is wrong already.
+    /// Like `is_consistent`, but takes the calls' digests. The iterator is not consumed if the count is
+    /// wrong.
     pub(crate) fn is_consistent_with(&self, digests: impl Iterator<Item = Digest>) -> bool {
         usize::try_from(self.header.count) == Ok(self.calls.len())
             && self.header.calls_root == merkle_root(&digests.collect::<Vec<_>>())

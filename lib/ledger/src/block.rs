@@ -1,4 +1,4 @@
-//! A proposal after execution.
+//! Blocks: executed block proposals, with their results and header.
 
 use crate::canonical::Canonical;
 use crate::code::ValidationCode;
@@ -8,16 +8,16 @@ use crate::proposal::{Envelope, SignedProposal};
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::sync::Arc;
 
-/// What every actor endorses.
+/// A block header, which peers endorse. It commits to the block's content, results and resulting state.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Header {
     /// Hash of the genesis.
     pub network: Digest,
     /// Height; the genesis is block 0.
     pub height: u64,
-    /// Digest of the header below; zero for the genesis.
+    /// Digest of the parent block's header; zero for the genesis.
     pub previous: Digest,
-    /// Digest of the proposal that was executed.
+    /// Digest of the block proposal that was executed.
     pub proposal: Digest,
     /// Merkle root over the transactions ([`TransactionResult::leaf`]).
     pub transactions_root: Digest,
@@ -25,14 +25,15 @@ pub struct Header {
     pub transactions: u32,
     /// Root of the state map after the block.
     pub state_root: Digest,
-    /// Commitment to the configuration under which it was executed.
+    /// Digest of the configuration under which the block was executed.
     pub config_root: Digest,
-    /// Commitment to the configuration of the next height: another one when this block changes it.
+    /// Digest of the next height's configuration. It differs from `config_root` if this block changes the
+    /// configuration.
     pub next_config_root: Digest,
     /// Block time, nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// Index of the Raft log's entry that held the proposal; 0 for the genesis. A peer that has fallen far behind goes on after it, and
-    /// need not take anyone's word for where that is.
+    /// Index of the Raft log entry that held the block proposal; 0 for the genesis. From this signed index, a
+    /// peer that has caught up by fetching blocks knows where its Raft log continues.
     pub raft_index: u64,
 }
 
@@ -41,12 +42,13 @@ impl Canonical for Header {
 }
 
 impl Header {
-    /// What is endorsed, and what the next header names.
+    /// Returns the digest that peers endorse, and that the next header names as `previous`.
     pub fn digest(&self) -> Digest {
         self.digest_as(Domain::Header)
     }
 
-    /// Whether it is the child of another header, under the configuration that this one names, and not dated before it.
+    /// Whether this header is the child of `below`: it links to it, has the next height, uses the
+    /// configuration that `below` announces, and is not dated earlier.
     pub fn follows(&self, below: &Self) -> bool {
         self.network == below.network
             && self.previous == below.digest()
@@ -64,8 +66,8 @@ impl Header {
     }
 }
 
-/// What became of one transaction. An envelope that is refused as a whole has one result, under its own
-/// digest, and none of its transactions is executed.
+/// The result of one transaction. An envelope that is refused as a whole has a single result, under the
+/// envelope's digest, and none of its calls is executed.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct TransactionResult {
     /// Id of the transaction, or digest of the refused envelope.
@@ -74,7 +76,7 @@ pub struct TransactionResult {
     pub code: ValidationCode,
     /// Fuel used.
     pub fuel: u64,
-    /// What the contract returned, or why it or the peer refused.
+    /// The contract's return value, or the reason why the contract or the peer refused the call.
     pub output: Vec<u8>,
 }
 
@@ -83,24 +85,24 @@ impl Canonical for TransactionResult {
 }
 
 impl TransactionResult {
-    /// A leaf of the transactions root: this became of the call with that number of an envelope, or of all of a refused
-    /// one, whose number is 0. The envelope's digest covers what its sender signed, and that the calls.
+    /// Returns this result's leaf in the transactions root. `envelope` is the envelope's digest, which
+    /// commits to the calls. `number` is the call's index in the envelope, or 0 for a refused envelope.
     pub fn leaf(&self, envelope: &Digest, number: u32) -> Digest {
         Domain::Transaction.hash_encoded(&(envelope, number, self))
     }
 
-    /// Whether it says that this envelope was refused as a whole.
+    /// Whether this result is the refusal of the whole `envelope`.
     pub fn refuses(&self, envelope: &Envelope) -> bool {
         self.code != ValidationCode::Valid && self.id == envelope.digest()
     }
 }
 
-/// Root over the transactions of envelopes with these results.
+/// Computes a header's `transactions_root` from the block's envelopes and their results.
 pub fn transactions_root(envelopes: &[Arc<Envelope>], results: &[TransactionResult]) -> Digest {
     merkle_root(&transaction_leaves(envelopes, results))
 }
 
-/// The leaves of that root. They are as many as the results if these are those of the envelopes.
+/// Returns the leaves of the transactions root: one for each result, if the results match the envelopes.
 fn transaction_leaves(envelopes: &[Arc<Envelope>], results: &[TransactionResult]) -> Vec<Digest> {
     let mut leaves = Vec::with_capacity(results.len());
     for outcome in outcomes(envelopes, results) {
@@ -111,14 +113,14 @@ fn transaction_leaves(envelopes: &[Arc<Envelope>], results: &[TransactionResult]
     leaves
 }
 
-/// A block: what was ordered, what became of it, and the header over both.
+/// A block: the ordered envelopes, their results, and the header that commits to both.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Block {
     /// The header.
     pub header: Header,
-    /// What was ordered.
+    /// The block proposal that was executed.
     pub proposal: SignedProposal,
-    /// What became of it, in order.
+    /// The transactions' results, in execution order.
     pub results: Vec<TransactionResult>,
 }
 
@@ -131,33 +133,33 @@ impl Canonical for Block {
     }
 }
 
-/// An envelope of a block with what became of it.
+/// An envelope of a block, together with its results.
 #[derive(Debug, Clone, Copy)]
 pub struct EnvelopeOutcome<'a> {
     /// The envelope.
     pub envelope: &'a Envelope,
-    /// Index of its first result in the block.
+    /// Index of the envelope's first result in the block.
     pub first: usize,
-    /// Its results: one per transaction, or the one of its refusal; none where the block lacks them.
+    /// One result for each call, or a single one if the envelope was refused. Empty if the block lacks them.
     pub results: &'a [TransactionResult],
-    /// Whether it was refused as a whole.
+    /// Whether the envelope was refused as a whole.
     pub refused: bool,
 }
 
 impl EnvelopeOutcome<'_> {
-    /// How many of its calls have failed.
+    /// Counts the envelope's failed calls.
     pub fn failures(&self) -> u64 {
         failures(self.results)
     }
 }
 
-/// How many of these results are failures.
+/// Counts the results whose code [is a failure](ValidationCode::is_failure).
 pub fn failures(results: &[TransactionResult]) -> u64 {
     let failed = results.iter().filter(|result| result.code.is_failure());
     failed.count() as u64
 }
 
-/// Every envelope with its results, in order.
+/// Pairs each envelope with its results, in order.
 fn outcomes<'a>(
     envelopes: &'a [Arc<Envelope>],
     results: &'a [TransactionResult],
@@ -177,19 +179,21 @@ fn outcomes<'a>(
 }
 
 impl Block {
-    /// Every envelope with its results, in order.
+    /// Pairs each envelope with its results, in order.
     pub fn outcomes(&self) -> impl Iterator<Item = EnvelopeOutcome<'_>> {
         outcomes(&self.proposal.envelopes, &self.results)
     }
 
-    /// The leaves of its transactions root.
+    /// Returns the leaves of the block's transactions root.
     pub(crate) fn transaction_leaves(&self) -> Vec<Digest> {
         transaction_leaves(&self.proposal.envelopes, &self.results)
     }
 
-    /// Whether every call, envelope, certificate and result is what the header commits to, and none is
-    /// missing. Leaves out the signatures of leader and senders, which no root covers, and the calls of
-    /// envelopes that were refused because their own header does not describe them.
+    /// Whether all calls, envelopes, certificates and results are present, and match the header's
+    /// commitments.
+    ///
+    /// Does not check the signatures of leader and senders, which no root covers, or the calls of refused
+    /// envelopes, which may not match their own header.
     pub fn is_complete(&self) -> bool {
         self.is_consistent()
             && self.proposal.has_true_roots()
@@ -203,7 +207,7 @@ impl Block {
         leaves.len() == self.results.len() && self.header.transactions_root == merkle_root(&leaves)
     }
 
-    /// Whether header, proposal and results belong together.
+    /// Whether the header matches the block proposal's header and the results.
     pub fn is_consistent(&self) -> bool {
         let (header, proposal) = (&self.header, &self.proposal);
         header.proposal == proposal.header.digest()

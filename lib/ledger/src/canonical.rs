@@ -4,20 +4,21 @@ use crate::hash::{Digest, Domain};
 use borsh::io::{self, Read};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Most fields of one object. An empty list takes 4 bytes when encoded and 24 in memory, so a bound on bytes does not bound what decoding
-/// costs. The largest valid object is a block of 100,000 transactions, which has about 1.3 million fields.
+/// Maximum number of fields in one decoded object. A bound on bytes is not enough, because an empty list
+/// takes 4 bytes when encoded and 24 in memory. The largest valid object is a block of 100,000 transactions,
+/// with about 1.3 million fields.
 const MAX_FIELDS: usize = 1 << 21;
 
 /// Why bytes are not the canonical encoding of an object.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// There is nothing.
+    /// The input is empty.
     #[error("{what}: no bytes")]
     Empty {
         /// Kind of object.
         what: &'static str,
     },
-    /// Another version of the format.
+    /// The version byte is not the one that this release reads.
     #[error("{what}: encoding version {found} is unknown, this release reads version {known}: upgrade it")]
     Version {
         /// Kind of object.
@@ -32,7 +33,7 @@ pub enum DecodeError {
     Malformed {
         /// Kind of object.
         what: &'static str,
-        /// What Borsh says.
+        /// Borsh's error message.
         why: String,
     },
 }
@@ -44,12 +45,12 @@ pub trait Canonical: BorshSerialize + BorshDeserialize + Sized {
     /// Version byte that starts the encoding.
     const VERSION: u8 = 1;
 
-    /// Bytes that the encoding takes, about: a buffer that grows is copied again and again.
+    /// Estimates the encoding's length in bytes, so that the buffer need not be reallocated.
     fn size_hint(&self) -> usize {
         256
     }
 
-    /// The canonical encoding.
+    /// Returns the canonical encoding: the version byte, then Borsh.
     fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(self.size_hint());
         bytes.push(Self::VERSION);
@@ -57,7 +58,7 @@ pub trait Canonical: BorshSerialize + BorshDeserialize + Sized {
         bytes
     }
 
-    /// Reads the canonical encoding; every byte must belong to it.
+    /// Decodes the canonical encoding, which must take up all of `bytes`.
     ///
     /// # Errors
     /// Another version, truncation, trailing bytes, values out of range, more than about two million fields.
@@ -78,7 +79,7 @@ pub trait Canonical: BorshSerialize + BorshDeserialize + Sized {
         }
     }
 
-    /// Hash of the canonical encoding as an object of kind `domain`.
+    /// Hashes the canonical encoding in the given hash domain.
     fn digest_as(&self, domain: Domain) -> Digest {
         let mut hasher = domain.hasher();
         hasher.bytes(&[Self::VERSION]);
@@ -100,7 +101,8 @@ fn read_all<T: BorshDeserialize>(bytes: &[u8]) -> io::Result<T> {
     Ok(object)
 }
 
-/// Bytes that can be read [`MAX_FIELDS`] times. Borsh reads once for each number, length, digest and string.
+/// A reader that allows at most [`MAX_FIELDS`] reads. Borsh reads once for each number, length, digest and
+/// string.
 struct Fields<'a> {
     bytes: &'a [u8],
     left: usize,

@@ -1,5 +1,5 @@
-//! X.509 certificates of members: parsed once, checked against the authorities that the configuration of a
-//! height names, at the time of that height's block.
+//! Members' X.509 certificates (docs/spec/certificates.md). A certificate is checked against the authorities
+//! in the configuration of a given height, at the time of that height's block.
 
 use crate::hash::{Digest, Domain};
 use crate::in_force::InForce;
@@ -13,10 +13,10 @@ use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError};
 /// Why a certificate is not acceptable.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateError {
-    /// Not a certificate, or not in the form that a member's has.
+    /// The bytes are not a certificate in the form that is required of members.
     #[error("not a member's X.509 certificate in DER: {0}")]
     Malformed(String),
-    /// Not exactly one URI among its names.
+    /// The certificate has this many URI names, instead of exactly one.
     #[error("the certificate has {0} URI names; exactly one, a SPIFFE id, is required")]
     UriNames(usize),
     /// The URI is not a member's SPIFFE id.
@@ -30,10 +30,10 @@ pub enum CertificateError {
         /// Last part of the SPIFFE id.
         name: String,
     },
-    /// Neither Ed25519 nor P-256.
+    /// The key is neither Ed25519 nor P-256.
     #[error("the certificate's key is neither Ed25519 nor ECDSA P-256")]
     KeyType,
-    /// For another network.
+    /// The certificate is for another network.
     #[error("the certificate is for network `{found}`, this is `{expected}`")]
     OtherNetwork {
         /// Network in the certificate.
@@ -44,27 +44,27 @@ pub enum CertificateError {
     /// The actor is not part of the network.
     #[error("actor `{0}` is not a member of this network")]
     UnknownActor(String),
-    /// No authority of the actor vouches for it at that time.
+    /// None of the actor's authorities has issued the certificate, or it is not valid at that time.
     #[error("no certificate authority of actor `{actor}` vouches for {member}: {why}")]
     NotTrusted {
         /// The actor.
         actor: String,
-        /// Who it claims to be.
+        /// The member named in the certificate.
         member: String,
-        /// Whether none has issued it, or it does not hold at that time.
+        /// Whether the issuer is unknown, or the certificate is expired or not yet valid.
         why: &'static str,
     },
-    /// Its key was revoked, and with it every certificate of that key.
+    /// The certificate's key is revoked, which invalidates every certificate of that key.
     #[error("the key of {member} is revoked: get a certificate with a new key from actor `{actor}`")]
     Revoked {
         /// The actor.
         actor: String,
-        /// Who it was.
+        /// The member named in the certificate.
         member: String,
     },
 }
 
-/// A member's certificate, parsed. Cheap to clone. Being one says nothing about trust: see
+/// A member's parsed certificate. Cheap to clone. Parsing does not establish trust: see
 /// [`Certificate::check`].
 #[derive(Debug, Clone)]
 pub struct Certificate(Arc<Parsed>);
@@ -88,15 +88,17 @@ struct Parsed {
     key: Vec<u8>,
     not_before: i64,
     not_after: i64,
-    /// Digest of the authority that was found to have issued it. It saves a lookup in the shared cache, which strangers can flush.
+    /// Digest of the issuing authority, once it is known. It saves a lookup in the shared cache, which an
+    /// attacker can flush.
     issuer: OnceLock<Digest>,
 }
 
 impl Certificate {
-    /// Parses DER bytes.
+    /// Parses a DER certificate.
     ///
     /// # Errors
-    /// Malformed, more or fewer than one URI name, not a SPIFFE id of ours, an unknown kind of key.
+    /// The certificate is malformed, does not have exactly one URI name with a member's SPIFFE id, or has an
+    /// unsupported key type.
     pub fn parse(der: &[u8]) -> Result<Self, CertificateError> {
         let digest = Domain::Certificate.hash(der);
         if let Some(known) = PARSED.with_borrow(|parsed| parsed.get(&digest).cloned()) {
@@ -136,32 +138,33 @@ impl Certificate {
         })))
     }
 
-    /// DER bytes.
+    /// Returns the certificate's DER encoding.
     pub fn der(&self) -> &[u8] {
         &self.0.der
     }
 
-    /// Digest that names it on the ledger.
+    /// Returns the digest by which the ledger refers to the certificate.
     pub fn digest(&self) -> Digest {
         self.0.digest
     }
 
-    /// Digest that names its key: what is revoked. Certificates of one key are as good as each other for who has it.
+    /// Returns the digest of the public key. Revocations name this digest, so that they cover every
+    /// certificate of a stolen key.
     pub fn key_digest(&self) -> Digest {
         self.0.key_digest
     }
 
-    /// Whose it is.
+    /// Returns the member to which the certificate was issued.
     pub fn member(&self) -> &Member {
         &self.0.member
     }
 
-    /// Network (SPIFFE trust domain) it is for.
+    /// Returns the certificate's network: its SPIFFE trust domain.
     pub fn network(&self) -> &str {
         &self.0.network
     }
 
-    /// Algorithm of its key.
+    /// Returns the algorithm of the certificate's key.
     pub fn algorithm(&self) -> Algorithm {
         self.0.algorithm
     }
@@ -171,21 +174,22 @@ impl Certificate {
         &self.0.key
     }
 
-    /// First second of its validity, since the Unix epoch.
+    /// Returns the first second of validity, since the Unix epoch.
     pub fn not_before(&self) -> i64 {
         self.0.not_before
     }
 
-    /// Last second of its validity, since the Unix epoch.
+    /// Returns the last second of validity, since the Unix epoch.
     pub fn not_after(&self) -> i64 {
         self.0.not_after
     }
 
-    /// Checks that it is good at `time_nano` (nanoseconds since the Unix epoch) by what is in force: right network, a key
-    /// that is not revoked, a known actor, issued by one of its authorities, within validity.
+    /// Checks that the configuration trusts the certificate at `time_nano` (nanoseconds since the Unix
+    /// epoch).
     ///
     /// # Errors
-    /// Says which of these does not hold.
+    /// The certificate is for another network or an unknown actor, its key is revoked, none of the actor's
+    /// authorities has issued it, or the time is outside its validity.
     pub fn check(&self, in_force: &InForce, time_nano: i64) -> Result<(), CertificateError> {
         self.check_trusted(in_force)?;
         let seconds = time_nano.div_euclid(1_000_000_000);
@@ -198,7 +202,8 @@ impl Certificate {
         Ok(())
     }
 
-    /// Checks that it is good at `time_nano` or later: for what was signed about that time, perhaps afterwards.
+    /// Like [`check`](Self::check), but also accepts a certificate that becomes valid after `time_nano`. Use
+    /// it for signatures that may have been made later than that time.
     ///
     /// # Errors
     /// As [`Certificate::check`].
@@ -207,7 +212,8 @@ impl Certificate {
         self.check(in_force, time_nano.max(begins))
     }
 
-    /// Checks all that [`check`](Self::check) does but the time: for what was signed while it was valid, and is to count now.
+    /// Like [`check`](Self::check), but ignores the validity period. Use it for an earlier signature that
+    /// should still count after the certificate has expired.
     ///
     /// # Errors
     /// As [`Certificate::check`], except expiry.
@@ -223,8 +229,8 @@ impl Certificate {
         self.check_issuer(in_force)
     }
 
-    /// Checks that an authority of its actor issued it, whether or not it still holds: for what was signed
-    /// with it once.
+    /// Checks only the network and the issuer, ignoring expiry and revocation. Use it to attribute a past
+    /// signature.
     ///
     /// # Errors
     /// As [`Certificate::check`], except revocation and expiry.
@@ -233,7 +239,8 @@ impl Certificate {
         self.check_issuer(in_force)
     }
 
-    /// Whether this authority has issued it. `authority` is the DER of its certificate. This does not say that the network trusts it.
+    /// Whether `authority`, a DER certificate, has issued this certificate. This does not imply that the
+    /// network trusts either.
     pub fn is_issued_by(&self, authority: &[u8]) -> bool {
         is_issued(self, &[authority.to_vec()])
     }
@@ -281,33 +288,34 @@ fn spiffe_id(x509: &X509<'_>) -> Result<(String, Member), CertificateError> {
     Ok(Member::from_spiffe_id(uri)?)
 }
 
-/// Checks that the bytes are those of a certificate that an actor can have as its authority.
+/// Checks that a DER certificate has the form that is required of an actor's authority.
 ///
 /// # Errors
-/// Why it is none, in words.
+/// Returns the rule that the certificate violates.
 pub(crate) fn check_authority(der: &[u8]) -> Result<(), &'static str> {
     X509::parse(der)?.check_authority()
 }
 
-/// Whether this authority (DER) can issue only collectors' certificates. Its subject says so: `OU=collectors only`.
+/// Whether this authority (DER) can issue only collectors' certificates. Its subject says so: `OU=collectors
+/// only`.
 pub fn is_enrolment_authority(der: &[u8]) -> bool {
     X509::parse(der).is_ok_and(|authority| authority.is_enrolment_authority())
 }
 
-/// Certificates that are remembered, per thread.
+/// Capacity of each thread's cache of parsed certificates.
 const REMEMBERED: usize = 256;
 
 thread_local! {
-    /// Certificates by digest, of those that an authority issued: the same few come again and again, and strangers fill
-    /// no memory. Forgetting costs time only.
+    /// Cache of parsed certificates, by digest. It holds only certificates that an authority has issued, so
+    /// that an attacker cannot fill it. Eviction only costs time.
     static PARSED: RefCell<HashMap<Digest, Certificate>> = RefCell::default();
 }
 
-/// Most verdicts that are cached. They take about 1 MB.
+/// Capacity of the [`VERDICTS`] cache, which then takes about 1 MB.
 const MAX_VERDICTS: usize = 16_384;
 
-/// Whether an authority has issued a certificate, by the hash of both digests. All threads share it, because a peer checks a new
-/// certificate on several of them. Forgetting costs time only.
+/// Cache of whether an authority has issued a certificate, keyed by the hash of both digests. All threads
+/// share it, because a peer checks a new certificate on several of them. Eviction only costs time.
 static VERDICTS: LazyLock<Mutex<HashMap<Digest, bool>>> = LazyLock::new(Mutex::default);
 
 /// Whether one of the authorities has issued a certificate.
@@ -331,7 +339,8 @@ fn is_issued(certificate: &Certificate, authorities: &[Vec<u8>]) -> bool {
     true
 }
 
-/// Whether the authority with this digest and DER has issued a certificate. The signature is checked unless the verdict is cached.
+/// Whether the authority with this digest and DER has issued a certificate. The signature is checked unless
+/// the verdict is cached.
 fn has_issued(digest: &Digest, authority: &[u8], certificate: &Certificate) -> bool {
     let lock = || VERDICTS.lock().unwrap_or_else(PoisonError::into_inner);
     let pair = Domain::Certificate.hash_pair(digest, &certificate.digest());

@@ -1,4 +1,4 @@
-//! What became of a transaction.
+//! Validation codes, which say whether a transaction succeeded and why not.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
@@ -18,20 +18,20 @@ macro_rules! codes {
         pub enum ValidationCode { $($(#[$doc])* $name = $number,)* }
 
         impl ValidationCode {
-            /// Every code.
+            /// All validation codes.
             pub const ALL: &'static [Self] = &[$(Self::$name,)*];
 
-            /// The name in output.
+            /// Returns the code's name as it is displayed, such as `OUT_OF_FUEL`.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$name => $text,)* }
             }
 
-            /// Whether a call with this code came to nothing: it wrote nothing, and does not say what another has said before.
+            /// Whether the code is a failure: neither `VALID` nor `WITNESS`, which marks a duplicate report.
             pub fn is_failure(self) -> bool {
                 !matches!(self, Self::Valid | Self::Witness)
             }
 
-            /// What to do about it, in one sentence.
+            /// Returns advice for the sender, in one sentence.
             pub fn remedy(self) -> &'static str {
                 match self { $(Self::$name => $remedy,)* }
             }
@@ -40,7 +40,7 @@ macro_rules! codes {
 }
 
 codes! {
-    /// Executed; its writes are in the state.
+    /// The call was executed, and its writes are in the state.
     Valid = 0, "VALID", "nothing to do";
     /// The payload is not the canonical encoding or breaks a limit.
     BadPayload = 2, "BAD_PAYLOAD", "send the canonical encoding within the network's limits";
@@ -48,9 +48,9 @@ codes! {
     BadCreatorSignature = 4, "BAD_CREATOR_SIGNATURE", "sign with the key of a certificate that the actor's authority issued and that is valid now";
     /// The transaction is already on the ledger.
     DuplicateTxid = 9, "DUPLICATE_TXID", "nothing to do: the first one counts";
-    /// No chaincode of that name is active.
+    /// No contract of that name is active.
     ExpiredChaincode = 17, "EXPIRED_CHAINCODE", "call a chaincode that `e2l chaincode list` shows";
-    /// The request's last height has passed.
+    /// The request has expired: its last allowed height has passed, or it is of another epoch.
     Expired = 100, "EXPIRED", "sign the request again with a later last height";
     /// The contract refused the call.
     ContractRejected = 101, "CONTRACT_REJECTED", "the output says why: correct the call";
@@ -66,9 +66,10 @@ codes! {
     OutputTooLarge = 106, "OUTPUT_TOO_LARGE", "ask for less";
     /// The contract wrote more than a call may write.
     WriteLimit = 107, "WRITE_LIMIT", "write less in one call; for a migration, raise `migration_writes` by governance";
-    /// The contract used the host against the rules (a write in a query, a range outside its argument).
+    /// The contract misused a host function, for example by writing in a query or reading outside its
+    /// argument.
     IllegalAccess = 108, "ILLEGAL_ACCESS", "a defect of the contract: report it to its authors";
-    /// What it reports is on the ledger already, in another's words.
+    /// Another collector has already reported the same event. The call counts as a witness, not a failure.
     Witness = 109, "WITNESS", "nothing to do: it stands beside the first report, which the output names";
     /// The sender's key is revoked.
     CreatorRevoked = 110, "CREATOR_REVOKED", "get a certificate with a new key from the actor's authority";
@@ -76,37 +77,37 @@ codes! {
     RoleNotAllowed = 111, "ROLE_NOT_ALLOWED", "use an identity whose role may do it";
     /// The batch's sequence number or link does not follow the sender's last batch.
     SequenceGap = 112, "SEQUENCE_GAP", "send the batch that follows the last one on the ledger";
-    /// Signed for another network.
+    /// The envelope is signed for another network.
     WrongNetwork = 113, "WRONG_NETWORK", "use the configuration of this network";
-    /// The collector recorded the batch by another component than the one in force, and the grace is over.
+    /// The batch was recorded by a collector component that is not active, and any grace period is over.
     OtherComponent = 114, "OTHER_COMPONENT", "nothing to do: the collector records its events anew by the component in force";
-    /// The executable of the batch's collector is not on the actors' list.
+    /// The executable of the batch's collector is not on the configuration's allow list.
     OtherExecutable = 115, "OTHER_EXECUTABLE", "install a collector that the actors allow, or have them allow this one: `e2l proposal create executables`";
-    /// The members of the sender's actor that have its role have written too much.
+    /// The sender's actor has used up its quota for the sender's role.
     OverQuota = 116, "OVER_QUOTA", "nothing to do: it is taken later, when the day's quota has come back; the actors can raise `actor_daily_bytes` by governance";
-    /// What is to be deployed is not a valid WebAssembly component.
+    /// The bytes to deploy are not a valid WebAssembly component.
     NotAComponent = 120, "NOT_A_COMPONENT", "build the contract with `e2l chaincode build` and propose what that writes";
     /// The component imports what the host does not offer.
     ForeignImport = 121, "FOREIGN_IMPORT", "a contract may import event2ledger:ledger/state, /logs and /network and nothing else: remove what needs the import";
-    /// The component has more of something than a component may have.
+    /// The component exceeds a limit on its size or structure.
     ComponentLimit = 122, "COMPONENT_LIMIT", "make the component smaller";
-    /// The component does not export what a contract exports.
+    /// The component lacks the exports that a contract needs.
     NotAContract = 123, "NOT_A_CONTRACT", "implement the world event2ledger:ledger/contract of wit/ledger.wit";
-    /// There is no such proposal.
+    /// There is no such governance proposal.
     UnknownProposal = 124, "UNKNOWN_PROPOSAL", "name a proposal that `e2l proposal list` shows";
-    /// The actor has approved the proposal before.
+    /// The actor has already approved the governance proposal.
     AlreadyDecided = 125, "ALREADY_DECIDED", "nothing to do: its decision counts already";
-    /// The proposal's last height has passed.
+    /// The governance proposal's last allowed height has passed.
     ProposalExpired = 126, "PROPOSAL_EXPIRED", "propose it anew, with a later last height";
-    /// What the proposal replaces has changed since.
+    /// The part of the configuration that the governance proposal replaces has changed in the meantime.
     ProposalSuperseded = 127, "PROPOSAL_SUPERSEDED", "look at what is in force now, and propose it anew";
-    /// The proposal is decided.
+    /// The governance proposal is already decided.
     ProposalClosed = 128, "PROPOSAL_CLOSED", "nothing to do: `e2l proposal show` says what became of it";
-    /// The configuration would make no sense, or nothing would change.
+    /// The proposed configuration would be invalid, or unchanged.
     BadConfiguration = 129, "BAD_CONFIGURATION", "the output says why: correct the proposal";
-    /// Too many proposals are open.
+    /// Too many governance proposals are open.
     TooManyProposals = 130, "TOO_MANY_PROPOSALS", "decide the open ones first: `e2l proposal list`";
-    /// Anything else.
+    /// A failure that no other code describes.
     InvalidOtherReason = 255, "INVALID_OTHER_REASON", "see the peer's log";
 }
 

@@ -1,4 +1,4 @@
-//! Which code a collector may have run: the rules that decide on what a batch says of it.
+//! Checks the collector component and the executable that a batch names against the configuration.
 
 use crate::admission::Refused;
 use crate::batch::BatchHeader;
@@ -8,30 +8,33 @@ use crate::hash::Digest;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// Name of the chaincode that decides what collectors record.
+/// Contract name of the collector component, which decides what collectors record.
 pub const COLLECTOR: &str = "collector";
-/// Its query: one event as its source gives it, and how it is to be recorded.
+/// Name of the collector component's query. It takes one event from the container engine, and answers how to
+/// record it.
 pub const RECORD: &str = "record";
-/// Most components whose grace is remembered; the oldest are forgotten first.
+/// Maximum number of replaced components in their grace period. The oldest are dropped first.
 const MAX_REPLACED: usize = 16;
 
-/// What collectors ran until another component took its place.
+/// A collector component that was replaced, and whose batches are still accepted for a grace period.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReplacedCollector {
-    /// The component; `None` for the rules that every collector has built in.
+    /// The component's digest, or `None` for the collectors' built-in rules.
     pub component: Option<Digest>,
-    /// Batches that name it are taken in blocks up to this time, nanoseconds since the Unix epoch.
+    /// End of the grace period (inclusive), as block time in nanoseconds since the Unix epoch.
     pub until_nano: i64,
 }
 
 impl NetworkConfig {
-    /// The component that decides what collectors record; `None` while they use the rules that they have built in.
+    /// Returns the digest of the active collector component, or `None` while collectors use their built-in
+    /// rules.
     pub fn collector_component(&self) -> Option<Digest> {
         self.chaincode(COLLECTOR).map(|chaincode| chaincode.digest)
     }
 
-    /// Whether a batch that names this component is taken in a block of this time, nanoseconds since the Unix epoch.
+    /// Whether a block at `time_nano` (nanoseconds since the Unix epoch) accepts batches recorded by this
+    /// collector component.
     pub fn takes_component(&self, component: Option<Digest>, time_nano: i64) -> bool {
         component == self.collector_component()
             || self
@@ -40,13 +43,13 @@ impl NetworkConfig {
                 .any(|replaced| replaced.component == component && time_nano <= replaced.until_nano)
     }
 
-    /// Whether a batch that names this executable of its collector is taken.
+    /// Whether batches from a collector executable with this hash are accepted.
     pub fn takes_executable(&self, executable: &Digest) -> bool {
         self.executables.is_empty() || self.executables.contains(executable)
     }
 
-    /// Notes what collectors ran under the configuration `before` this one, which a block of this time has changed:
-    /// what they have signed by it is still taken for a while.
+    /// Starts a grace period for the collector component of `before`, if this configuration replaces it.
+    /// `time_nano` is the time of the block that makes the change.
     pub fn note_replaced_collector(&mut self, before: &Self, time_nano: i64) {
         let component = before.collector_component();
         if component == self.collector_component() {
@@ -65,7 +68,7 @@ impl NetworkConfig {
     }
 }
 
-/// Checks what a batch says of the code that made it, for a block of this time.
+/// Checks that a block at `time_nano` accepts the collector component and the executable that a batch names.
 ///
 /// # Errors
 /// `OTHER_COMPONENT`, `OTHER_EXECUTABLE`.

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// Bytes as hexadecimal text in JSON.
+/// Serde adapter that writes a list of byte strings as hexadecimal text.
 pub(crate) mod hex_list {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -42,105 +42,106 @@ pub(crate) mod hex_list {
 /// Why a configuration cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
-    /// A name is not a name.
+    /// The name of the network, an actor, a peer or a contract is invalid.
     #[error(transparent)]
     Name(#[from] InvalidName),
-    /// Two things that must differ are the same.
+    /// A name, Raft id or signing key occurs twice.
     #[error("{what} `{name}` stands twice in the configuration")]
     Twice {
-        /// Kind of thing.
+        /// The kind of the duplicate, such as "actor".
         what: &'static str,
-        /// Its name.
+        /// The duplicated value.
         name: String,
     },
-    /// Something that must be there is not.
+    /// Something is missing, or another rule is violated. The text says which.
     #[error("{0}")]
     Missing(String),
-    /// A peer cannot be reached at what is said to be its address.
+    /// A peer's address is invalid.
     #[error(transparent)]
     Address(#[from] InvalidAddress),
-    /// What should be a certificate authority is none.
+    /// An authority's certificate is invalid.
     #[error("certificate authority {number} of actor `{actor}` cannot be used: {why}")]
     Authority {
         /// The actor.
         actor: String,
-        /// Its place in the list, from 1.
+        /// The authority's position in the actor's list, counted from 1.
         number: usize,
-        /// What is wrong.
+        /// The rule that the certificate violates.
         why: &'static str,
     },
     /// A limit is outside its range.
     #[error("limit `{name}` is {value}, it must be from {min} to {max}")]
     Limit {
-        /// Field.
+        /// The limit's name.
         name: &'static str,
-        /// Value found.
+        /// The configured value.
         value: u64,
-        /// Smallest allowed.
+        /// The smallest allowed value.
         min: u64,
-        /// Largest allowed.
+        /// The largest allowed value.
         max: u64,
     },
 }
 
-/// The peer an actor runs.
+/// An actor's peer, as the configuration records it.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeerConfig {
-    /// Name in its certificate.
+    /// The member name in the peer's certificate.
     pub name: String,
-    /// Raft node id; a replaced disk gets a new one.
+    /// The peer's Raft node id. A replacement peer gets a new one.
     pub raft_id: u64,
-    /// `host:port` that other peers and clients reach it at.
+    /// `host:port` at which other peers and clients reach the peer.
     pub address: String,
-    /// The key with which it signs headers. No other peer of the network has ever had it.
+    /// The key with which the peer signs headers. No other peer of the network has ever had this key.
     pub signing_key: PublicKey,
 }
 
-/// A peer that is to be admitted. Its Raft id is given when it is.
+/// A new peer: a [`PeerConfig`] without the Raft id, which is assigned on admission.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeerPlace {
-    /// Name in its certificate.
+    /// The member name in the peer's certificate.
     pub name: String,
-    /// `host:port` that other peers and clients reach it at.
+    /// `host:port` at which other peers and clients reach the peer.
     pub address: String,
-    /// The key with which it signs headers.
+    /// The key with which the peer signs headers.
     pub signing_key: PublicKey,
 }
 
-/// A member organisation.
+/// An actor, as the configuration records it.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ActorConfig {
-    /// Its name.
+    /// The actor's name.
     pub name: String,
-    /// DER bytes of its certificate authorities.
+    /// The DER certificates of the actor's authorities: 1 to 8.
     #[serde(with = "hex_list")]
     pub authorities: Shared<Vec<Vec<u8>>>,
-    /// Its peer; an actor without one submits and reads through others'.
+    /// The actor's peer. An actor without one submits and reads through other actors' peers.
     pub peer: Option<PeerConfig>,
-    /// Whether it votes.
+    /// Whether the actor votes.
     pub suffrage: Suffrage,
 }
 
-/// An active chaincode.
+/// An active contract's name, version and code digest.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ChaincodeDefinition {
-    /// Name that calls use.
+    /// The name by which calls address the contract.
     pub name: String,
-    /// Version, for people.
+    /// A human-readable version.
     pub version: String,
     /// Digest of the component ([`Domain::Chaincode`]).
     pub digest: Digest,
 }
 
-/// What executes chaincode: peers with another engine refuse to execute and endorse.
+/// The execution engine's version, settings and architecture. A peer with a different profile refuses to
+/// execute and endorse blocks.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EngineProfile {
-    /// Name and version of the engine.
+    /// Name and version of the execution engine.
     pub engine: String,
     /// Processor architecture: stack use of compiled code depends on it.
     pub architecture: String,
@@ -169,30 +170,30 @@ impl fmt::Display for EngineProfile {
 pub struct NetworkConfig {
     /// The network's name: the trust domain of its SPIFFE ids.
     pub network: String,
-    /// 0 at the genesis. Only a resume of the ledger raises it.
+    /// The epoch: 0 at the genesis, and raised by each resume.
     pub epoch: u64,
-    /// Members, sorted by name.
+    /// The actors, sorted by name.
     pub actors: Vec<ActorConfig>,
-    /// Which keys were revoked up to it: [`InForce`](crate::InForce) has them.
+    /// Commitment to the keys that are revoked so far. [`InForce`](crate::InForce) holds the keys themselves.
     #[serde(default)]
     pub revocations: Revocations,
     /// How many voters must sign a header to make it final. Never [`Policy::AtLeast`].
     pub finality: Policy,
-    /// Approvals that change chaincode and configuration.
+    /// How many voters must approve a governance proposal.
     pub lifecycle: Policy,
-    /// Bounds.
+    /// The network's limits.
     pub limits: Limits,
-    /// Active chaincodes, sorted by name.
+    /// The active contracts, sorted by name.
     pub chaincodes: Vec<ChaincodeDefinition>,
-    /// What executes them.
+    /// The engine profile with which peers execute contracts.
     pub engine: EngineProfile,
-    /// Raft id of the next peer that is admitted: none is ever given twice, since a peer without its disk must not
-    /// speak for what it has promised before.
+    /// Raft id of the next admitted peer. Ids are never reused, because a peer with an empty disk has
+    /// forgotten the votes that were cast under its old id.
     pub next_raft_id: u64,
-    /// BLAKE3 of the executables that collectors may have; none: any.
+    /// BLAKE3 hashes of the allowed collector executables. An empty set allows any.
     #[serde(default)]
     pub executables: Shared<BTreeSet<Digest>>,
-    /// Components of collectors that were replaced, and how long batches that name them are taken; the newest last.
+    /// Replaced collector components with their grace periods, the newest last.
     #[serde(default)]
     pub replaced_collectors: Vec<ReplacedCollector>,
     /// The labels that collectors record and tariffs can select by: keys, or prefixes followed by `*`.
@@ -200,7 +201,7 @@ pub struct NetworkConfig {
     pub labels: Shared<BTreeSet<String>>,
 }
 
-/// Most entries of the list of labels. Each label costs a write when a container is filed.
+/// Maximum number of recorded labels. Each costs a write whenever a container is indexed.
 const MAX_LABELS: usize = 32;
 
 impl Canonical for NetworkConfig {
@@ -208,7 +209,7 @@ impl Canonical for NetworkConfig {
 }
 
 impl NetworkConfig {
-    /// Commitment to the configuration.
+    /// Returns the configuration's digest, which headers carry as `config_root`.
     pub fn root(&self) -> Digest {
         self.digest_as(Domain::Config)
     }
@@ -230,7 +231,7 @@ impl NetworkConfig {
             .collect()
     }
 
-    /// An active chaincode by name.
+    /// An active contract by name.
     pub fn chaincode(&self, name: &str) -> Option<&ChaincodeDefinition> {
         self.chaincodes.iter().find(|chaincode| chaincode.name == name)
     }
@@ -248,13 +249,13 @@ impl NetworkConfig {
         self.finality.required(self.voters().count())
     }
 
-    /// The voting actor whose peer has this signing key.
+    /// Returns the voter whose peer has this signing key.
     pub fn voter_with(&self, key: &PublicKey) -> Option<&ActorConfig> {
         let (actor, _) = self.voters().find(|(_, peer)| peer.signing_key == *key)?;
         Some(actor)
     }
 
-    /// The actor whose peer this member is, and that peer; `None` if it is no actor's.
+    /// Returns the actor and peer entries for `member`, or `None` if it is not its actor's configured peer.
     pub fn peer_of(&self, member: &Member) -> Option<(&ActorConfig, &PeerConfig)> {
         let actor = self.actor(&member.actor)?;
         let peer = actor.peer.as_ref()?;
@@ -267,13 +268,13 @@ impl NetworkConfig {
             .is_some_and(|(actor, _)| actor.suffrage == Suffrage::Voter)
     }
 
-    /// Whether this member is the peer of an actor that is to vote and does not yet.
+    /// Whether this member is the peer of an actor that will get its vote once the peer has caught up.
     pub fn is_staging_peer(&self, member: &Member) -> bool {
         self.peer_of(member)
             .is_some_and(|(actor, _)| actor.suffrage == Suffrage::Staging)
     }
 
-    /// The actor whose peer has this Raft id.
+    /// Returns the peer with this Raft id, and its actor.
     pub fn actor_of_raft_id(&self, id: u64) -> Option<(&ActorConfig, &PeerConfig)> {
         self.actors
             .iter()
@@ -293,8 +294,9 @@ impl NetworkConfig {
         }
     }
 
-    /// After a removal, a lifecycle policy that demands more actors than are left becomes [`Policy::All`]. A lower number would let a
-    /// later newcomer decide with fewer actors than anybody has agreed to.
+    /// Changes the lifecycle policy to [`Policy::All`] if it requires more voters than are left after a
+    /// removal. A lower fixed number would, once the network grows again, allow decisions by fewer actors
+    /// than were ever agreed.
     pub(crate) fn lower_lifecycle(&mut self) {
         let voters = self.voters().count();
         if !self.lifecycle.is_met(voters, voters) {
@@ -302,11 +304,12 @@ impl NetworkConfig {
         }
     }
 
-    /// Checks that the configuration makes sense.
+    /// Validates the configuration.
     ///
     /// # Errors
-    /// Bad or repeated names, repeated Raft ids or signing keys, Raft ids that are still to be given, no voter, a voter without a peer, an actor
-    /// without authority or with one that cannot be used, a limit out of range, a policy that can never be met.
+    /// A name is invalid or repeated; a Raft id or signing key is repeated; a Raft id is not below
+    /// `next_raft_id`; there is no voter, or one without a peer; an actor has no authority, or an invalid
+    /// one; a label key is invalid; a limit is out of range; or a policy can never be met.
     pub fn check(&self) -> Result<(), ConfigError> {
         validate_name(&self.network)?;
         strictly_sorted("actor", self.actors.iter().map(|actor| actor.name.as_str()))?;
@@ -368,7 +371,8 @@ impl NetworkConfig {
         self.limits.check()
     }
 
-    /// A key becomes part of a log's name, where it ends at the first `=`.
+    /// Validates the recorded labels. A key may not contain `=`, which separates key and value in an index's
+    /// name.
     fn check_labels(&self) -> Result<(), ConfigError> {
         use e2l_event::labels::MAX_KEY;
         if self.labels.len() > MAX_LABELS {
@@ -391,10 +395,11 @@ impl NetworkConfig {
     }
 }
 
-/// Most authorities of an actor. Checking a false certificate costs a signature check for each.
+/// Maximum number of an actor's authorities. Refusing a forged certificate costs a signature check for each.
 const MAX_AUTHORITIES: usize = 8;
 
-/// An actor needs an authority. Each must have the one form that all verifiers read alike.
+/// Checks that an actor has 1 to [`MAX_AUTHORITIES`] authorities, each in the strict form on which all
+/// verifiers agree.
 fn check_authorities(actor: &ActorConfig) -> Result<(), ConfigError> {
     if actor.authorities.is_empty() {
         return Err(ConfigError::Missing(format!(
@@ -419,7 +424,7 @@ fn check_authorities(actor: &ActorConfig) -> Result<(), ConfigError> {
     Ok(())
 }
 
-/// Names must be in strict order: then none stands twice, and there is one encoding of a set.
+/// Checks that names are strictly ascending, so that none is repeated and the list has only one encoding.
 fn strictly_sorted<'a>(what: &'static str, names: impl Iterator<Item = &'a str>) -> Result<(), ConfigError> {
     let names: Vec<&str> = names.collect();
     match names.windows(2).find(|pair| pair[0] >= pair[1]) {

@@ -1,4 +1,5 @@
-//! DER values, as X.509 certificates are made of: tags of one byte, lengths in their shortest form of at most two bytes.
+//! A strict reader for the subset of DER that X.509 needs: one-byte tags, and minimal lengths of at most two
+//! bytes.
 
 /// INTEGER.
 pub(crate) const INTEGER: u8 = 0x02;
@@ -21,36 +22,34 @@ pub(crate) const SEQUENCE: u8 = 0x30;
 /// SET OF.
 pub(crate) const SET: u8 = 0x31;
 
-/// What is wrong with bytes that should be DER, in words.
+/// A description of why bytes are not valid DER.
 pub(crate) type Malformed = &'static str;
 
-/// One value.
+/// One DER value: tag, length and contents.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Value<'a> {
-    /// Its tag.
     pub(crate) tag: u8,
-    /// Its bytes without tag and length.
+    /// The value's bytes without tag and length.
     pub(crate) contents: &'a [u8],
-    /// All its bytes.
+    /// The value's bytes including tag and length.
     pub(crate) whole: &'a [u8],
 }
 
-/// Values that stand one after the other.
+/// A cursor over consecutive DER values.
 #[derive(Debug, Clone)]
 pub(crate) struct Values<'a>(&'a [u8]);
 
 impl<'a> Values<'a> {
-    /// Reads these bytes.
     pub(crate) fn of(bytes: &'a [u8]) -> Self {
         Self(bytes)
     }
 
-    /// Whether none is left.
+    /// Whether all values have been read.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The next value.
+    /// Reads the next value.
     pub(crate) fn next(&mut self) -> Result<Value<'a>, Malformed> {
         let (tag, header, length) = match *self.0 {
             [tag, length @ 0..=0x7f, ..] => (tag, 2, usize::from(length)),
@@ -71,7 +70,7 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// The next value, which must have this tag.
+    /// Reads the next value, which must have this tag.
     pub(crate) fn expect(&mut self, tag: u8) -> Result<Value<'a>, Malformed> {
         let value = self.next()?;
         (value.tag == tag)
@@ -79,7 +78,7 @@ impl<'a> Values<'a> {
             .ok_or("a value has another type than it should have")
     }
 
-    /// The next value, if there is one and it has this tag.
+    /// Reads the next value only if it has this tag.
     pub(crate) fn take_if(&mut self, tag: u8) -> Result<Option<Value<'a>>, Malformed> {
         match self.0.first() {
             Some(next) if *next == tag => self.next().map(Some),
@@ -87,7 +86,7 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// Whole bytes of the next value, which must be a BIT STRING.
+    /// Reads a BIT STRING, which must consist of whole bytes.
     pub(crate) fn bits(&mut self) -> Result<&'a [u8], Malformed> {
         match self.expect(BIT_STRING)?.contents {
             [0, bytes @ ..] => Ok(bytes),
@@ -95,7 +94,7 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// Checks that none is left.
+    /// Checks that all values have been read.
     pub(crate) fn end(&self) -> Result<(), Malformed> {
         self.is_empty()
             .then_some(())
@@ -103,7 +102,7 @@ impl<'a> Values<'a> {
     }
 }
 
-/// The only value of these bytes, which must have this tag: the values in it.
+/// Checks that `bytes` are exactly one value with this tag, and returns a cursor over its contents.
 pub(crate) fn only(bytes: &[u8], tag: u8) -> Result<Values<'_>, Malformed> {
     let mut all = Values::of(bytes);
     let value = all.expect(tag)?;

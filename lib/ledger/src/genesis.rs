@@ -1,4 +1,4 @@
-//! The genesis: block 0. Its hash is the network's name to every signature.
+//! The genesis: block 0. Every signed message includes its hash, which identifies the network.
 
 use crate::block::Header;
 use crate::canonical::Canonical;
@@ -15,11 +15,11 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// What the actors agreed on at the start.
+/// The first configuration of a network, which all founders approve.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Genesis {
-    /// When it was made, nanoseconds since the Unix epoch; the time of block 0.
+    /// The creation time, and the time of block 0, in nanoseconds since the Unix epoch.
     pub created_nano: i64,
     /// Configuration of the first block.
     pub config: NetworkConfig,
@@ -32,13 +32,13 @@ impl Canonical for Genesis {
 /// Why a genesis cannot be trusted.
 #[derive(Debug, thiserror::Error)]
 pub enum GenesisError {
-    /// The file has another form.
+    /// The file has an unknown format version.
     #[error(
         "the genesis file has version {0}, this release reads version {own}: use the release that wrote it, or make the network anew",
         own = GenesisFile::VERSION
     )]
     Version(u32),
-    /// The configuration makes no sense.
+    /// The configuration is invalid.
     #[error("the genesis configuration is not usable: {0}")]
     Config(#[from] ConfigError),
     /// An approval's certificate is not acceptable.
@@ -46,37 +46,37 @@ pub enum GenesisError {
     Certificate {
         /// Actor of the approval.
         actor: String,
-        /// What is wrong.
+        /// Why the certificate is refused.
         source: CertificateError,
     },
-    /// An approval's signature does not hold.
+    /// An approval's signature is invalid.
     #[error("approval by `{actor}`: {source}")]
     Signature {
         /// Actor of the approval.
         actor: String,
-        /// What is wrong.
+        /// Why the signature is refused.
         source: SignatureError,
     },
-    /// An approval was not made by an admin of its actor.
+    /// An approval was signed by this member, which is not an administrator.
     #[error("an approval was signed by {0}, which is not an admin")]
     NotAdmin(String),
-    /// Actors have not approved.
+    /// These actors have not approved the genesis.
     #[error("actors {0:?} have not approved this genesis: every actor's admin must sign it")]
     NotApproved(Vec<String>),
 }
 
 impl Genesis {
-    /// The network's hash.
+    /// Returns the genesis hash, which identifies the network.
     pub fn digest(&self) -> Digest {
         self.digest_as(Domain::Genesis)
     }
 
-    /// What an actor's admin signs.
+    /// Returns the digest that an administrator signs to approve the genesis.
     pub fn approval_digest(&self) -> Digest {
         Domain::GenesisApproval.hash(self.digest().as_bytes())
     }
 
-    /// What is in force from it on.
+    /// Returns the first configuration, with no revoked keys.
     pub fn in_force(&self) -> InForce {
         InForce::at_first(self.config.clone())
     }
@@ -117,11 +117,11 @@ impl Genesis {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Approval {
-    /// DER bytes of the admin's certificate, hexadecimal.
+    /// The administrator's DER certificate, in hexadecimal.
     pub certificate: String,
     /// Algorithm of the signature.
     pub algorithm: Algorithm,
-    /// 64 bytes, hexadecimal.
+    /// The 64-byte signature, in hexadecimal.
     pub signature: String,
 }
 
@@ -176,27 +176,28 @@ impl Approval {
     }
 }
 
-/// `genesis.json`: the genesis and every actor's approval. The approvals are beside what they sign.
+/// The file `genesis.json`: the genesis and every actor's approval. The approvals are not part of the genesis
+/// hash.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GenesisFile {
-    /// Form of the file: [`GenesisFile::VERSION`]. Not signed.
+    /// The file's format version, [`GenesisFile::VERSION`]. Not signed.
     #[serde(default)]
     pub version: u32,
     /// The genesis.
     pub genesis: Genesis,
-    /// One per actor.
+    /// One approval for each actor.
     pub approvals: Vec<Approval>,
 }
 
 impl GenesisFile {
-    /// The form that this release reads and writes.
+    /// The format version that this release reads and writes.
     pub const VERSION: u32 = 1;
 
-    /// Checks the configuration and that every actor's admin approved it.
+    /// Validates the configuration, and checks that an administrator of every actor has approved it.
     ///
     /// # Errors
-    /// Names the actor whose approval is missing or does not hold.
+    /// The file's version is unknown, the configuration is invalid, or an approval is missing or invalid.
     pub fn check(&self) -> Result<(), GenesisError> {
         if self.version != Self::VERSION {
             return Err(GenesisError::Version(self.version));

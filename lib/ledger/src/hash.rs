@@ -1,4 +1,5 @@
-//! BLAKE3 with one `derive_key` context per kind of object, so that no object can pass for another.
+//! Domain-separated BLAKE3: each kind of object has its own `derive_key` context, so that digests of
+//! different kinds cannot collide.
 
 use blake3::hazmat::{ContextKey, HasherExt, hash_derive_key_context};
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -11,7 +12,7 @@ use std::sync::LazyLock;
 pub struct Digest(pub [u8; 32]);
 
 impl Digest {
-    /// The digest that stands for "nothing before this" and for an empty map.
+    /// The all-zero digest. It marks a missing predecessor, and is the root of an empty map.
     pub const ZERO: Self = Self([0; 32]);
 
     /// The bytes.
@@ -19,7 +20,7 @@ impl Digest {
         &self.0
     }
 
-    /// The first eight hexadecimal digits, for people.
+    /// Returns the first eight hexadecimal digits, for display.
     pub fn short(&self) -> String {
         hex::encode(&self.0[..4])
     }
@@ -67,7 +68,8 @@ impl<'de> serde::Deserialize<'de> for Digest {
 
 macro_rules! domains {
     ($($(#[$doc:meta])* $name:ident => $context:literal,)*) => {
-        /// The kinds of object that are hashed. The context strings are part of the format.
+        /// A hash domain: the kind of object that is hashed. The context strings are part of the format
+        /// (docs/spec/README.md, "Digests").
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         pub enum Domain { $($(#[$doc])* $name,)* }
 
@@ -88,21 +90,21 @@ domains! {
     Certificate => "certificate",
     /// A member's public key: algorithm and bytes.
     PublicKey => "public key",
-    /// The revoked keys so far, and one more.
+    /// A link in the hash chain of revoked keys.
     Revocation => "revocation",
     /// Argument bytes of a call, and any value appended to a log.
     Value => "value",
-    /// A call: chaincode, function, digest of its argument.
+    /// A call: contract, function, and the digest of its argument.
     Call => "call",
     /// Header of a collector's batch.
     Batch => "batch",
-    /// Header of a client's or admin's request.
+    /// Header of a request.
     Request => "request",
-    /// A signed batch or request as it stands in a proposal.
+    /// A batch or request within a block proposal.
     Envelope => "envelope",
     /// Id of a transaction.
     TransactionId => "transaction id",
-    /// Header of a proposal.
+    /// Header of a block proposal.
     Proposal => "proposal",
     /// A transaction of a block: its envelope, its number in it, and its result.
     Transaction => "transaction",
@@ -112,9 +114,9 @@ domains! {
     Endorsement => "endorsement",
     /// Configuration of the network.
     Config => "config",
-    /// A part of the configuration, as a change names what it replaces.
+    /// The part of the configuration that a change replaces.
     ConfigPart => "config part",
-    /// A proposal to change the network.
+    /// A governance proposal.
     GovernanceProposal => "governance proposal",
     /// The genesis.
     Genesis => "genesis",
@@ -132,14 +134,15 @@ domains! {
     MapNode => "map node",
     /// An entry of an append-only log.
     LogEntry => "log entry",
-    /// A chaincode component's bytes.
+    /// The bytes of a contract's WebAssembly component.
     Chaincode => "chaincode component",
 }
 
 /// Longest encoding that [`Domain::hash_encoded`] hashes in one piece, bytes.
 const SMALL: usize = 256;
 
-/// Hashing the context itself gives the key; a hasher made from it is cheaper than a copied one, which is 2 KB.
+/// The precomputed context key of each domain. Creating a hasher from a key is cheaper than cloning one,
+/// which takes 2 KB.
 static KEYS: LazyLock<Vec<ContextKey>> = LazyLock::new(|| {
     Domain::ALL
         .iter()
@@ -161,7 +164,8 @@ impl Domain {
         Digest(*hasher.finalize().as_bytes())
     }
 
-    /// Hashes the Borsh encoding of a value. A small one is encoded first: each call of the hasher costs more than copying a field.
+    /// Hashes the Borsh encoding of a value. A small value is encoded into a buffer first, because a hasher
+    /// call for each field costs more than the copy.
     pub fn hash_encoded(self, value: &impl BorshSerialize) -> Digest {
         let mut buffer = [0; SMALL];
         let mut rest = &mut buffer[..];
@@ -184,12 +188,12 @@ impl Domain {
     }
 }
 
-/// Hashes an object piece by piece. Also a writer, so that an object can be encoded straight into it.
+/// An incremental hasher for one [`Domain`]. It implements `Write`, so that Borsh can encode into it.
 #[derive(Clone)]
 pub struct Hasher(blake3::Hasher);
 
 impl Hasher {
-    /// Adds bytes. It borrows, because moving a hasher copies 2 KB.
+    /// Adds bytes. Takes `&mut self`, because moving a hasher copies 2 KB.
     #[inline]
     pub fn bytes(&mut self, bytes: &[u8]) -> &mut Self {
         self.0.update(bytes);

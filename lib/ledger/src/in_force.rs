@@ -1,5 +1,5 @@
-//! What is in force at a height: the configuration, and the keys that were revoked up to it. Certificates are judged by this
-//! and not by a configuration alone, so that nobody forgets the revocations.
+//! A height's configuration together with its revoked keys. Certificates are checked against this pair, never
+//! against a configuration alone, so that no caller can forget the revocations.
 
 use crate::certificate::Certificate;
 use crate::config::NetworkConfig;
@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-/// What a configuration says of revoked keys: how many there are, and which, in which order.
+/// A configuration's commitment to the list of revoked keys.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize,
 )]
@@ -18,12 +18,12 @@ use std::sync::Arc;
 pub struct Revocations {
     /// Number of keys that were ever revoked.
     pub count: u64,
-    /// Commitment to all of them in order; zero for none.
+    /// Head of the hash chain over the revoked keys, in order of revocation. Zero if there are none.
     pub digest: Digest,
 }
 
 impl Revocations {
-    /// After one more key, by its digest.
+    /// Returns the commitment after revoking one more key, given by its digest.
     #[must_use]
     pub fn with(self, key: &Digest) -> Self {
         Self {
@@ -33,10 +33,12 @@ impl Revocations {
     }
 }
 
-/// Revoked keys, each with its number. Cheap to clone: the sets of successive heights share what they have in common.
+/// A persistent set of revoked keys, each with its position in the order of revocation. Cheap to clone,
+/// because successive versions share their runs.
 #[derive(Debug, Clone, Default)]
 struct RevokedKeys {
-    /// Runs of successive numbers, each sorted by key. Each is at least twice as long as the next, so that there are few.
+    /// Runs of consecutively revoked keys, each sorted by key. Each run is at least twice as long as the
+    /// next, so their number is logarithmic.
     runs: Vec<Arc<[(Digest, u64)]>>,
 }
 
@@ -66,7 +68,8 @@ impl RevokedKeys {
     }
 }
 
-/// The configuration of a height with the keys that are revoked there. It reads as the configuration.
+/// The configuration that applies at a height, with all keys that are revoked by then. Dereferences to
+/// [`NetworkConfig`].
 #[derive(Debug, Clone)]
 pub struct InForce {
     config: NetworkConfig,
@@ -74,7 +77,7 @@ pub struct InForce {
 }
 
 impl InForce {
-    /// What a network begins with: no key is revoked.
+    /// Wraps a network's first configuration, in which no key is revoked.
     pub fn at_first(config: NetworkConfig) -> Self {
         Self {
             config,
@@ -82,8 +85,8 @@ impl InForce {
         }
     }
 
-    /// What a configuration and the keys that were revoked since this one, in order, make; `None` if the configuration does
-    /// not commit to these.
+    /// Advances to a later configuration. `revoked` lists, in order, the keys that were revoked in between.
+    /// Returns `None` if `config` does not commit to that list.
     pub fn followed_by(&self, config: NetworkConfig, revoked: &[Digest]) -> Option<Self> {
         let mut next = self.clone();
         for key in revoked {
@@ -94,7 +97,7 @@ impl InForce {
         same.then_some(next)
     }
 
-    /// Frees the large parts that `other` has too, and uses its copies.
+    /// Saves memory by sharing the large fields that are equal in `other`.
     pub(crate) fn share_with(&mut self, other: &Self) {
         for actor in &mut self.config.actors {
             if let Some(known) = other.actor(&actor.name) {
@@ -108,7 +111,7 @@ impl InForce {
         }
     }
 
-    /// The configuration alone.
+    /// Returns the configuration without the revoked keys.
     pub fn config(&self) -> &NetworkConfig {
         &self.config
     }
@@ -123,7 +126,7 @@ impl InForce {
         self.revoked.contains(key)
     }
 
-    /// Revokes keys, by digest and in ascending order; those that are revoked already stay so.
+    /// Revokes keys, by digest and in ascending order. Keys that are revoked already are skipped.
     pub fn revoke(&mut self, keys: &BTreeSet<Digest>) {
         for key in keys {
             if !self.revoked.contains(key) {
@@ -138,7 +141,7 @@ impl InForce {
         *revocations = revocations.with(&key);
     }
 
-    /// Keys that were revoked after the first `count`, in order.
+    /// Returns the revoked keys after the first `count`, in order of revocation.
     pub fn revoked_since(&self, count: u64) -> Vec<Digest> {
         if count >= self.revocations.count {
             return Vec::new();
@@ -155,14 +158,14 @@ impl Deref for InForce {
     }
 }
 
-/// For all but its revocations, which [`InForce::revoke`] changes.
+/// Do not change `revocations` through this: use [`InForce::revoke`].
 impl DerefMut for InForce {
     fn deref_mut(&mut self) -> &mut NetworkConfig {
         &mut self.config
     }
 }
 
-/// The configuration commits to the revoked keys.
+/// Comparing the configurations is enough, since they commit to the revoked keys.
 impl PartialEq for InForce {
     fn eq(&self, other: &Self) -> bool {
         self.config == other.config

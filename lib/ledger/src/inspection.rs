@@ -1,19 +1,21 @@
-//! What hashing an envelope's calls finds. It costs more than all other checks of an envelope together, so a peer does
-//! it once: at its door, or when a leader proposes the envelope.
+//! The cached result of hashing an envelope's calls.
 
 use crate::hash::{Digest, Domain};
 use crate::packed::{PackedCalls, pack_calls};
 use crate::proposal::{Envelope, SignedProposal};
 use std::sync::Arc;
 
-/// See the module.
+/// The result of hashing and packing an envelope's calls.
+///
+/// That work costs more than all other checks of an envelope together. A peer therefore does it once: when it
+/// receives the envelope, directly or in a block proposal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inspection {
-    /// Whether the envelope's header describes its calls.
+    /// Whether the envelope's header matches its calls.
     pub described: bool,
     /// Digests ([`Domain::Value`]) of the calls' arguments.
     pub arguments: Vec<Digest>,
-    /// The calls as they are kept.
+    /// The calls in their packed form, in which they are stored.
     pub groups: Arc<Vec<PackedCalls>>,
 }
 
@@ -23,7 +25,7 @@ impl Inspection {
         Self::with_groups(envelope, pack_calls(envelope.calls()).into())
     }
 
-    /// Hashes the calls, which were unpacked from these groups.
+    /// Hashes the envelope's calls. `groups` must be their packed form.
     pub fn with_groups(envelope: &Envelope, groups: Arc<Vec<PackedCalls>>) -> Self {
         let calls = envelope.calls();
         let arguments: Vec<Digest> = calls
@@ -40,12 +42,12 @@ impl Inspection {
     }
 }
 
-/// A proposal with what was found of each of its envelopes.
+/// A block proposal with the [`Inspection`] of each of its envelopes.
 #[derive(Debug, Clone)]
 pub struct InspectedProposal {
-    /// The proposal.
+    /// The block proposal.
     pub proposal: SignedProposal,
-    /// One for each envelope, in order.
+    /// One inspection for each envelope, in order.
     pub inspections: Vec<Arc<Inspection>>,
 }
 

@@ -1,163 +1,170 @@
-//! Keys of the world state. The bytes of a key are what the state map hashes and what the store sorts by.
+//! Keys of the ledger's state. The state map hashes a key's bytes, and the store sorts by them.
 
 use crate::hash::{Digest, Domain};
 use crate::member::{Member, Role};
 use crate::signing_key::PublicKey;
 
-/// Which part of the state a key belongs to: its first byte.
+/// A state key's first byte, which says to which part of the state the key belongs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum KeyPrefix {
     /// The ledger's own records.
     System = 0,
-    /// Key-value pairs of a chaincode.
+    /// A contract's key-value pairs.
     Value = 1,
-    /// Log heads of a chaincode.
+    /// The heads of a contract's logs.
     Log = 2,
 }
 
-/// A key of the world state: prefix byte, length and bytes of the chaincode's name, then the rest.
+/// A key of the ledger's state: a [`KeyPrefix`], a length-prefixed scope, and the key within that scope. The
+/// scope is a contract's name, or the kind of a system record.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StateKey(Vec<u8>);
 
 impl StateKey {
-    /// Key `key` of a chaincode's key-value state.
+    /// Key of an entry in a contract's key-value state.
     pub fn value(chaincode: &str, key: &[u8]) -> Self {
         Self::scoped(KeyPrefix::Value, chaincode, key)
     }
 
-    /// The first key after all of a chaincode's key-value state.
+    /// Exclusive upper bound of all [`value`](Self::value) keys of a contract.
     pub fn values_end(chaincode: &str) -> Self {
         let mut end = Self::value(chaincode, &[]);
-        // A validated name ends in a letter, digit or hyphen, so its last byte can be counted up.
+        // A validated name ends in a letter, digit or hyphen, so incrementing its last byte cannot overflow.
         if let Some(last) = end.0.last_mut() {
             *last += 1;
         }
         end
     }
 
-    /// Head of log `log` of a chaincode.
+    /// Key of the [head](crate::LogHead) of a contract's log.
     pub fn log(chaincode: &str, log: &[u8]) -> Self {
         Self::scoped(KeyPrefix::Log, chaincode, log)
     }
 
-    /// The network's configuration.
+    /// Key of the current configuration.
     pub fn config() -> Self {
         Self::scoped(KeyPrefix::System, "config", &[])
     }
 
-    /// The configuration that came into force at a height; the genesis's is not among them.
+    /// Key of the configuration that took effect at `height`. The genesis configuration has no such key.
     pub fn config_from(height: u64) -> Self {
         Self::scoped(KeyPrefix::System, "configs", &height.to_be_bytes())
     }
 
-    /// The first key after all of [`config_from`](Self::config_from).
+    /// Exclusive upper bound of all [`config_from`](Self::config_from) keys.
     pub fn configs_end() -> Self {
         Self::scoped(KeyPrefix::System, "configt", &[])
     }
 
-    /// A proposal to change the network, by its id.
+    /// Key of a governance proposal's [record](crate::governance::ProposalRecord), by the proposal's id.
     pub fn proposal(id: &Digest) -> Self {
         Self::scoped(KeyPrefix::System, "proposal", id.as_bytes())
     }
 
-    /// Which proposals there are.
+    /// Key of the [index](crate::governance::ProposalIndex) of governance proposals.
     pub fn proposals() -> Self {
         Self::scoped(KeyPrefix::System, "proposals", &[])
     }
 
-    /// Approved proposals whose contracts are being prepared; there is no such value while there are none.
+    /// Key of the [queue](crate::governance::Preparations) of preparations. Absent while the queue is empty.
     pub fn preparations() -> Self {
         Self::scoped(KeyPrefix::System, "preparations", &[])
     }
 
-    /// How much the running preparation has [written](crate::governance::Written). The key is removed when it ends.
+    /// Key of the amount that the running preparation has [written](crate::governance::Written). It is
+    /// removed when the preparation ends.
     pub fn prepared() -> Self {
         Self::scoped(KeyPrefix::System, "prepared", &[])
     }
 
-    /// A chaincode component that the actors have been asked to deploy, by its digest.
+    /// Key of a WebAssembly component that was proposed for deployment, by its digest.
     pub fn component(digest: &Digest) -> Self {
         Self::scoped(KeyPrefix::System, "component", digest.as_bytes())
     }
 
-    /// Where a sender of batches stands.
+    /// Key of a collector's [`SenderHead`](crate::SenderHead).
     pub fn sender(sender: &Member) -> Self {
         Self::scoped(KeyPrefix::System, "sender", sender.to_string().as_bytes())
     }
 
-    /// The first key of all [`sender`](Self::sender)s.
+    /// Inclusive lower bound of all [`sender`](Self::sender) keys.
     pub fn senders() -> Self {
         Self::scoped(KeyPrefix::System, "sender", &[])
     }
 
-    /// The first key after them.
+    /// Exclusive upper bound of all [`sender`](Self::sender) keys.
     pub fn senders_end() -> Self {
         Self::scoped(KeyPrefix::System, "sendes", &[])
     }
 
-    /// Head of the log of all headers below.
+    /// Key of the head of the log that lists all earlier block headers.
     pub fn headers() -> Self {
         Self::scoped(KeyPrefix::System, "headers", &[])
     }
 
-    /// A revoked key, by its digest: its number among them.
+    /// Key that marks a public key as revoked, by its digest. The value is its position in the order of
+    /// revocation.
     pub fn revoked(key: &Digest) -> Self {
         Self::scoped(KeyPrefix::System, "revoked", key.as_bytes())
     }
 
-    /// The first key of all [`revoked`](Self::revoked) ones.
+    /// Inclusive lower bound of all [`revoked`](Self::revoked) keys.
     pub fn all_revoked() -> Self {
         Self::scoped(KeyPrefix::System, "revoked", &[])
     }
 
-    /// The first key after them.
+    /// Exclusive upper bound of all [`revoked`](Self::revoked) keys.
     pub fn revoked_end() -> Self {
         Self::scoped(KeyPrefix::System, "revokee", &[])
     }
 
-    /// An actor that has left the network: what names the authorities that it had.
+    /// Key that marks an actor which has left the network. The value identifies the authorities that it had.
     pub fn former_actor(actor: &str) -> Self {
         Self::scoped(KeyPrefix::System, "former", actor.as_bytes())
     }
 
-    /// Marks a peer that was replaced or removed. No later peer may have its name.
+    /// Key that marks a replaced or removed peer, so that no later peer reuses its name.
     pub fn former_peer(peer: &Member) -> Self {
         Self::scoped(KeyPrefix::System, "former-peer", peer.to_string().as_bytes())
     }
 
-    /// Marks the signing key of a peer that was replaced or removed. No later peer may have it.
+    /// Key that marks the signing key of a replaced or removed peer, so that no later peer reuses it.
     pub fn former_signing_key(key: &PublicKey) -> Self {
         Self::scoped(KeyPrefix::System, "former-key", &key.0)
     }
 
-    /// When an actor's last changes of its own peer were approved.
+    /// Key of an actor's [`OwnChanges`](crate::governance::OwnChanges), the times of its last changes to its
+    /// own peer.
     pub fn own_changes(actor: &str) -> Self {
         Self::scoped(KeyPrefix::System, "moved", actor.as_bytes())
     }
 
-    /// What the members of an actor that have one role have used of their quota.
+    /// Key of the [`QuotaUse`](crate::QuotaUse) that `sender` shares with its actor's members of the same
+    /// role.
     pub fn quota(sender: &Member) -> Self {
         Self::quota_of(&sender.actor, sender.role)
     }
 
-    /// Like [`quota`](Self::quota), without naming a member.
+    /// Like [`quota`](Self::quota), but takes the actor and the role.
     pub fn quota_of(actor: &str, role: Role) -> Self {
         Self::scoped(KeyPrefix::System, "quota", format!("{actor}/{role}").as_bytes())
     }
 
-    /// The engines that a peer has said it could execute with, besides its own.
+    /// Key of a peer's declaration of the other [engine profiles](crate::governance::Engines) that it could
+    /// run.
     pub fn engine(peer: &Member) -> Self {
         Self::scoped(KeyPrefix::System, "engine", peer.to_string().as_bytes())
     }
 
-    /// A certificate by its digest.
+    /// Key of a certificate, by its digest.
     pub fn certificate(digest: &Digest) -> Self {
         Self::scoped(KeyPrefix::System, "certificate", digest.as_bytes())
     }
 
-    /// The certificate that an actor has issued for a public key, by the key's digest. Where a key is to be revoked, this tells whose it
-    /// is; each actor speaks for its own members only.
+    /// Key of the certificate that an actor has issued for a public key, by the public key's digest. It shows
+    /// whose key a revocation affects. The actor is part of the state key, so that no actor can overwrite
+    /// another's entry.
     pub fn holder(key: &Digest, actor: &str) -> Self {
         Self::scoped(
             KeyPrefix::System,
@@ -166,14 +173,14 @@ impl StateKey {
         )
     }
 
-    /// A request that is on the ledger, by its transaction id.
+    /// Key that marks a request as executed, by its transaction id.
     pub fn request(id: &Digest) -> Self {
         Self::scoped(KeyPrefix::System, "request", id.as_bytes())
     }
 
     fn scoped(prefix: KeyPrefix, scope: &str, rest: &[u8]) -> Self {
-        // Chaincode names are validated names: at most 63 bytes. Longer text is cut by no rule, so it is
-        // encoded with a saturated length byte and can collide with nothing that exists.
+        // Valid contract names have at most 63 bytes. An overlong scope gets the length byte 255, so it
+        // cannot collide with an existing key.
         let length = u8::try_from(scope.len()).unwrap_or(u8::MAX);
         let mut bytes = Vec::with_capacity(2 + scope.len() + rest.len());
         bytes.push(prefix as u8);
@@ -183,7 +190,7 @@ impl StateKey {
         Self(bytes)
     }
 
-    /// A key read back from a store.
+    /// Wraps the bytes of a stored key, without validation.
     pub fn from_bytes(bytes: Vec<u8>) -> Self {
         Self(bytes)
     }
@@ -193,13 +200,13 @@ impl StateKey {
         &self.0
     }
 
-    /// The key without prefix and chaincode name: what the contract called it.
+    /// Returns the key without prefix and scope, as the contract named it.
     pub fn local(&self) -> &[u8] {
         let scope = self.0.get(1).copied().map_or(0, usize::from);
         self.0.get(2 + scope..).unwrap_or_default()
     }
 
-    /// Its place in the state map.
+    /// Returns the hash under which the state map holds this key.
     pub fn hash(&self) -> Digest {
         Domain::MapKey.hash(&self.0)
     }

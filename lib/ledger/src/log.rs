@@ -7,7 +7,7 @@ use crate::member::Member;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::sync::Arc;
 
-/// Head of a log: its length and one peak per set bit of it, the largest first.
+/// The commitment to an append-only log: its length, and one Merkle peak for each set bit of the length.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct LogHead {
     /// Number of entries.
@@ -26,12 +26,12 @@ impl LogHead {
         self.append_with(entry, |_, _| {})
     }
 
-    /// Appends an entry's digest and calls `completed` with level and root of each perfect subtree that it completes:
-    /// one of level n has 2^n entries, of which the new one is the last. Returns its position.
+    /// Like [`append`](Self::append), and calls `completed` with the level and root of each perfect subtree
+    /// that the new entry completes. A subtree of level n has 2^n entries.
     pub fn append_with(&mut self, entry: Digest, mut completed: impl FnMut(u32, &Digest)) -> u64 {
         let position = self.length;
         let mut peak = entry;
-        // Every trailing one of the old length is a perfect subtree that the new entry completes.
+        // Each trailing 1 bit of the old length is a peak that merges with the new entry.
         for level in 1..=position.trailing_ones() {
             if let Some(left) = self.peaks.pop() {
                 peak = Domain::MerkleNode.hash_pair(&left, &peak);
@@ -53,18 +53,18 @@ impl LogHead {
     }
 }
 
-/// Where a log entry comes from: what the host keeps, which no contract can forge.
+/// The origin of a log entry. The host records it, so no contract can forge it.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Provenance {
-    /// Id of the transaction that appended it.
+    /// Id of the transaction that appended the entry.
     pub transaction: Digest,
-    /// Who signed that transaction; shared, because a batch is one sender's.
+    /// The transaction's sender. Shared between all entries of one batch.
     pub sender: Arc<Member>,
-    /// Height of its block.
+    /// Height of the transaction's block.
     pub height: u64,
     /// Index of the transaction in its block.
     pub index: u32,
-    /// Time of its block, nanoseconds since the Unix epoch.
+    /// Time of the transaction's block, nanoseconds since the Unix epoch.
     pub block_time_nano: i64,
 }
 
@@ -73,20 +73,20 @@ pub struct Provenance {
 pub struct LogEntry {
     /// Position in the log, counted from 0.
     pub position: u64,
-    /// Where it comes from.
+    /// The transaction that appended the entry.
     pub provenance: Provenance,
-    /// What was appended.
+    /// The appended bytes.
     pub value: Vec<u8>,
 }
 
 impl LogEntry {
-    /// Its digest.
+    /// Returns the entry's digest, which is its leaf in the log's Merkle tree.
     pub fn own_digest(&self) -> Digest {
         Self::digest(&self.provenance, &Domain::Value.hash(&self.value))
     }
 
-    /// Digest of an entry, from the digest of its value ([`Domain::Value`]), so that a value that stands in
-    /// two logs is hashed once.
+    /// Computes an entry's digest from the digest of its value ([`Domain::Value`]), so that a value which is
+    /// appended to two logs is hashed only once.
     pub fn digest(provenance: &Provenance, value: &Digest) -> Digest {
         Domain::LogEntry.hash_encoded(&(provenance, value))
     }

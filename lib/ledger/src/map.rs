@@ -1,5 +1,6 @@
-//! The state commitment: a compact sparse Merkle tree over hashed keys. A subtree with one leaf is that leaf and an empty one is
-//! zero, as in a Jellyfish Merkle tree (Gao, Hu and Wu, 2021), so the root depends on the contents alone.
+//! The state commitment: a compact sparse Merkle tree over hashed keys. A subtree with one leaf is that leaf
+//! and an empty one is zero, as in a Jellyfish Merkle tree (Gao, Hu and Wu, 2021), so the root depends on the
+//! contents alone.
 //!
 //! The tree is binary, and is stored in pages of four levels:
 //!
@@ -10,7 +11,8 @@
 //!                    slot b      leaf              one key begins with 3b
 //! ```
 //!
-//! A slot holds the hash of the page below it. So each page can be checked when it is read, beginning with a trusted root.
+//! A slot holds the hash of the page below it. So each page can be checked when it is read, beginning with a
+//! trusted root.
 
 mod page;
 
@@ -26,13 +28,14 @@ use std::sync::Arc;
 /// A hashed key, and the digest of its new value. `None` removes the key.
 pub type MapChange = (Digest, Option<Digest>);
 
-/// The first nibbles of the keys in a page, one in each byte. It is empty for the root page, and has at most 63.
+/// The nibbles with which all keys in a page begin, one per byte. Empty for the root page, and at most 63
+/// long.
 pub type PagePath = Vec<u8>;
 
 /// A page with its hash.
 pub type HashedPage = (Digest, Arc<MapPage>);
 
-/// What changes make of a map.
+/// The result of applying changes to a [`MerkleMap`]: the new root, and the pages to store.
 #[derive(Debug, Clone, Default)]
 pub struct MapUpdate {
     /// The new root.
@@ -41,21 +44,22 @@ pub struct MapUpdate {
     pub pages: Vec<(PagePath, Option<HashedPage>)>,
 }
 
-/// A map whose pages are stored somewhere. All provided methods fail only if [`page`](Self::page) does.
+/// A sparse Merkle tree whose pages the implementor stores. The provided methods fail only if
+/// [`page`](Self::page) does.
 pub trait MerkleMap {
     /// Why a page cannot be read.
     type Error;
 
-    /// The commitment to the contents. It is zero for an empty map.
+    /// Returns the root hash, which is zero for an empty map.
     fn root(&self) -> Digest;
 
-    /// The page at a path.
+    /// Loads the page at `path`.
     ///
     /// # Errors
-    /// It cannot be read, or it does not have this hash.
+    /// The page cannot be read, or does not have the expected `hash`.
     fn page(&self, path: &[u8], hash: &Digest) -> Result<Arc<MapPage>, Self::Error>;
 
-    /// The digest of the value under a hashed key.
+    /// Looks up the digest of the value under a hashed key.
     ///
     /// # Errors
     /// A page cannot be read.
@@ -66,7 +70,7 @@ pub trait MerkleMap {
         })
     }
 
-    /// Proves what is, or is not, under a hashed key.
+    /// Builds a proof of inclusion or of absence for a hashed key.
     ///
     /// # Errors
     /// A page cannot be read.
@@ -79,7 +83,8 @@ pub trait MerkleMap {
         Ok(MapProof { siblings, other })
     }
 
-    /// Computes the map after some changes, and leaves this one as it is. Of several changes to one key, the last counts.
+    /// Computes the effect of `changes` without modifying this map. Of several changes to one key, the last
+    /// wins.
     ///
     /// # Errors
     /// A page cannot be read.
@@ -97,14 +102,15 @@ pub trait MerkleMap {
             update: MapUpdate::default(),
         };
         updater.apply_to_slots(&mut page, &changes)?;
-        // The root page is stored even if it has a single leaf, which has no other place.
+        // The root page is stored even if it has a single leaf, since it has no parent to hold that leaf.
         let (root, mut pages) = (page.hash(), updater.update.pages);
         pages.push((PagePath::new(), Some((root, Arc::new(page)))));
         Ok(MapUpdate { root, pages })
     }
 }
 
-/// Follows a key down to a leaf or to an empty subtree. `step` leads through one page, given the key's nibble there.
+/// Follows a key down to a leaf or to an empty subtree. `step` leads through one page, given the key's nibble
+/// there.
 fn descend<M: MerkleMap + ?Sized>(
     map: &M,
     key: &Digest,
@@ -125,7 +131,7 @@ fn descend<M: MerkleMap + ?Sized>(
 /// Applies changes that are sorted by key, with one change for each key.
 struct Updater<'a, M: ?Sized> {
     map: &'a M,
-    /// Of the current subtree.
+    /// Path of the subtree that is being updated.
     path: PagePath,
     update: MapUpdate,
 }

@@ -1,11 +1,11 @@
-//! Who acts: an actor's peer, collector, admin, finance, client or auditor, named by a SPIFFE id.
+//! Members and their roles. A member is identified by a SPIFFE id.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// What a certificate's holder may do.
+/// A member's role, which determines what it may do.
 #[derive(
     Debug,
     Clone,
@@ -22,13 +22,13 @@ use std::str::FromStr;
 )]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// Orders, executes and endorses for its actor.
+    /// Orders, executes and endorses blocks for its actor.
     Peer,
-    /// Submits events of one engine.
+    /// Submits the events of one container engine.
     Collector,
-    /// Signs governance and calls for its actor.
+    /// Signs requests for its actor, including governance calls.
     Admin,
-    /// Reads.
+    /// Only reads.
     Client,
     /// Reads everything, for an actor that does not vote.
     Auditor,
@@ -37,7 +37,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// The word used in certificates and output.
+    /// Returns the role's name in SPIFFE ids and in output.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Peer => "peer",
@@ -77,26 +77,26 @@ impl FromStr for Role {
     }
 }
 
-/// A name that cannot be used, and why.
+/// An invalid name, role or SPIFFE id.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{name}` {why}: names have 1 to 63 lower-case letters, digits and hyphens and start with a letter or digit"
 )]
 pub struct InvalidName {
-    /// The text.
+    /// The invalid text.
     pub name: String,
-    /// What is wrong with it.
+    /// The rule that the text violates.
     pub why: &'static str,
 }
 
-/// Most bytes of a name.
+/// Maximum length of a name, in bytes.
 pub(crate) const MAX_NAME: usize = 63;
 
-/// Checks a network's, actor's or member's name: it must be one path segment or trust domain of a SPIFFE id,
-/// a file name and a host name alike.
+/// Validates the name of a network, actor, member or contract. A valid name is safe as part of a SPIFFE id,
+/// as a file name and as a host name.
 ///
 /// # Errors
-/// Says what is wrong.
+/// The name is not 1 to 63 lower-case letters, digits and hyphens, or it starts with a hyphen.
 pub fn validate_name(name: &str) -> Result<(), InvalidName> {
     let fail = |why| {
         Err(InvalidName {
@@ -134,16 +134,16 @@ pub fn validate_name(name: &str) -> Result<(), InvalidName> {
     Deserialize,
 )]
 pub struct Member {
-    /// The organisation whose authority issued the certificate.
+    /// The actor whose authority issued the member's certificate.
     pub actor: String,
-    /// What it may do.
+    /// The member's role.
     pub role: Role,
-    /// Its name within the actor; also the certificate's CommonName.
+    /// The member's name within its actor. It is also the certificate's CommonName.
     pub name: String,
 }
 
 impl Member {
-    /// An actor's peer.
+    /// Returns the member with the role `peer` and this actor and name.
     pub fn peer(actor: &str, name: &str) -> Self {
         Self {
             actor: actor.to_owned(),
@@ -157,10 +157,10 @@ impl Member {
         format!("spiffe://{network}/{}/{}/{}", self.actor, self.role, self.name)
     }
 
-    /// Reads a SPIFFE id; returns the network's name and the member.
+    /// Parses a SPIFFE id into the network's name and the member.
     ///
     /// # Errors
-    /// Not of the form above, or a part that is not a name.
+    /// The URI is not `spiffe://<network>/<actor>/<role>/<name>`, or one of its parts is invalid.
     pub fn from_spiffe_id(uri: &str) -> Result<(String, Self), InvalidName> {
         let fail = || InvalidName {
             name: uri.to_owned(),
@@ -186,7 +186,7 @@ impl Member {
 impl FromStr for Member {
     type Err = InvalidName;
 
-    /// Reads `actor/role/name`, as it is displayed.
+    /// Parses `actor/role/name`, the form in which a member is displayed.
     fn from_str(text: &str) -> Result<Self, InvalidName> {
         let parts: Vec<&str> = text.split('/').collect();
         let [actor, role, name] = parts.as_slice() else {

@@ -1,10 +1,12 @@
-//! Merkle tree over a list, in the shape of RFC 6962 section 2.1. Leaves are digests that their own domain
-//! already separates from inner nodes; the header that holds the root also holds the number of leaves.
+//! A Merkle tree over a list, shaped as in RFC 6962 section 2.1.
+//!
+//! Leaves are not hashed again: they are digests whose hash domain already differs from that of inner nodes.
+//! The header that holds a root also holds the number of leaves.
 
 use crate::hash::{Digest, Domain};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Root over `leaves`.
+/// Computes the Merkle root of `leaves`.
 pub fn merkle_root(leaves: &[Digest]) -> Digest {
     match leaves {
         [] => Domain::MerkleEmpty.hash(&[]),
@@ -35,7 +37,7 @@ pub struct InclusionProof {
 }
 
 impl InclusionProof {
-    /// Proof for leaf `index`; `None` when there is no such leaf.
+    /// Builds the proof for leaf `index`. Returns `None` if there is no such leaf.
     pub fn new(leaves: &[Digest], index: usize) -> Option<Self> {
         if index >= leaves.len() {
             return None;

@@ -1,11 +1,10 @@
-//! An envelope as it travels and is kept: its calls compressed once, by whoever brings it, in groups that are read one at
-//! a time (docs/spec, "Packed envelopes").
+//! The compressed form in which envelopes are sent and stored (docs/spec/README.md, "Packed envelopes").
 //!
-//! Nothing that is hashed or signed depends on how well a group is compressed: only the calls in it count.
+//! The sender compresses its calls once, in groups that can be unpacked independently. That saves work in
+//! TLS, the Raft log and the store. Hashes and signatures cover only the calls, never their compression.
 //!
-//! Compressing once at the source saves work in TLS, the Raft log and the store. The grouping depends only on the sizes
-//! of the calls, because the groups become the ledger's records. LZ4 unpacks in a third of zstd's time, and `lz4_flex`
-//! compiles for browsers.
+//! The grouping depends only on the calls' sizes, because the groups become the store's records. LZ4 unpacks
+//! in a third of zstd's time, and `lz4_flex` compiles for browsers.
 
 use crate::batch::{Call, SignedBatch};
 use crate::canonical::{Canonical, DecodeError};
@@ -19,61 +18,62 @@ use crate::statement::StatementHeader;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::sync::Arc;
 
-/// Bytes of calls at which a group is full. One call of a group costs as much to read as all of it.
+/// Uncompressed size, in bytes, at which a group of calls is full. Reading one call requires unpacking its
+/// whole group.
 pub const GROUP_BYTES: usize = 12 << 10;
-/// Bytes that an envelope may come to beyond its limits, as one that is not packed may have.
+/// Bytes by which an unpacked envelope may exceed its size limit before unpacking is refused.
 const SLACK: u64 = 4096;
-/// Most bytes of a group: the most that any limits allow an envelope.
+/// Maximum uncompressed size of a group, in bytes. No valid envelope is larger.
 const MAX_GROUP: usize = (16 << 20) + SLACK as usize;
-/// A byte of an LZ4 block stands for no more than 255, and a block of literals alone is longer by one byte in 255 and
-/// some: what is outside is refused before it is looked at.
+/// LZ4's maximum compression ratio. Incompressible data also grows by at most one byte in 255, plus
+/// [`OVERHEAD`]. Sizes outside these bounds are refused before decompression.
 const MAX_RATIO: usize = 255;
-/// Bytes by which a block may be longer than that.
+/// Constant overhead of an LZ4 block of incompressible data, in bytes.
 const OVERHEAD: usize = 16;
 
 /// Why packed calls are not acceptable.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PackError {
-    /// They come to too much.
+    /// The declared size or number of the calls exceeds a limit.
     #[error("its calls come to more than the {limit} {what} that are accepted")]
     TooLarge {
-        /// Of what.
+        /// The unit of the limit: "bytes" or "calls".
         what: &'static str,
-        /// Most of it.
+        /// The limit.
         limit: u64,
     },
-    /// A group is not LZ4 of as many bytes as it says.
+    /// A group is not valid LZ4, or does not match its declared length and count.
     #[error("group {group} of its calls cannot be unpacked: {why}")]
     Corrupt {
         /// Number of the group, from 0.
         group: usize,
-        /// What is wrong.
+        /// The defect in the group.
         why: String,
     },
-    /// A group begins or ends where it should not.
+    /// The calls are not split into groups in the canonical way.
     #[error("group {group} of its calls does not hold as many as it should")]
     Grouping {
         /// Number of the group, from 0.
         group: usize,
     },
-    /// A request has exactly one call.
+    /// A request has this many calls, instead of exactly one.
     #[error("a request has one call, there are {0}")]
     NotOneCall(usize),
 }
 
-/// Neighbouring calls, compressed together.
+/// A group of consecutive calls, compressed together.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PackedCalls {
     /// Number of calls.
     pub count: u32,
-    /// Bytes of their encodings, one after the other.
+    /// Total length of the calls' encodings, in bytes, before compression.
     pub length: u32,
-    /// These, as one LZ4 block.
+    /// The concatenated encodings, as one LZ4 block.
     pub packed: Vec<u8>,
 }
 
 impl PackedCalls {
-    /// Packs calls that go into one group.
+    /// Compresses calls into one group.
     pub fn pack(calls: &[Call]) -> Self {
         let mut bytes = Vec::with_capacity(calls.iter().map(Call::size).sum());
         for call in calls {
@@ -81,17 +81,18 @@ impl PackedCalls {
             debug_assert!(written.is_ok(), "memory accepts every byte");
         }
         Self {
-            // Limits on envelopes keep both far below 4 GiB.
+            // The casts are safe: the limits on envelopes keep both values far below 2^32.
             count: calls.len() as u32,
             length: bytes.len() as u32,
             packed: lz4_flex::block::compress(&bytes),
         }
     }
 
-    /// The calls. Takes no more memory than `length` says: who takes packed calls from others looks at that first.
+    /// Decompresses the calls. This allocates `length` bytes, so check that field first if the group is
+    /// untrusted.
     ///
     /// # Errors
-    /// What is wrong with it, in words.
+    /// The data is corrupt, or does not match `length` and `count`.
     pub fn unpack(&self) -> Result<Vec<Call>, String> {
         let (packed, length) = (self.packed.len(), self.length as usize);
         let longest = length.saturating_add(length / MAX_RATIO + OVERHEAD);
@@ -105,7 +106,7 @@ impl PackedCalls {
             return Err(format!("it comes to {length} bytes and not to {}", self.length));
         }
         let mut rest = bytes.as_slice();
-        // A call takes twelve bytes at least: a count that lies reserves nothing.
+        // A call takes at least twelve bytes. The cap keeps a forged count from reserving memory.
         let mut calls = Vec::with_capacity((self.count as usize).min(rest.len() / 12));
         for _ in 0..self.count {
             calls.push(Call::deserialize(&mut rest).map_err(|error| error.to_string())?);
@@ -118,7 +119,7 @@ impl PackedCalls {
     }
 }
 
-/// Groups of calls: each but the last is full, and would not be without its last call.
+/// Splits calls into groups. Each group ends with the call that brings it to [`GROUP_BYTES`].
 fn groups(calls: &[Call]) -> impl Iterator<Item = &[Call]> {
     let mut rest = calls;
     std::iter::from_fn(move || {
@@ -133,7 +134,8 @@ fn groups(calls: &[Call]) -> impl Iterator<Item = &[Call]> {
     })
 }
 
-/// Whether peers unpack a request with this call. Its names count as well as its argument.
+/// Whether a request with this call is small enough for peers to unpack. The names of contract and function
+/// count as well as the argument.
 pub fn request_fits(call: &Call) -> bool {
     call.size() as u64 <= REQUEST_MAX_BYTES.saturating_add(SLACK)
 }
@@ -143,7 +145,7 @@ pub fn pack_calls(calls: &[Call]) -> Vec<PackedCalls> {
     groups(calls).map(PackedCalls::pack).collect()
 }
 
-/// Bytes that groups come to, as they say themselves.
+/// Sums the groups' declared uncompressed lengths.
 fn length_of(packed: &[PackedCalls]) -> u64 {
     packed.iter().map(|group| u64::from(group.length)).sum()
 }
@@ -165,7 +167,7 @@ fn unpack_calls(packed: &[PackedCalls]) -> Result<Vec<Call>, PackError> {
     let mut calls = Vec::new();
     for (group, part) in packed.iter().enumerate() {
         let unpacked = part.unpack().map_err(|why| PackError::Corrupt { group, why })?;
-        // One way only to group calls: a store that keeps the groups relies on their size.
+        // Only the canonical grouping is accepted, because the store relies on the groups' sizes.
         let last = unpacked.last().map_or(0, Call::size);
         let (length, is_last) = (part.length as usize, group + 1 == packed.len());
         if unpacked.is_empty() || length - last >= GROUP_BYTES || (length < GROUP_BYTES && !is_last) {
@@ -179,11 +181,11 @@ fn unpack_calls(packed: &[PackedCalls]) -> Result<Vec<Call>, PackError> {
 /// An envelope with its calls packed.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PackedEnvelope {
-    /// What the signature covers.
+    /// The signed header.
     pub statement: StatementHeader,
-    /// By the sender.
+    /// The sender's signature.
     pub signature: Signature,
-    /// Its calls.
+    /// The calls, in compressed groups.
     pub groups: Arc<Vec<PackedCalls>>,
 }
 
@@ -201,7 +203,7 @@ impl PackedEnvelope {
         Self::with_groups(envelope, pack_calls(envelope.calls()).into())
     }
 
-    /// Of an envelope whose calls are packed already.
+    /// Like [`pack`](Self::pack), but reuses `groups`, which must be the envelope's packed calls.
     pub fn with_groups(envelope: &Envelope, groups: Arc<Vec<PackedCalls>>) -> Self {
         Self {
             statement: StatementHeader::of(envelope),
@@ -210,7 +212,7 @@ impl PackedEnvelope {
         }
     }
 
-    /// Bytes that it takes, about.
+    /// Estimates the packed size, in bytes.
     pub fn size(&self) -> usize {
         self.groups
             .iter()
@@ -219,17 +221,17 @@ impl PackedEnvelope {
             + 512
     }
 
-    /// Bytes that its calls come to, as it says itself: [`unpack`](Self::unpack) takes no more.
+    /// Returns the declared size of the unpacked calls, in bytes. [`unpack`](Self::unpack) never exceeds it.
     pub fn unpacked_size(&self) -> u64 {
         length_of(&self.groups)
     }
 
-    /// How many calls it claims to have.
+    /// Returns the declared number of calls.
     pub fn calls(&self) -> u64 {
         count_of(&self.groups)
     }
 
-    /// Whether it comes to no more than an envelope may, as it says itself.
+    /// Checks the declared size and number of calls against the limits for an envelope.
     fn check_claims(&self) -> Result<(), PackError> {
         let bytes = match self.statement {
             StatementHeader::Batch(_) => BATCH_MAX_BYTES,
@@ -239,22 +241,22 @@ impl PackedEnvelope {
         at_most("calls", count_of(&self.groups), BATCH_MAX_TRANSACTIONS)
     }
 
-    /// How it is told from the sender's others.
+    /// Returns the key that identifies the envelope, for detecting duplicates.
     pub fn source(&self) -> EnvelopeSource {
         self.statement.source()
     }
 
-    /// Whether it is this envelope, packed in these groups.
+    /// Whether this is exactly `envelope`, packed as `groups`.
     pub fn is_of(&self, envelope: &Envelope, groups: &[PackedCalls]) -> bool {
         self.signature == *envelope.signature()
             && *self.groups == groups
             && self.statement == StatementHeader::of(envelope)
     }
 
-    /// The envelope. Whether it is good is for others to say: only what would be a burden is refused here.
+    /// Unpacks the envelope. It checks only sizes and packing: the caller must still validate the envelope.
     ///
     /// # Errors
-    /// It comes to more than an envelope may, or is not packed as it should be.
+    /// The envelope exceeds the size limits, or a group is corrupt or not canonical.
     pub fn unpack(&self) -> Result<Envelope, PackError> {
         self.check_claims()?;
         let mut calls = unpack_calls(&self.groups)?;
@@ -277,35 +279,35 @@ impl PackedEnvelope {
     }
 }
 
-/// Why the bytes of a packed proposal are none.
+/// Why bytes are not a valid packed block proposal.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PackedProposalError {
-    /// Not the encoding of one.
+    /// The bytes cannot be decoded.
     #[error(transparent)]
     Encoding(#[from] DecodeError),
-    /// One of its envelopes.
+    /// One envelope cannot be unpacked.
     #[error("envelope {number} of the proposal: {why}")]
     Envelope {
-        /// Its number, from 0.
+        /// The envelope's index, from 0.
         number: usize,
-        /// What is wrong.
+        /// Why the envelope cannot be unpacked.
         why: PackError,
     },
-    /// All of them together.
+    /// The envelopes together exceed a block's limits.
     #[error("the proposal's envelopes: {0}")]
     Envelopes(PackError),
 }
 
-/// A proposal with its envelopes packed: what is in the Raft log.
+/// A block proposal with packed envelopes: the content of a Raft log entry.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PackedProposal {
-    /// What the leader's signature covers.
+    /// The signed header.
     pub header: ProposalHeader,
-    /// DER bytes of the certificates that it brings.
+    /// The DER certificates that the proposal adds to the ledger.
     pub certificates: Vec<Vec<u8>>,
-    /// What is ordered.
+    /// The envelopes, in execution order.
     pub envelopes: Vec<PackedEnvelope>,
-    /// By the leader.
+    /// The leader's signature on the header's digest.
     pub signature: Signature,
 }
 
@@ -320,7 +322,7 @@ impl Canonical for PackedProposal {
 }
 
 impl PackedProposal {
-    /// Packs a proposal.
+    /// Packs a block proposal.
     pub fn pack(proposal: &SignedProposal) -> Self {
         let envelopes = proposal.envelopes.iter();
         Self::of(
@@ -329,7 +331,7 @@ impl PackedProposal {
         )
     }
 
-    /// The same of one whose envelopes are packed already.
+    /// Like [`pack`](Self::pack), but reuses the packed calls from the inspections.
     pub fn packed_already(inspected: &InspectedProposal) -> Self {
         let InspectedProposal {
             proposal,
@@ -350,7 +352,7 @@ impl PackedProposal {
         }
     }
 
-    /// Without its envelopes: what its leader has signed.
+    /// Drops the envelopes without unpacking them. The rest is enough to check the leader's signature.
     pub fn into_statement(self) -> SignedProposal {
         SignedProposal {
             header: self.header,
@@ -360,8 +362,8 @@ impl PackedProposal {
         }
     }
 
-    /// Whether it comes to no more than a proposal may, as it says itself ([`SignedProposal::check`] compares the same
-    /// with the same limits). Asked before anything is unpacked, and whatever this peer knows of its envelopes.
+    /// Checks the declared sizes against the same limits as [`SignedProposal::check`]. It runs before
+    /// anything is unpacked, and also covers cached envelopes, so that all peers reach the same result.
     fn check_claims(&self, limits: &Limits) -> Result<(), PackedProposalError> {
         for (number, envelope) in self.envelopes.iter().enumerate() {
             let checked = envelope.check_claims();
@@ -376,11 +378,11 @@ impl PackedProposal {
             .map_err(PackedProposalError::Envelopes)
     }
 
-    /// Unpacks and inspects what a leader's bytes hold. `known` gives an envelope that was unpacked and inspected
-    /// before, if it is packed in exactly the same bytes.
+    /// Decodes, unpacks and inspects a packed block proposal. `known` is a cache: it returns an already
+    /// inspected envelope whose packed bytes are identical.
     ///
     /// # Errors
-    /// They are no packed proposal.
+    /// The bytes cannot be decoded, exceed the limits, or contain an envelope that cannot be unpacked.
     pub fn inspect(
         bytes: &[u8],
         limits: &Limits,

@@ -1,20 +1,20 @@
-//! How many actors must agree.
+//! Policies: how many voters must agree.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// How many of the voting actors must sign.
+/// How many voters must endorse a block, or approve a governance proposal.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, Hash, BorshSerialize, BorshDeserialize, Serialize, Deserialize,
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Policy {
-    /// Every one.
+    /// All voters.
     All,
     /// More than half.
     Majority,
-    /// At least this many. It cannot decide finality, where any two quorums must overlap.
+    /// At least this many voters. Not allowed as the finality policy, where any two quorums must overlap.
     AtLeast(u32),
     /// At least two thirds.
     TwoThirds,
@@ -32,7 +32,7 @@ impl fmt::Display for Policy {
 }
 
 impl Policy {
-    /// How many of `voters` are needed; at least 1.
+    /// Returns how many of `voters` the policy requires: at least 1.
     pub fn required(self, voters: usize) -> usize {
         match self {
             Self::All => voters.max(1),

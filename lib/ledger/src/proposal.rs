@@ -1,4 +1,4 @@
-//! What a leader orders: a signed, chained list of envelopes.
+//! Block proposals: the signed, hash-chained lists of envelopes that the leader orders.
 
 use crate::batch::{Call, SignedBatch};
 use crate::canonical::Canonical;
@@ -13,12 +13,12 @@ use crate::signature::{Signature, Signer};
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::sync::Arc;
 
-/// A signed statement of a sender, as it stands in a proposal.
+/// A sender's signed submission: a batch or a request. Block proposals are lists of envelopes.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Envelope {
-    /// By a collector.
+    /// A collector's batch of calls.
     Batch(SignedBatch),
-    /// By an admin or client.
+    /// A single call by an administrator, a finance member or a peer.
     Request(SignedRequest),
 }
 
@@ -30,7 +30,7 @@ impl Canonical for Envelope {
     }
 }
 
-/// Whose statement an envelope is and how it is told from the sender's others.
+/// The key that identifies an envelope regardless of its signature, for detecting duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum EnvelopeSource {
     /// A batch: sender, incarnation, sequence.
@@ -39,7 +39,7 @@ pub enum EnvelopeSource {
     Request(Digest),
 }
 
-/// Digest of an envelope: of what its sender has signed, and the signature.
+/// Computes an envelope's digest from its header's digest and its signature.
 pub(crate) fn envelope_digest(statement: &Digest, signature: &Signature) -> Digest {
     let mut hasher = Domain::Envelope.hasher();
     let written = (statement, signature).serialize(&mut hasher);
@@ -48,7 +48,7 @@ pub(crate) fn envelope_digest(statement: &Digest, signature: &Signature) -> Dige
 }
 
 impl Envelope {
-    /// What its signature covers.
+    /// Returns the header's digest, which the signature covers.
     pub fn signed_digest(&self) -> Digest {
         match self {
             Self::Batch(batch) => batch.header.digest(),
@@ -56,7 +56,7 @@ impl Envelope {
         }
     }
 
-    /// Its signature.
+    /// Returns the sender's signature.
     pub fn signature(&self) -> &Signature {
         match self {
             Self::Batch(batch) => &batch.signature,
@@ -64,7 +64,7 @@ impl Envelope {
         }
     }
 
-    /// Who claims to have signed it.
+    /// Returns the sender that the header names. It is not verified here.
     pub fn sender(&self) -> &Member {
         match self {
             Self::Batch(batch) => &batch.header.sender,
@@ -72,7 +72,7 @@ impl Envelope {
         }
     }
 
-    /// The network it was signed for.
+    /// Returns the genesis hash of the network for which the envelope was signed.
     pub fn network(&self) -> &Digest {
         match self {
             Self::Batch(batch) => &batch.header.network,
@@ -80,7 +80,7 @@ impl Envelope {
         }
     }
 
-    /// How it is told from the sender's others.
+    /// Returns the key that identifies the envelope, for detecting duplicates.
     pub fn source(&self) -> EnvelopeSource {
         match self {
             Self::Batch(batch) => batch.header.source(),
@@ -88,12 +88,13 @@ impl Envelope {
         }
     }
 
-    /// Digest of statement and signature: a leaf of the proposal's envelopes root.
+    /// Returns the digest of header and signature: the envelope's leaf in a block proposal's
+    /// `envelopes_root`.
     pub fn digest(&self) -> Digest {
         envelope_digest(&self.signed_digest(), self.signature())
     }
 
-    /// Its calls, in order.
+    /// Returns the envelope's calls, in order.
     pub fn calls(&self) -> &[Call] {
         match self {
             Self::Batch(batch) => &batch.calls,
@@ -101,12 +102,12 @@ impl Envelope {
         }
     }
 
-    /// Whether its header describes its calls.
+    /// Whether the envelope's header matches its calls.
     pub fn is_consistent(&self) -> bool {
         self.is_consistent_with(self.calls().iter().map(Call::digest))
     }
 
-    /// The same from the digests of its calls, one each and in order.
+    /// Like `is_consistent`, but takes the calls' digests, in order.
     pub(crate) fn is_consistent_with(&self, mut digests: impl Iterator<Item = Digest>) -> bool {
         match self {
             Self::Batch(batch) => batch.is_consistent_with(digests),
@@ -130,7 +131,7 @@ impl Envelope {
         }
     }
 
-    /// Whether its calls are within the limits, whatever its header says of them.
+    /// Whether the actual calls are within the size limits. The header is not consulted.
     pub fn is_within_limits(&self) -> bool {
         let fits = |call: &Call| call.argument.len() as u64 <= argument_max_bytes(&call.chaincode);
         match self {
@@ -145,24 +146,24 @@ impl Envelope {
     }
 }
 
-/// What the leader's signature covers. It determines the whole block.
+/// The signed part of a block proposal. Together with the state, it determines the whole block.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ProposalHeader {
     /// Hash of the genesis.
     pub network: Digest,
     /// The leader.
     pub leader: Member,
-    /// Raft term in which it leads.
+    /// The leader's Raft term.
     pub term: u64,
-    /// Index of its entry in the Raft log. In any other entry it is void.
+    /// Index of the proposal's entry in the Raft log. The proposal is void in any other entry.
     pub raft_index: u64,
-    /// Height of the block it proposes.
+    /// Height of the proposed block.
     pub height: u64,
-    /// Digest of the proposal below; of the genesis for the first.
+    /// Digest of the previous block proposal, or the genesis hash for the first.
     pub previous: Digest,
     /// Leader's clock, never before the previous block's time; nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// Merkle root over the digests of the certificates it brings.
+    /// Merkle root over the digests of the certificates that the proposal adds to the ledger.
     pub certificates_root: Digest,
     /// Merkle root over the envelopes' digests.
     pub envelopes_root: Digest,
@@ -175,43 +176,43 @@ impl Canonical for ProposalHeader {
 }
 
 impl ProposalHeader {
-    /// What is signed, and what the next proposal names.
+    /// Returns the digest that the leader signs, and that the next block proposal names as `previous`.
     pub fn digest(&self) -> Digest {
         self.digest_as(Domain::Proposal)
     }
 }
 
-/// Why a proposal is not acceptable, whoever signed it.
+/// Why a block proposal is malformed, regardless of its signer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposalError {
-    /// Another network's.
+    /// The block proposal is for the network with this genesis hash.
     #[error("the proposal is for network {0}, not for this one")]
     OtherNetwork(Digest),
-    /// The roots do not describe the content.
+    /// The named Merkle root does not match the content.
     #[error("the proposal's {0} root does not describe its content")]
     Root(&'static str),
-    /// More than a block may hold.
+    /// The block proposal exceeds a size limit.
     #[error("the proposal holds {found} {what}, a block holds at most {limit}")]
     TooLarge {
-        /// Kind of content.
+        /// The quantity that is limited, such as "transactions".
         what: &'static str,
-        /// How much there is.
+        /// The actual amount.
         found: u64,
-        /// How much is allowed.
+        /// The maximum allowed amount.
         limit: u64,
     },
 }
 
-/// A proposal with its content and its leader's signature.
+/// A block proposal with its content and its leader's signature.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SignedProposal {
-    /// What the signature covers.
+    /// The signed header.
     pub header: ProposalHeader,
-    /// DER bytes of certificates that are not on the ledger yet and that it needs.
+    /// The DER certificates that the envelopes or the leader need, and that are not on the ledger yet.
     pub certificates: Vec<Vec<u8>>,
-    /// What is ordered; shared with whoever took it in.
+    /// The envelopes, in execution order. They are shared with the pool that admitted them.
     pub envelopes: Vec<Arc<Envelope>>,
-    /// By the leader.
+    /// The leader's signature on the header's digest.
     pub signature: Signature,
 }
 
@@ -226,7 +227,7 @@ impl Canonical for SignedProposal {
 }
 
 impl SignedProposal {
-    /// Fills in the roots and signs.
+    /// Fills in the header's roots and envelope count, and signs it.
     pub fn sign(
         header: ProposalHeader,
         certificates: Vec<Vec<u8>>,
@@ -273,7 +274,8 @@ impl SignedProposal {
         )
     }
 
-    /// Whether it claims to be a [`Resume`](crate::governance::Resume). Such a proposal names an administrator in the leader's place.
+    /// Whether this claims to be the block proposal of a [`Resume`](crate::governance::Resume), which names
+    /// an administrator as its leader.
     pub fn is_resume(&self) -> bool {
         self.header.leader.role == Role::Admin
     }
@@ -285,12 +287,12 @@ impl SignedProposal {
             && self.header.envelopes_root == Self::envelopes_root(&self.envelopes)
     }
 
-    /// DER bytes of the certificate that it is signed with, if it brings that one.
+    /// Returns the signer's DER certificate, if the block proposal includes it.
     pub fn brought_signer(&self) -> Option<&[u8]> {
         self.brought(&self.signature.certificate)
     }
 
-    /// The certificate with this digest (DER), if the proposal brings it.
+    /// Returns the DER certificate with this digest, if the block proposal includes it.
     pub fn brought(&self, digest: &Digest) -> Option<&[u8]> {
         let mut brought = self.certificates.iter().map(Vec::as_slice);
         brought.find(|der| Domain::Certificate.hash(der) == *digest)
@@ -304,10 +306,11 @@ impl SignedProposal {
             .sum()
     }
 
-    /// Checks network, roots and limits; signatures, chain and whether it may be empty are the caller's.
+    /// Checks the network, the Merkle roots and the size limits. The caller must check the signatures, the
+    /// link to the previous block proposal, and whether an empty one is allowed.
     ///
     /// # Errors
-    /// Says what does not fit.
+    /// See [`ProposalError`].
     pub fn check(&self, network: &Digest, limits: &Limits) -> Result<(), ProposalError> {
         if self.header.network != *network {
             return Err(ProposalError::OtherNetwork(self.header.network));
@@ -322,7 +325,7 @@ impl SignedProposal {
                 limit,
             })
         };
-        // One envelope always fits, so that the two limits can be set apart.
+        // A single envelope always fits, so that block limits can be set independently of envelope limits.
         if self.envelopes.len() > 1 {
             over("transactions", self.transactions(), limits.block_max_transactions)?;
             let size = self.envelopes.iter().map(|envelope| envelope.size()).sum();
@@ -333,13 +336,15 @@ impl SignedProposal {
             self.certificates.len(),
             self.envelopes.len() as u64 + 1,
         )?;
-        // Reading one event of a block may cost reading all its certificates. The leader's own one comes on top.
+        // Bounded because reading one event may require reading all of its block's certificates. The extra
+        // allowance is for the leader's own certificate.
         over(
             "bytes of certificates",
             self.certificates.iter().map(Vec::len).sum(),
             BLOCK_MAX_BYTES + crate::x509::MAX_BYTES as u64,
         )?;
-        // Neither counts towards a block's size, and a block that is too large for a message could never be read.
+        // Certificates and senders' names do not count towards a block's size, so they need their own bounds:
+        // a block that is too large for a message could never be read.
         for der in &self.certificates {
             over(
                 "bytes in one certificate",

@@ -1,4 +1,5 @@
-//! How much each actor may write. What is on the ledger stays there, on every peer's disk: without a bound one member could fill them all.
+//! Daily write quotas (docs/spec/README.md, "Quotas"). The ledger only grows, so without them one member
+//! could fill every peer's disk.
 
 use crate::admission::Refused;
 use crate::canonical::Canonical;
@@ -8,22 +9,25 @@ use crate::member::{Member, Role};
 use crate::proposal::Envelope;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// What a transaction, a certificate, and each entry that a call writes count besides the bytes that were sent: for its result, its indexes,
-/// and its place in every peer's memory.
+/// Overhead in bytes that is charged for each transaction, certificate and written entry. It covers results,
+/// indexes and memory on every peer.
 const EACH: u64 = 256;
-/// Fuel of a call that counts as much as a byte.
+/// Units of fuel that are charged as one byte.
 const FUEL_OF_BYTE: u64 = 1000;
-/// Time in which a whole quota comes back, nanoseconds of block time.
+/// Time in which a whole quota refills, in nanoseconds of block time.
 const DAY_NANO: u64 = 24 * 3600 * 1_000_000_000;
 
-/// What an actor's members of one role have used of their quota, [`Limits::actor_daily_bytes`](crate::Limits).
+/// A leaky bucket that tracks how much of their quota an actor's members of one role have used.
+///
+/// All methods take the quota, [`Limits::actor_daily_bytes`](crate::Limits), in bytes, and a time in
+/// nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct QuotaUse {
     /// Bytes used as of `time_nano`.
     used: u64,
-    /// The quota then.
+    /// The quota that applied at `time_nano`, in bytes.
     quota: u64,
-    /// Time of the block that wrote it, nanoseconds since the Unix epoch.
+    /// Block time of the last update, nanoseconds since the Unix epoch.
     time_nano: i64,
 }
 
@@ -32,39 +36,41 @@ impl Canonical for QuotaUse {
 }
 
 impl QuotaUse {
-    /// Bytes that are used at a time: what was used comes back evenly, a whole quota in a day. When the quota is lowered, what was used goes
-    /// down with it: nobody is to be locked out for what was allowed.
+    /// Returns the bytes in use at a time. Usage drains evenly, at one whole quota per day. If the quota was
+    /// lowered, usage is scaled down with it, so that nobody is locked out for writes that were allowed.
     pub fn at(&self, quota: u64, time_nano: i64) -> u64 {
         let used = match quota < self.quota {
             true => part(self.used, quota, self.quota),
             false => self.used,
         };
-        // Blocks have ascending times; a peer's clock may be behind them.
+        // Block times never decrease, but a peer's own clock may be behind them.
         let elapsed = u64::try_from(time_nano.saturating_sub(self.time_nano)).unwrap_or(0);
         used.saturating_sub(part(quota, elapsed, DAY_NANO))
     }
 
-    /// Whether a peer takes this envelope at its door.
+    /// Whether the quota allows a peer to admit this envelope.
     pub fn has_room(&self, envelope: &Envelope, quota: u64, time_nano: i64) -> bool {
         self.at(quota, time_nano) < quota.saturating_mul(1 + reserve(envelope))
     }
 
-    /// Whether a block may hold this envelope. Blocks take up to twice the quota: what peers had taken before it was used up is not refused.
+    /// Whether the quota allows a block to execute this envelope. Execution allows one more quota than
+    /// admission, so that envelopes which were already admitted are not refused.
     pub fn may_be_executed(&self, envelope: &Envelope, quota: u64, time_nano: i64) -> bool {
         self.at(quota, time_nano) < quota.saturating_mul(2 + reserve(envelope))
     }
 
-    /// Whether this member may add a certificate. The limit is the one for deciding on proposals, because a decision may need a new certificate.
+    /// Whether the quota allows adding a certificate to the ledger. It has the higher limit of governance
+    /// votes, because a vote may need a new certificate.
     pub fn may_bring_certificate(&self, quota: u64, time_nano: i64) -> bool {
         self.at(quota, time_nano) < quota.saturating_mul(3)
     }
 
-    /// Whether the peer that has used this may have a block ordered.
+    /// Whether the quota allows a leader with this usage to propose a block.
     pub fn may_propose(&self, quota: u64, time_nano: i64) -> bool {
         self.at(quota, time_nano) < quota.saturating_mul(2)
     }
 
-    /// The use after an envelope whose calls have used so much fuel, and have written so many entries.
+    /// Returns the usage after an envelope whose calls have used `fuel` and written `writes` entries.
     pub fn after_envelope(
         &self,
         envelope: &Envelope,
@@ -81,18 +87,18 @@ impl QuotaUse {
         )
     }
 
-    /// The use after a certificate of so many bytes was put on the ledger.
+    /// Returns the usage after a certificate of this size was added to the ledger.
     pub fn after_certificate(&self, bytes: u64, quota: u64, time_nano: i64) -> Self {
         self.after(bytes.saturating_add(EACH), quota, time_nano)
     }
 
-    /// The use of a leader after a block of which so many bytes were refused. Nobody else can be held to them: the leader may have made them up,
-    /// or have them ordered again and again.
+    /// Returns a leader's usage after `bytes` of its block were refused. The leader pays for them, since it
+    /// may have forged or replayed them.
     pub fn after_refused(&self, bytes: u64, quota: u64, time_nano: i64) -> Self {
         self.after(bytes, quota, time_nano)
     }
 
-    /// The use after so many more bytes.
+    /// Returns the usage after charging `bytes` more.
     pub fn after(&self, bytes: u64, quota: u64, time_nano: i64) -> Self {
         Self {
             used: self.at(quota, time_nano).saturating_add(bytes),
@@ -102,23 +108,24 @@ impl QuotaUse {
     }
 }
 
-/// Bytes that count of an envelope that is refused.
+/// Returns the bytes that are charged for a refused envelope.
 pub fn refused_envelope(envelope: &Envelope) -> u64 {
     (envelope.size() as u64).saturating_add(EACH)
 }
 
-/// Bytes that count of a certificate that a proposal brings in vain.
+/// Returns the bytes that are charged for a certificate which a block proposal includes in vain.
 pub fn refused_certificate(der: &[u8]) -> u64 {
     (der.len() as u64).saturating_add(EACH)
 }
 
-/// An amount times a fraction, rounded down.
+/// Computes `amount * over / under` without overflow, rounded down.
 fn part(amount: u64, over: u64, under: u64) -> u64 {
     let part = u128::from(amount) * u128::from(over) / u128::from(under.max(1));
     u64::try_from(part).unwrap_or(u64::MAX)
 }
 
-/// Quotas that are kept for what an envelope does. Whoever has stolen an admin's key must not keep the actor from deciding on its revocation.
+/// Returns the number of extra quotas that an envelope may use: one for a governance vote. A thief who uses
+/// up the quota with an administrator's key must not block the vote to revoke that key.
 fn reserve(envelope: &Envelope) -> u64 {
     let Envelope::Request(request) = envelope else {
         return 0;
@@ -128,7 +135,7 @@ fn reserve(envelope: &Envelope) -> u64 {
     u64::from(call.chaincode == GOVERNANCE && decides)
 }
 
-/// Says that a member's quota is used up.
+/// Returns the refusal for a sender whose quota is used up.
 pub fn over_quota(sender: &Member, quota: u64) -> Refused {
     let whose = match sender.role {
         Role::Collector => "collectors",

@@ -1,4 +1,4 @@
-//! What an admin or client signs: one call, with a nonce and a last height.
+//! Requests: single signed calls, with a nonce and an expiry height.
 
 use crate::batch::Call;
 use crate::canonical::Canonical;
@@ -8,18 +8,19 @@ use crate::proposal::EnvelopeSource;
 use crate::signature::{Signature, Signer};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// What the signature covers.
+/// The signed part of a request.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct RequestHeader {
     /// Hash of the genesis.
     pub network: Digest,
-    /// The epoch in which it may be executed. A request from an abandoned chain is void after a resume.
+    /// The epoch in which the request may be executed. A request from an abandoned chain is void after a
+    /// resume.
     pub epoch: u64,
-    /// Who asks.
+    /// The member that signs the request.
     pub sender: Member,
-    /// Random, so that the same call can be made twice on purpose and not by accident.
+    /// A random value that distinguishes an intended repetition of a call from a replay.
     pub nonce: [u8; 16],
-    /// Last height it may be executed at.
+    /// Last height at which the request may be executed.
     pub expires_at: u64,
     /// Digest of the call.
     pub call: Digest,
@@ -30,17 +31,18 @@ impl Canonical for RequestHeader {
 }
 
 impl RequestHeader {
-    /// What is signed.
+    /// Returns the digest that the sender signs.
     pub fn digest(&self) -> Digest {
         self.digest_as(Domain::Request)
     }
 
-    /// How it is told from the sender's others.
+    /// Returns the key that identifies the request: its transaction id.
     pub(crate) fn source(&self) -> EnvelopeSource {
         EnvelopeSource::Request(self.transaction_id())
     }
 
-    /// Id of the transaction: sender and nonce, so that a nonce cannot be used twice.
+    /// Returns the transaction id: a hash of network, sender and nonce, so that a nonce can be used only
+    /// once.
     pub fn transaction_id(&self) -> Digest {
         let mut hasher = Domain::TransactionId.hasher();
         let written = (&self.network, &self.sender, &self.nonce).serialize(&mut hasher);
@@ -52,11 +54,11 @@ impl RequestHeader {
 /// A request with its call and its sender's signature.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SignedRequest {
-    /// What the signature covers.
+    /// The signed header.
     pub header: RequestHeader,
     /// The call.
     pub call: Call,
-    /// By the sender.
+    /// The sender's signature on the header's digest.
     pub signature: Signature,
 }
 
@@ -65,7 +67,8 @@ impl Canonical for SignedRequest {
 }
 
 impl SignedRequest {
-    /// Signs a call.
+    /// Signs a call. `network` is the genesis hash, and `expires_at` the last height at which the call may be
+    /// executed.
     pub fn sign(
         network: Digest,
         epoch: u64,

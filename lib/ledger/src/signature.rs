@@ -12,13 +12,13 @@ use p256::ecdsa::signature::Verifier;
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Algorithm {
-    /// RFC 8032, checked strictly.
+    /// Ed25519 (RFC 8032), with strict verification.
     Ed25519,
-    /// FIPS 186-5 with SHA-256, `r || s`, low `s` only.
+    /// ECDSA P-256 with SHA-256 (FIPS 186-5), encoded as `r || s`. Only low `s` is accepted.
     EcdsaP256,
 }
 
-/// A signature over a digest, with the certificate whose key made it.
+/// A member's signature over a digest. It names the signer's certificate.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Signature {
     /// Digest of the signer's certificate.
@@ -29,27 +29,28 @@ pub struct Signature {
     pub bytes: [u8; 64],
 }
 
-/// Why a signature does not hold.
+/// Why a signature is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SignatureError {
-    /// It names another certificate.
+    /// The signature names another certificate than the given one.
     #[error("the signature names certificate {named}, not {given}")]
     OtherCertificate {
-        /// Certificate in the signature.
+        /// Digest of the certificate that the signature names.
         named: Digest,
-        /// Certificate it was checked against.
+        /// Digest of the certificate against which it was checked.
         given: Digest,
     },
-    /// It names another algorithm than the certificate's key has.
+    /// The signature's algorithm differs from that of the certificate's key.
     #[error("the signature's algorithm is not that of the certificate's key")]
     OtherAlgorithm,
-    /// The bytes do not verify.
+    /// The cryptographic verification fails.
     #[error("the signature does not match the content: it was altered, or signed with another key")]
     Mismatch,
 }
 
 impl Signature {
-    /// Checks the signature over `digest` with the key of `certificate`. Says nothing of the certificate.
+    /// Verifies the signature over `digest` with the key of `certificate`. It does not check that the
+    /// certificate is trusted.
     ///
     /// # Errors
     /// See [`SignatureError`].
@@ -89,7 +90,7 @@ fn verify_p256(key: &[u8], digest: &Digest, bytes: &[u8; 64]) -> bool {
     let Ok(key) = p256::ecdsa::VerifyingKey::from_sec1_bytes(key) else {
         return false;
     };
-    // A second valid form of the same signature would make one statement look like two.
+    // High-S signatures are refused: a malleable signature would give one envelope two digests.
     p256::ecdsa::Signature::from_slice(bytes)
         .is_ok_and(|s| s.normalize_s().is_none() && key.verify(digest.as_bytes(), &s).is_ok())
 }

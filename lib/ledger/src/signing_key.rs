@@ -6,12 +6,14 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// The public half of a [`SigningKey`]: 32 bytes, shown as 64 hexadecimal digits. The configuration has one for each peer.
+/// The public half of a [`SigningKey`]: 32 bytes, shown as 64 hexadecimal digits. The configuration has one
+/// for each peer.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize)]
 pub struct PublicKey(pub [u8; 32]);
 
 impl PublicKey {
-    /// Whether this key has signed a digest. The check is strict, so a weak key has signed nothing.
+    /// Whether `signature` is this key's signature on `digest`. Verification is strict, and always fails for
+    /// a weak key.
     pub fn verifies(&self, digest: &Digest, signature: &[u8; 64]) -> bool {
         verify_ed25519(&self.0, digest, signature)
     }
@@ -57,17 +59,17 @@ impl<'de> serde::Deserialize<'de> for PublicKey {
     }
 }
 
-/// A peer's secret key. It is wiped from memory when it is dropped.
+/// A peer's private key for endorsing headers. It is zeroized on drop.
 #[derive(Debug, Clone)]
 pub struct SigningKey(ed25519_dalek::SigningKey);
 
 impl SigningKey {
-    /// The key of 32 random bytes (RFC 8032, section 5.1.5).
+    /// Derives the key from a seed of 32 random bytes (RFC 8032, section 5.1.5).
     pub fn from_seed(seed: &[u8; 32]) -> Self {
         Self(ed25519_dalek::SigningKey::from_bytes(seed))
     }
 
-    /// Its public half.
+    /// Returns the public key.
     pub fn public_key(&self) -> PublicKey {
         PublicKey(self.0.verifying_key().to_bytes())
     }

@@ -5,17 +5,17 @@ use crate::proposal::{Envelope, EnvelopeSource};
 use crate::request::RequestHeader;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// A signed statement without its calls.
+/// The signed header of an envelope, without its calls.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum StatementHeader {
-    /// By a collector.
+    /// The header of a collector's batch.
     Batch(BatchHeader),
-    /// By an admin or client.
+    /// The header of a request.
     Request(RequestHeader),
 }
 
 impl StatementHeader {
-    /// What the signature of an envelope covers.
+    /// Copies the header of an envelope.
     pub fn of(envelope: &Envelope) -> Self {
         match envelope {
             Envelope::Batch(batch) => Self::Batch(batch.header.clone()),
@@ -23,7 +23,7 @@ impl StatementHeader {
         }
     }
 
-    /// How it is told from the sender's others.
+    /// Returns the key that identifies the envelope, for detecting duplicates.
     pub fn source(&self) -> EnvelopeSource {
         match self {
             Self::Batch(header) => header.source(),

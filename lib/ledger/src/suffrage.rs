@@ -1,15 +1,16 @@
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// Whether an actor votes: whether its peer orders and endorses, and its admin has a say in changes. The names are
-/// those that Raft implementations use for their servers.
+/// Whether an actor votes: its peer orders and endorses blocks, and its administrators vote on governance
+/// proposals. The variants' names are the usual ones in Raft implementations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Suffrage {
-    /// It sees and verifies everything, and decides and endorses nothing: an auditor.
+    /// An auditor, which reads and verifies everything but does not vote.
     Nonvoter,
-    /// It votes.
+    /// A voter.
     Voter,
-    /// It is admitted as a voter, and votes from the height after the one at which its peer has said that it is ready.
+    /// An actor that is admitted as a voter. It votes from the height after the one at which its peer reports
+    /// that it is ready.
     Staging,
 }

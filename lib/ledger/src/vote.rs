@@ -6,14 +6,15 @@ use crate::hash::{Digest, Domain};
 use crate::signing_key::{PublicKey, SigningKey};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// "I executed the ledger up to this height and got this header."
+/// The message that a peer signs to endorse a block: it has executed the ledger up to this height, and got
+/// this header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Vote {
     /// Hash of the genesis.
     pub network: Digest,
     /// Height of the block.
     pub height: u64,
-    /// Digest of its header, which commits to all headers below.
+    /// Digest of the block's header, which commits to all earlier headers.
     pub header: Digest,
 }
 
@@ -31,20 +32,20 @@ impl Vote {
         }
     }
 
-    /// What is signed.
+    /// Returns the digest that the peer signs.
     pub fn digest(&self) -> Digest {
         self.digest_as(Domain::Endorsement)
     }
 }
 
-/// A vote with its signature.
+/// An endorsement: a vote with a peer's signature.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SignedVote {
-    /// The statement.
+    /// The signed vote's content.
     pub vote: Vote,
-    /// The signer.
+    /// The peer's public signing key.
     pub key: PublicKey,
-    /// Ed25519, over the vote's digest.
+    /// The Ed25519 signature on the vote's digest.
     pub signature: [u8; 64],
 }
 
@@ -62,7 +63,7 @@ impl SignedVote {
         }
     }
 
-    /// Whether its key has signed it. This does not say that the key is a voter's.
+    /// Whether the signature is valid for `key`. This does not show that the key is a voter's.
     pub fn is_authentic(&self) -> bool {
         self.key.verifies(&self.vote.digest(), &self.signature)
     }

@@ -1,5 +1,7 @@
-//! X.509 certificates in the one narrow form that the ledger takes (docs/spec/certificates.md). No library reads them:
-//! which envelopes are refused, and so what is on the ledger, depends on it, and must not change with a library's version.
+//! A strict parser for the narrow X.509 profile that the ledger accepts (docs/spec/certificates.md).
+//!
+//! It uses no library on purpose: parsing decides which envelopes are refused, so it must not change with a
+//! library's version.
 
 use crate::der::{
     BIT_STRING, GENERALIZED_TIME, INTEGER, Malformed, OBJECT_IDENTIFIER, OCTET_STRING, PRINTABLE_STRING,
@@ -33,7 +35,7 @@ const ECDSA_SHA256: &[u8] = &[
     0x03,
     0x02,
 ];
-/// What stands before the key's bytes in the contents of a SubjectPublicKeyInfo.
+/// The bytes that precede the key in the contents of a SubjectPublicKeyInfo.
 const ED25519_KEY: &[u8] = &[
     SEQUENCE,
     5,
@@ -103,26 +105,26 @@ struct Extension<'a> {
     value: &'a [u8],
 }
 
-/// A certificate of this form: a member's or an authority's.
+/// A parsed certificate of a member or an authority.
 pub(crate) struct X509<'a> {
-    /// What is signed.
+    /// The signed bytes: the TBSCertificate.
     signed: &'a [u8],
     algorithm: Algorithm,
     signature: &'a [u8],
     issuer: &'a [u8],
     subject: &'a [u8],
-    /// First and last second of its validity, since the Unix epoch.
+    /// First and last second of validity, since the Unix epoch.
     pub(crate) validity: (i64, i64),
-    /// Algorithm and bytes of its key; `None` for another kind of key.
+    /// Algorithm and bytes of the public key, or `None` for an unsupported key type.
     pub(crate) key: Option<(Algorithm, &'a [u8])>,
     extensions: Vec<Extension<'a>>,
 }
 
 impl<'a> X509<'a> {
-    /// Reads DER bytes.
+    /// Parses a DER certificate.
     ///
     /// # Errors
-    /// What is wrong with them, in words.
+    /// Describes the first deviation from the accepted form.
     pub(crate) fn parse(der: &'a [u8]) -> Result<Self, Malformed> {
         if der.len() > MAX_BYTES {
             return Err("it has more than 8192 bytes");
@@ -163,11 +165,11 @@ impl<'a> X509<'a> {
         found.map(|extension| extension.value)
     }
 
-    /// Checks that it may be a member's: no authority, nothing critical that is unknown here, and meant for clients of TLS if
-    /// it says what it is meant for.
+    /// Checks the rules for a member's certificate: it is not a CA, it has no unknown critical extension, and
+    /// any extended key usage includes `clientAuth`.
     ///
     /// # Errors
-    /// What it is not.
+    /// Describes the violated rule.
     pub(crate) fn check_member(&self) -> Result<(), Malformed> {
         let mut critical = self.extensions.iter().filter(|extension| extension.critical);
         if critical.any(|extension| !KNOWN.contains(&extension.id)) {
@@ -190,10 +192,10 @@ impl<'a> X509<'a> {
             .ok_or("its extended key usage lacks clientAuth")
     }
 
-    /// The URIs among its alternative names.
+    /// Returns the URIs among the subject alternative names.
     ///
     /// # Errors
-    /// These are not what they should be.
+    /// The extension is malformed.
     pub(crate) fn uris(&self) -> Result<Vec<&'a [u8]>, Malformed> {
         let mut uris = Vec::new();
         if let Some(names) = self.extension(ALTERNATIVE_NAMES) {
@@ -206,10 +208,10 @@ impl<'a> X509<'a> {
         Ok(uris)
     }
 
-    /// The only CommonName of the subject.
+    /// Returns the subject's CommonName.
     ///
     /// # Errors
-    /// There is none, there are several, or it is no text.
+    /// The subject has no CommonName, has several, or has one of an unsupported string type.
     pub(crate) fn common_name(&self) -> Result<&'a [u8], Malformed> {
         let mut parts = Values::of(self.subject);
         let mut found = None;
@@ -234,10 +236,11 @@ impl<'a> X509<'a> {
         found.ok_or("it has no CommonName")
     }
 
-    /// Checks that it may be an actor's authority.
+    /// Checks the rules for an authority's certificate: it is a CA with a supported key type and no name
+    /// constraints.
     ///
     /// # Errors
-    /// Why not.
+    /// Describes the violated rule.
     pub(crate) fn check_authority(&self) -> Result<(), Malformed> {
         if self.key.is_none() {
             return Err("its key is neither Ed25519 nor ECDSA P-256");
@@ -254,13 +257,13 @@ impl<'a> X509<'a> {
         Ok(())
     }
 
-    /// Whether its subject limits it to issuing collectors' certificates.
+    /// Whether the subject limits this authority to issuing collectors' certificates.
     pub(crate) fn is_enrolment_authority(&self) -> bool {
         let mut windows = self.subject.windows(COLLECTORS_ONLY.len());
         windows.any(|window| window == COLLECTORS_ONLY)
     }
 
-    /// Whether an authority has issued it.
+    /// Whether `authority` is named as this certificate's issuer, and has signed it.
     pub(crate) fn is_issued_by(&self, authority: &X509<'_>) -> bool {
         let Some((algorithm, key)) = authority.key else {
             return false;
@@ -322,7 +325,7 @@ fn validity(contents: &[u8]) -> Result<(i64, i64), Malformed> {
         .ok_or("it ends before it begins")
 }
 
-/// The next value, a moment, in seconds since the Unix epoch.
+/// Reads a UTCTime or GeneralizedTime as seconds since the Unix epoch.
 fn seconds(times: &mut Values<'_>) -> Result<i64, Malformed> {
     const WRONG: Malformed = "a time is not written as RFC 5280 wants it";
     let time = times.next()?;
@@ -372,7 +375,7 @@ fn days_of(year: i64, month: i64) -> i64 {
     }
 }
 
-/// Days from the Unix epoch to the first of a month after it, in the Gregorian calendar.
+/// Counts the days from the Unix epoch to the first of a month, in the Gregorian calendar.
 fn days_before(year: i64, month: i64) -> i64 {
     let past = year - 1;
     let leaps = past / 4 - past / 100 + past / 400;
@@ -389,7 +392,8 @@ fn holds_ed25519(key: &[u8], message: &[u8], signature: &[u8]) -> bool {
         .is_some_and(|(key, signature)| key.verify_strict(message, &signature).is_ok())
 }
 
-/// Either of the two valid forms of a signature: it names nothing.
+/// Verifies an ECDSA signature on a certificate. High `s` is accepted too, since nothing is identified by
+/// this signature.
 fn holds_p256(key: &[u8], message: &[u8], signature: &[u8]) -> bool {
     let key = p256::ecdsa::VerifyingKey::from_sec1_bytes(key).ok();
     let signature = p256::ecdsa::DerSignature::try_from(signature).ok();

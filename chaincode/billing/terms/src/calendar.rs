@@ -1,4 +1,4 @@
-//! Days and months in a tariff's time zone. All moments are nanoseconds since the Unix epoch.
+//! Days and months in a tariff's time zone. All times are nanoseconds since the Unix epoch.
 
 use e2l_event::Day;
 use jiff::Timestamp;
@@ -6,7 +6,8 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use std::ops::Range;
 
-/// A time zone, given by its POSIX rule. It needs no time zone database, so every machine and every release computes the same.
+/// A time zone, given by its POSIX rule. It needs no time zone database, so every machine and every release
+/// computes the same.
 #[derive(Debug, Clone)]
 pub struct Calendar(TimeZone);
 
@@ -17,7 +18,7 @@ impl Default for Calendar {
 }
 
 impl Calendar {
-    /// Reads a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`. Without one it is UTC.
+    /// Parses a POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`. `None` means UTC.
     ///
     /// # Errors
     /// The rule is malformed.
@@ -27,7 +28,7 @@ impl Calendar {
             .ok_or_else(|| "`time_zone_rule` is not a POSIX time zone rule".to_owned())
     }
 
-    /// The first moment of a day such as `2026-12-01`; `None` for another text.
+    /// Returns the start of a day such as `2026-12-01`, or `None` if the text is not a valid date.
     pub fn day(&self, text: &str) -> Option<i64> {
         Day::parse(text)?;
         let number = |at: Range<usize>| text.get(at)?.parse::<i16>().ok();
@@ -35,7 +36,7 @@ impl Calendar {
         self.start(Date::new(number(0..4)?, month, day).ok()?)
     }
 
-    /// The month in which a moment lies. The first and the last month of the range of `i64` are cut.
+    /// Returns the calendar month that contains a time, clamped to the range of `i64`.
     pub fn month(&self, nano: i64) -> Range<i64> {
         let date = self.local(nano).date();
         let next = date.last_of_month().tomorrow().ok();
@@ -43,7 +44,7 @@ impl Calendar {
             ..next.and_then(|next| self.start(next)).unwrap_or(i64::MAX)
     }
 
-    /// A moment for people: `2026-12-01 00:00:00`.
+    /// Formats a time in this time zone: `2026-12-01 00:00:00`.
     pub fn show(&self, nano: i64) -> String {
         let at = self.local(nano);
         let (date, time) = (

@@ -1,4 +1,4 @@
-//! What was said about a tariff and its statements, and who may say what next.
+//! The state machine of a tariff and its statements: which side may send which message, and when.
 
 use crate::MAX_OPEN_VERSIONS;
 use crate::exclusions::{Exclusion, Exclusions, Side};
@@ -6,18 +6,20 @@ use crate::tariff::{Extra, Tariff, is_text};
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeSet;
 
-/// Most amounts that are not computed from the ledger.
+/// Maximum number of [`Extra`] amounts in a statement.
 const MAX_EXTRAS: usize = 100;
-/// Most statements of one tariff, and most of its versions: what has become of them is one value of the state.
+/// Maximum number of a tariff's statements, and of its versions. All of them share one state value.
 const MAX_OF_TARIFF: usize = 1000;
-/// Highest number of a line.
+/// Highest line number that can be disputed.
 const MAX_LINE: u32 = 100_000;
-/// Most lines of one statement that can be disputed at one time.
+/// Maximum number of open disputes in one statement.
 const MAX_DISPUTES: usize = 100;
-/// With so many open objections in a tariff, each further statement can get only one. Issuer and customer share the value that holds them.
+/// Once a tariff has this many open disputes, each further statement can get only one. This bounds the state
+/// value that issuer and customer share.
 const MAX_DISPUTES_OF_TARIFF: usize = 300;
 
-/// One thing that an actor says. The argument of the contract's function `say`, and an entry of the exchange's log.
+/// An actor's message about a tariff: the argument of the contract's function `say`, and an entry of the
+/// tariff's log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Message {
@@ -25,11 +27,11 @@ pub struct Message {
     pub issuer: String,
     /// The tariff's name.
     pub tariff: String,
-    /// What is said.
+    /// The action that the sender takes.
     pub deed: Deed,
 }
 
-/// What an actor can say.
+/// An action of the issuer or the customer on a tariff or one of its statements.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Deed {
@@ -37,63 +39,64 @@ pub enum Deed {
     Propose(#[serde(deserialize_with = "read_tariff")] Box<Tariff>),
     /// The customer agrees to a version.
     Agree {
-        /// The version.
+        /// The version's number.
         version: u32,
-        /// [Digest](Place::digest) of the message that proposed it.
+        /// [Digest](Place::digest) of the message that proposed the version.
         digest: String,
     },
-    /// The customer turns down the newest version, even a retracted one. That answers all versions so far, so the issuer may propose more.
+    /// The customer declines the newest version, even a retracted one. This counts as an answer to all
+    /// earlier versions, so the issuer may propose more.
     Decline {
-        /// The version.
+        /// The version's number.
         version: u32,
     },
     /// The issuer takes back the newest version, which the customer has not agreed to.
     Retract {
-        /// The version.
+        /// The version's number.
         version: u32,
     },
-    /// Either side ends the tariff at a future moment, before any end that it has already.
+    /// Either side ends the tariff at a future time. An existing end can only be moved earlier.
     End {
         /// The first moment that is not billed, nanoseconds since the Unix epoch.
         until_nano: i64,
     },
-    /// Either side wants statements to leave out some events.
+    /// Either side asks that statements leave out some events.
     Exclude(Exclusion),
     /// Either side takes back its own `Exclude`.
     Include(Exclusion),
     /// The issuer issues the next statement.
     Issue(Issued),
-    /// The issuer takes back the last statement, which nobody has accepted: its time is billed again.
+    /// The issuer cancels the last statement, if it is not accepted yet. Its period is billed again.
     Cancel {
-        /// Its number.
+        /// The statement's number.
         statement: u32,
     },
     /// The customer accepts a statement.
     Accept {
-        /// Its number.
+        /// The statement's number.
         statement: u32,
-        /// [Digest](Place::digest) of the message that issued it.
+        /// [Digest](Place::digest) of the message that issued the statement.
         digest: String,
     },
-    /// The customer objects to a line of a statement.
+    /// The customer disputes a line of a statement.
     Dispute {
         /// The statement's number.
         statement: u32,
         /// The line's number, counted from 1.
         line: u32,
-        /// Why.
+        /// The customer's reason: one line of 1 to 256 bytes.
         reason: String,
     },
-    /// The issuer answers an objection.
+    /// The issuer answers a dispute.
     Answer {
         /// The statement's number.
         statement: u32,
         /// The line's number.
         line: u32,
-        /// The answer.
+        /// The answer: one line of 1 to 256 bytes.
         text: String,
     },
-    /// The customer withdraws an objection.
+    /// The customer withdraws a dispute.
     Withdraw {
         /// The statement's number.
         statement: u32,
@@ -102,108 +105,113 @@ pub enum Deed {
     },
 }
 
-// Peers limit the compiler's work for one function. Inlined, this would take the parser of `Deed` beyond that limit.
+// Peers limit the compiler's work for one function. Inlined, this would take the parser of `Deed` beyond that
+// limit.
 #[inline(never)]
 fn read_tariff<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Tariff>, D::Error> {
     Box::deserialize(deserializer)
 }
 
-/// What the ledger has of a statement. All else follows from the ledger.
+/// The summary of a statement that is recorded on the ledger. Readers recompute the statement's lines from
+/// the recorded events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Issued {
-    /// 1, 2, 3 and so on.
+    /// The statement's number within its tariff, counted from 1.
     pub number: u32,
-    /// The first moment that it bills, nanoseconds since the Unix epoch.
+    /// Start of the billed period (inclusive), nanoseconds since the Unix epoch.
     pub since_nano: i64,
-    /// The first moment after that.
+    /// End of the billed period (exclusive), nanoseconds since the Unix epoch.
     pub until_nano: i64,
-    /// It is computed from the ledger as of this height.
+    /// Height of the last block from which the statement is computed.
     pub height: u64,
-    /// By which version of the rules it is computed.
+    /// Version of the billing rules by which the statement is computed.
     pub rules: u32,
-    /// The newest version of the tariff on which both sides had agreed when it was computed.
+    /// The newest agreed version of the tariff at the time when the statement was computed.
     pub version: u32,
-    /// How many lines it has, corrections, extras and taxes among them.
+    /// Number of the statement's lines, including corrections, extras and taxes.
     pub lines: u32,
-    /// The earlier statements that it corrects.
+    /// Numbers of the earlier statements that this statement corrects.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub corrects: BTreeSet<u32>,
-    /// What is to be paid, a decimal number.
+    /// The amount due, as a decimal number.
     pub total: String,
     /// Amounts that are not computed from the ledger.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub extras: Vec<Extra>,
-    /// Digest of the whole statement, 64 of `0-9a-f`.
+    /// Digest of the whole statement, as 64 lower-case hexadecimal digits.
     pub digest: String,
 }
 
-/// How far a version of a tariff has come.
+/// The status of one version of a tariff.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionState {
-    /// The first day for which it holds.
+    /// The first day on which the version applies, such as `2026-12-01`.
     pub from: String,
-    /// When that day begins, nanoseconds since the Unix epoch.
+    /// Start of the day `from`, nanoseconds since the Unix epoch.
     pub from_nano: i64,
     /// Whether the customer has agreed.
     pub is_agreed: bool,
-    /// Whether the issuer has taken it back.
+    /// Whether the issuer has retracted the version.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_retracted: bool,
-    /// Whether the customer has turned it down.
+    /// Whether the customer has declined the version.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_declined: bool,
 }
 
-/// How far a statement has come.
+/// The status of one statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatementState {
-    /// The first moment after what it bills, nanoseconds since the Unix epoch.
+    /// End of the billed period (exclusive), nanoseconds since the Unix epoch.
     pub until_nano: i64,
-    /// The height up to which it is computed.
+    /// Height of the last block from which the statement is computed.
     pub height: u64,
-    /// Whether the customer has accepted it.
+    /// Whether the customer has accepted the statement.
     pub is_accepted: bool,
-    /// Whether its issuer has taken it back.
+    /// Whether the issuer has cancelled the statement.
     pub is_cancelled: bool,
-    /// Lines that the customer objects to.
+    /// Numbers of the lines with an open dispute.
     pub disputed: BTreeSet<u32>,
-    /// [Digest](Place::digest) of the message that issued it; empty once it is accepted or cancelled.
+    /// [Digest](Place::digest) of the message that issued the statement. Empty once the statement is accepted
+    /// or cancelled.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub digest: String,
 }
 
-/// What has become of a tariff and its statements. Made by applying messages in the order of the ledger.
+/// The current state of a tariff and its statements, built by applying its messages in ledger order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exchange {
     /// The actor who pays.
     pub customer: String,
     /// The currency of all statements.
     pub currency: String,
-    /// Versions 1, 2, 3 and so on.
+    /// The tariff's versions. Version 1 is at index 0.
     pub versions: Vec<VersionState>,
     /// [Digest](Place::digest) of the message that proposed the newest version.
     pub proposed: String,
     /// When the tariff ends, nanoseconds since the Unix epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until_nano: Option<i64>,
-    /// Statements 1, 2, 3 and so on.
+    /// The tariff's statements. Statement 1 is at index 0.
     pub statements: Vec<StatementState>,
     /// The events that statements leave out.
     #[serde(default, skip_serializing_if = "Exclusions::is_empty")]
     pub exclusions: Exclusions,
 }
 
-/// What the ledger records with a message.
+/// The metadata that the ledger records with a message: its digest and its block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Place {
-    /// Context `value` over the message's bytes. Messages name it in lower-case hexadecimal.
+    /// BLAKE3 hash of the message's bytes, with the context `value`. Later messages refer to the message by
+    /// this digest, in lower-case hexadecimal.
     ///
-    /// A number alone could stand for another offer after the actors have given up blocks.
+    /// A version or statement number alone would be ambiguous: after a resume has dropped blocks, the same
+    /// number could belong to a different offer.
     pub digest: [u8; 32],
-    /// Height of its block.
+    /// Height of the message's block.
     pub height: u64,
-    /// Time of its block, nanoseconds since the Unix epoch.
+    /// Time of the message's block, nanoseconds since the Unix epoch.
     pub time_nano: i64,
 }
 
@@ -217,10 +225,10 @@ impl Place {
 pub type Refused = String;
 
 impl Exchange {
-    /// Applies what `actor` says in a block.
+    /// Applies a message that `actor` has sent.
     ///
     /// # Errors
-    /// It may not say that, or not now. Then nothing has changed.
+    /// The actor may not send this message, or not in the current state. The state is then unchanged.
     pub fn apply(&mut self, actor: &str, message: &Message, place: Place) -> Result<(), Refused> {
         let side = self.side_of(actor, message)?;
         match &message.deed {
@@ -259,7 +267,7 @@ impl Exchange {
         }
     }
 
-    /// Checks that an actor may say this kind of thing.
+    /// Checks that the actor may send this kind of message, and returns its side.
     fn side_of(&self, actor: &str, message: &Message) -> Result<Side, Refused> {
         let (issuer, customer) = (&message.issuer, &self.customer);
         let (is_issuer, is_customer) = (actor == issuer, actor == customer);
@@ -298,7 +306,8 @@ impl Exchange {
         agreed.ok_or_else(|| format!("{} has not agreed to the tariff", self.customer))
     }
 
-    /// Up to when everything was billed, nanoseconds since the Unix epoch; `None` before the first statement.
+    /// Returns the end of the last billed period, in nanoseconds since the Unix epoch. `None` if there is no
+    /// statement, or all are cancelled.
     pub fn billed_until(&self) -> Option<i64> {
         let last = self.statements.iter().rfind(|statement| !statement.is_cancelled);
         last.map(|statement| statement.until_nano)
@@ -310,7 +319,7 @@ impl Exchange {
         u32::try_from(place + 1).ok()
     }
 
-    /// How many versions came after the customer has last agreed or declined.
+    /// Counts the versions that were proposed since the customer last agreed or declined.
     pub fn unanswered_versions(&self) -> usize {
         self.versions
             .iter()
@@ -360,7 +369,8 @@ impl Exchange {
         Ok(())
     }
 
-    /// Checks that a version can begin at a moment. What was billed is not billed again by another version.
+    /// Checks that a version may begin at `from_nano`: not in a period that is billed already, and before the
+    /// tariff ends.
     fn can_begin(&self, from_nano: i64) -> Result<(), Refused> {
         if self.billed_until().is_some_and(|until| from_nano < until) {
             return Err("its first day is billed already: a new version holds from a later day".to_owned());
@@ -383,7 +393,7 @@ impl Exchange {
         Ok(())
     }
 
-    /// The newest version, if it has this number and is not answered by the customer.
+    /// Returns the newest version, if it has this number and the customer has not answered it.
     fn unanswered_version(&mut self, version: u32) -> Result<&mut VersionState, Refused> {
         let newest = self.versions.len();
         match self.versions.last_mut().filter(|_| version as usize == newest) {
@@ -394,7 +404,7 @@ impl Exchange {
         }
     }
 
-    /// The unanswered version, unless it is retracted.
+    /// Like `unanswered_version`, but also refuses a retracted version.
     fn open_version(&mut self, version: u32) -> Result<&mut VersionState, Refused> {
         match self.unanswered_version(version)? {
             last if last.is_retracted => Err(format!("version {version} was retracted")),
@@ -464,10 +474,10 @@ impl Exchange {
         Ok(())
     }
 
-    /// Checks that there is room for an objection. Only the contract calls this.
+    /// Checks a new dispute against the limit of open disputes in the tariff. Only the contract calls this.
     ///
     /// # Errors
-    /// The tariff has too many open objections, and the statement has one already.
+    /// The tariff has 300 or more open disputes, and the statement has one already.
     pub fn check_room(&self, deed: &Deed) -> Result<(), Refused> {
         let Deed::Dispute { statement, .. } = deed else {
             return Ok(());
@@ -536,7 +546,7 @@ impl Exchange {
         if statement.is_accepted {
             return Err(format!("statement {number} was accepted"));
         }
-        // How many there are is only the issuer's word.
+        // Not checked against `Issued::lines`: the issuer could understate that count.
         if !(1..=MAX_LINE).contains(&line) {
             return Err(format!("lines have numbers from 1 to {MAX_LINE}"));
         }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// Most exclusions that each side of a tariff can want at one time.
+/// Maximum number of exclusions that each side of a tariff can request at one time.
 const MAX_WANTED: usize = 32;
 
 /// The events that some collectors have recorded in a range of blocks.
@@ -36,10 +36,11 @@ impl fmt::Display for Exclusion {
 }
 
 impl Exclusion {
-    /// Checks that it is well formed, and that it ends at `newest_height` at the latest. Nobody can exclude future events.
+    /// Checks that the exclusion is well formed and ends at or below `newest_height`, so that nobody can
+    /// exclude future events.
     ///
     /// # Errors
-    /// Says what is wrong.
+    /// Returns a message that names the violated rule.
     pub fn check(&self, newest_height: u64) -> Result<(), Refused> {
         check_recorded_by(&self.recorded_by)?;
         if self.first > self.last {
@@ -54,16 +55,17 @@ impl Exclusion {
     }
 }
 
-/// The exclusions that each side of a tariff wants. Either side can end one alone, so a thief with its key cannot bind it.
+/// The exclusions that each side of a tariff has requested. Either side can end an exclusion alone, so one
+/// that was made with a stolen key is not binding.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exclusions {
-    /// Those that the issuer wants.
+    /// The exclusions that the issuer has requested.
     pub of_issuer: BTreeSet<Exclusion>,
-    /// Those that the customer wants.
+    /// The exclusions that the customer has requested.
     pub of_customer: BTreeSet<Exclusion>,
 }
 
-/// For whom an actor speaks. An actor that bills itself is both.
+/// The sender's side of a tariff. An actor that bills itself is both issuer and customer.
 #[derive(Clone, Copy)]
 pub(crate) struct Side {
     pub is_issuer: bool,
@@ -71,12 +73,12 @@ pub(crate) struct Side {
 }
 
 impl Exclusions {
-    /// Whether neither side wants any.
+    /// Whether neither side has requested an exclusion.
     pub fn is_empty(&self) -> bool {
         self.of_issuer.is_empty() && self.of_customer.is_empty()
     }
 
-    /// Those that statements apply, because both sides want them.
+    /// Returns the exclusions that both sides have requested. Statements apply only these.
     pub fn in_force(&self) -> impl Iterator<Item = &Exclusion> {
         self.of_issuer.intersection(&self.of_customer)
     }

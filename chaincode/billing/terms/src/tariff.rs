@@ -1,66 +1,67 @@
-//! What something costs.
+//! The fields of a tariff, and their validation.
 
 use crate::calendar::Calendar;
 use serde::{Deserialize, Serialize};
 
 /// Longest name of a tariff, bytes.
 const MAX_NAME: usize = 64;
-/// Longest text that people read, bytes.
+/// Maximum length of a free text, in bytes.
 const MAX_TEXT: usize = 256;
-/// Most lines of a tariff, and most selectors.
+/// Maximum number of a tariff's lines, and of its selectors.
 const MAX_ITEMS: usize = 100;
-/// Most digits before and after a decimal point.
+/// Maximum number of digits on each side of a decimal point.
 const MAX_DIGITS: usize = 18;
-/// Most taxes, witnesses, tiers of a line, and lines of an address.
+/// Maximum number of taxes, of witnesses, of a line's tiers, and of an address's lines.
 const MAX_FEW: usize = 16;
-/// Most decimals of an amount of money.
+/// Maximum number of decimal places in an amount of money.
 const MAX_DECIMALS: u8 = 6;
 
-/// Prices, and for which containers they hold.
+/// One version of a tariff: the prices, and the containers to which they apply.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tariff {
-    /// Its name: `a-z`, `0-9` and `-`. An issuer's tariffs have different names.
+    /// The tariff's name: 1 to 64 of `a-z`, `0-9` and `-`. Unique among the issuer's tariffs.
     pub name: String,
-    /// 1, 2, 3 and so on. A version is never changed: the next one takes its place.
+    /// The version, counted from 1. A version is immutable: the next one supersedes it.
     pub version: u32,
     /// The actor who pays.
     pub customer: String,
-    /// Three capital letters, such as `EUR`.
+    /// The currency code: three capital letters, such as `EUR`.
     pub currency: String,
-    /// The first day for which this version holds, such as `2026-12-01`.
+    /// The first day on which this version applies, such as `2026-12-01`.
     pub from: String,
-    /// The time zone of its days and months, such as `Europe/Zurich`. Without one it is UTC.
+    /// The time zone of the tariff's days and months, such as `Europe/Zurich`. The default is UTC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
-    /// That zone's POSIX rule. Only this is computed with.
+    /// The POSIX rule of `time_zone`. Computations use only this rule, never the zone's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time_zone_rule: Option<String>,
-    /// Whose recordings count: `ACTOR` or `ACTOR/COLLECTOR`.
+    /// The collectors whose events are billed: `ACTOR` or `ACTOR/COLLECTOR`.
     pub recorded_by: String,
-    /// Whose recordings are compared with those, each as `ACTOR` or `ACTOR/COLLECTOR`.
+    /// Collectors whose events are compared with the billed ones, each as `ACTOR` or `ACTOR/COLLECTOR`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub witnesses: Vec<String>,
-    /// How many days after it has happened usage may be recorded, and a period be corrected.
+    /// Days for which usage may be recorded late, and a billed period be corrected. The default is 7.
     #[serde(default = "week")]
     pub late_days: u32,
-    /// Which containers are the customer's: all that one of these selects, such as `service=shop` or `project=shop`.
+    /// Selectors such as `service=shop` or `project=shop`. A container that matches any of them is billed to
+    /// the customer.
     pub containers: Vec<String>,
-    /// What is billed where the record gives a lowest and a highest quantity.
+    /// Whether uncertain usage is billed at its lowest or its highest quantity.
     #[serde(default)]
     pub bills: Bills,
-    /// Decimals of the amounts, if they are not those of the currency.
+    /// Decimal places of amounts, at most 6. The default is that of the currency.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decimals: Option<u8>,
     /// How the amount of a line is rounded.
     #[serde(default)]
     pub rounding: Rounding,
-    /// What is billed. Each line counts for itself.
+    /// The rates, 1 to 100. Each is billed independently of the others.
     pub lines: Vec<Rate>,
-    /// Each is a part of the net sum.
+    /// Taxes, each a percentage of the net sum. At most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub taxes: Vec<Tax>,
-    /// The details that make its statements invoices.
+    /// The legal details that turn the tariff's statements into invoices.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invoice: Option<Invoice>,
 }
@@ -114,30 +115,30 @@ fn week() -> u32 {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tax {
-    /// What it is called, such as `VAT`.
+    /// The tax's name, such as `VAT`.
     pub name: String,
-    /// Its rate, a decimal number.
+    /// The tax rate in percent, as a decimal number.
     pub percent: String,
 }
 
-/// The price of a month's units beyond a quantity.
+/// A volume price: it applies to the units of a month that exceed a threshold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tier {
-    /// The quantity, a decimal number. Free units count towards it.
+    /// The threshold in units, as a decimal number. Free units count towards it.
     pub above: String,
     /// Price of one unit, a decimal number.
     pub price: String,
 }
 
-/// What is billed where the record gives a lowest and a highest quantity.
+/// Whether uncertain usage is billed at its lowest or its highest quantity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Bills {
-    /// The lowest: what is not proven is not paid.
+    /// The lowest quantity: only proven usage is paid.
     #[default]
     Lowest,
-    /// The highest.
+    /// The highest quantity.
     Highest,
 }
 
@@ -154,18 +155,18 @@ pub enum Rounding {
     Down,
 }
 
-/// What one unit of something costs.
+/// A line of a tariff: the price of one unit of usage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rate {
-    /// What the line is called.
+    /// The line's name.
     pub name: String,
-    /// Only containers that this selects too, such as `image=postgres`.
+    /// A selector that narrows this line to some of the tariff's containers, such as `image=postgres`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of: Option<String>,
-    /// What is counted.
+    /// The unit that is priced.
     pub per: Unit,
-    /// Which CPUs or memory the unit counts.
+    /// Whether a CPU or memory unit counts the containers' limits or their requests.
     #[serde(default, skip_serializing_if = "Basis::is_limits")]
     pub basis: Basis,
     /// Price of one unit, a decimal number.
@@ -173,13 +174,13 @@ pub struct Rate {
     /// How many units of each month cost nothing, a decimal number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub free: Option<String>,
-    /// Other prices for higher quantities, ascending.
+    /// Volume prices, by ascending threshold. At most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tiers: Vec<Tier>,
-    /// What paused time counts, a decimal number: 1 like other time, 0 nothing.
+    /// Weight of paused time, as a decimal number: 1 bills it like running time, 0 makes it free.
     #[serde(default = "fully")]
     pub paused: String,
-    /// A run that is shorter counts as if it had lasted so many seconds.
+    /// Minimum billed duration of a run, in seconds.
     #[serde(default)]
     pub minimum_seconds: u32,
 }
@@ -188,25 +189,25 @@ fn fully() -> String {
     "1".to_owned()
 }
 
-/// Which of a container's CPUs or memory are billed.
+/// Whether CPUs and memory are billed by a container's limits or by its requests.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Basis {
-    /// Its limits. A container without a limit counts as its whole host.
+    /// The container's limits. A container without a limit counts as its whole host.
     #[default]
     Limits,
-    /// Its Kubernetes requests. A container without a request counts nothing.
+    /// The container's Kubernetes requests. A container without a request counts as zero.
     Requests,
 }
 
 impl Basis {
-    /// Whether it is the default.
+    /// Whether this is [`Basis::Limits`], the default.
     pub fn is_limits(&self) -> bool {
         *self == Self::Limits
     }
 }
 
-/// What is counted.
+/// The unit of usage that a [`Rate`] prices.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Unit {
@@ -220,17 +221,17 @@ pub enum Unit {
     CpuHour,
     /// Memory that containers might use, in 10^9 bytes, times seconds.
     GbSecond,
-    /// The same, times hours.
+    /// Memory that containers might use, in 10^9 bytes, times hours.
     GbHour,
     /// Memory that containers might use, in 2^30 bytes, times seconds.
     GibSecond,
-    /// The same, times hours.
+    /// Memory that containers might use, in 2^30 bytes, times hours.
     GibHour,
-    /// Runs that began.
+    /// Runs that began in the period.
     Start,
-    /// Containers whose first run began.
+    /// Containers whose first run began in the period.
     Container,
-    /// Calendar months, whatever ran. A part of a month counts by its length.
+    /// Calendar months, regardless of usage. A partial month is prorated by its length.
     Month,
 }
 
@@ -238,14 +239,14 @@ pub enum Unit {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Extra {
-    /// What it is for.
+    /// The description: one line of 1 to 256 bytes.
     pub text: String,
-    /// A decimal number; below zero for a credit.
+    /// The amount, as a decimal number. Negative for a credit.
     pub amount: String,
 }
 
 impl Tariff {
-    /// Decimals of its amounts: its own, or those of its currency in ISO 4217.
+    /// Returns the decimal places of amounts: the tariff's own setting, or else the currency's in ISO 4217.
     pub fn decimals(&self) -> u8 {
         self.decimals.unwrap_or(match self.currency.as_str() {
             "BIF" | "CLP" | "DJF" | "GNF" | "ISK" | "JPY" | "KMF" | "KRW" | "PYG" | "RWF" | "UGX" | "UYI"
@@ -256,7 +257,7 @@ impl Tariff {
         })
     }
 
-    /// Its calendar, and the first moment for which it holds, in nanoseconds since the Unix epoch.
+    /// Returns the tariff's calendar, and the start of its first day in nanoseconds since the Unix epoch.
     ///
     /// # Errors
     /// Its time zone or its first day is malformed.
@@ -271,10 +272,10 @@ impl Tariff {
         Ok((calendar, from.ok_or("`from` must be a day, such as 2026-12-01")?))
     }
 
-    /// Checks what can be checked without the ledger.
+    /// Validates all fields, as far as that is possible without the ledger.
     ///
     /// # Errors
-    /// Says what is wrong.
+    /// Returns a message that names the first invalid field.
     pub fn check(&self) -> Result<(), String> {
         let say = |is_good: bool, what: &str| if is_good { Ok(()) } else { Err(what.to_owned()) };
         say(is_name(&self.name), "`name` must have 1 to 64 of a-z, 0-9 and -")?;
@@ -366,10 +367,10 @@ impl Rate {
 }
 
 impl Extra {
-    /// Checks it.
+    /// Validates the text and the amount.
     ///
     /// # Errors
-    /// Says what is wrong.
+    /// The text is not one line of 1 to 256 bytes, or the amount is not a decimal number.
     pub fn check(&self) -> Result<(), String> {
         let amount = self.amount.strip_prefix('-').unwrap_or(&self.amount);
         match (is_text(&self.text), is_decimal(amount)) {
@@ -396,12 +397,12 @@ fn is_name(text: &str) -> bool {
     (1..=MAX_NAME).contains(&text.len()) && text.bytes().all(is_allowed)
 }
 
-/// Whether people can read it on one line.
+/// Whether a text has 1 to 256 bytes and no control characters.
 pub(crate) fn is_text(text: &str) -> bool {
     (1..=MAX_TEXT).contains(&text.len()) && !text.contains(char::is_control)
 }
 
-/// Whether it is digits, or digits with a point between them.
+/// Whether a text is an unsigned decimal number, such as `12` or `0.05`.
 fn is_decimal(text: &str) -> bool {
     let is_part =
         |part: &str| (1..=MAX_DIGITS).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());

@@ -1,14 +1,16 @@
 //! Reads three fields of an event that `createEvent` has checked (docs/spec/event.md).
 //!
-//! Any collector can record an event with 20,000 labels. Decoding or checking it again would take most of a step's fuel.
+//! Any collector can record an event with 20,000 labels. Decoding or checking it again would take most of a
+//! step's fuel.
 
-/// What the index needs of an event.
+/// The fields of an event that the index needs.
 pub struct Fields<'a> {
     /// The container's id.
     pub id: &'a [u8],
     /// The value of the wanted label.
     pub label: Option<&'a [u8]>,
-    /// The engine's time, in nanoseconds since the Unix epoch. `createEvent` refuses negative times.
+    /// The container engine's time, in nanoseconds since the Unix epoch. `createEvent` refuses negative
+    /// times.
     pub time_nano: u64,
 }
 

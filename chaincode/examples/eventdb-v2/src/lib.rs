@@ -1,6 +1,8 @@
-//! The events contract, version 2. It adds a question, `runningContainers`: which containers of a Swarm service ran at a
-//! moment. The index that answers it grows with each event; of the events that the ledger already holds it is prepared, step by
-//! step, before this version becomes active. What version 1 did is its own code still.
+//! Version 2 of the events contract: an example of an upgrade.
+//!
+//! It adds the query `runningContainers`, which lists the containers of a Swarm service that ran at a given
+//! time. Each new event updates the query's index. Existing events are indexed in preparation steps, before
+//! this version becomes active. The functions of version 1 are unchanged copies.
 
 mod create_event;
 mod fields;

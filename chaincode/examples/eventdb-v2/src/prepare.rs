@@ -1,4 +1,4 @@
-//! The preparation: version 1 has no index, so that of its events is built while it goes on.
+//! The preparation: builds the index for existing events, while version 1 is still active.
 
 use crate::event2ledger::ledger::{logs, state};
 use crate::listing::texts;
@@ -7,16 +7,19 @@ use crate::{Rejection, reject};
 use e2l_event::Day;
 use e2l_event::logs::{ACTORS, days, of_day};
 
-/// Most entries that one step reads: 4 to 7 ms at each peer, reckoned from one migration of 35,000 (0.5 to 0.9 s).
+/// Maximum number of entries that one step reads. That takes a peer 4 to 7 ms, estimated from a migration of
+/// 35,000 entries in 0.5 to 0.9 s.
 const ENTRIES: u32 = 256;
-/// A step ends when it has read this many bytes: events are far from equal in size.
+/// A step also ends after this many bytes, because events differ widely in size.
 const BYTES: usize = 512 << 10;
-/// Entries read at once. The largest of them together leave most of the memory and of the fuel.
+/// Entries read from the host at once. Even at maximum size, they use a small part of the memory and fuel.
 const PAGE: u32 = 16;
 
-/// Indexes the next entries of the logs of all days; true when there are none left. Version 1 appends meanwhile, to the log of
-/// any day, since an event may come late: so each step looks at all of them again, which costs some 500 units of fuel for each
-/// day. The host makes this version active before another event follows the last one.
+/// Indexes the next entries of the day logs. Returns true when none are left.
+///
+/// Version 1 may append a late event to any day's log meanwhile. Each step therefore checks all days again,
+/// at about 500 units of fuel per day. After the last step, the host activates this version before it
+/// executes another event.
 pub fn prepare(from: &str) -> Result<bool, Rejection> {
     // An index of a later version may have other keys.
     if !matches!(from, "" | "1.0.0") {
@@ -36,7 +39,7 @@ pub fn prepare(from: &str) -> Result<bool, Rejection> {
     Ok(true)
 }
 
-/// What a step has read.
+/// The entries and bytes that the current step has read.
 struct Step {
     entries: u32,
     bytes: usize,
@@ -81,7 +84,8 @@ impl Step {
     }
 }
 
-/// Key of how far an actor's events are read: of each day, in the order of their log, the position of the next entry to be read.
+/// Returns the state key of an actor's progress. Its value has the next position to read in each day's log,
+/// in the order of the actor's log of days.
 fn progress(actor: &str) -> Vec<u8> {
     [OWN.as_bytes(), b"progress/", actor.as_bytes()].concat()
 }

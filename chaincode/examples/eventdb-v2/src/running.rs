@@ -1,4 +1,4 @@
-//! `runningContainers`.
+//! The query `runningContainers`.
 
 use crate::event2ledger::ledger::state;
 use crate::event2ledger::ledger::types::KeyValue;
@@ -7,9 +7,10 @@ use crate::transition::{MAX_SERVICE, STARTED, after, container_of, end, key_at, 
 use crate::{Rejection, reject};
 use serde::{Deserialize, Serialize};
 
-/// Most containers in one answer.
+/// Maximum number of containers in one answer.
 const MAX_LIMIT: u32 = 1000;
-/// Most containers that one query looks at, running or not. Any collector can make up more than a query has fuel for.
+/// Maximum number of containers that one query visits, running or not. A collector could invent more
+/// containers than a query has fuel for.
 const MAX_VISITED: usize = 10_000;
 
 fn default_limit() -> u32 {
@@ -22,7 +23,7 @@ struct Argument {
     service: String,
     /// Nanoseconds since the Unix epoch.
     at: u64,
-    /// The container to go on after.
+    /// The pagination cursor: the `after` of the previous answer.
     #[serde(default)]
     after: String,
     #[serde(default = "default_limit")]
@@ -31,14 +32,14 @@ struct Argument {
 
 #[derive(Serialize)]
 struct Answer {
-    /// In the order of these texts.
+    /// The running containers as `ACTOR/COLLECTOR/ID`, sorted.
     containers: Vec<String>,
-    /// Where to go on, if not all were looked at.
+    /// The cursor for the next page, or `None` if all containers were visited.
     after: Option<String>,
 }
 
-/// The containers of a service whose last start or end at or before a moment, by their engine's time, is a start; each as
-/// `ACTOR/COLLECTOR/ID`, with whoever says so.
+/// Lists a service's containers that ran at a given time: those whose last transition at or before that time,
+/// by the container engine's clock, is a start.
 pub fn running_containers(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     let argument: Argument = parse(argument, "{\"service\": \"...\", \"at\": 1800000000000000000}")?;
     let (service, limit) = (argument.service.as_str(), argument.limit);

@@ -8,7 +8,8 @@ use e2l_event::logs::of_day;
 
 /// Label with the name of a container's service. Whoever starts a container can write it.
 const SERVICE: &str = "com.docker.swarm.service.name";
-/// Longest name that is indexed, bytes: its length is one byte of the key. Swarm allows 63.
+/// Maximum length of an indexed service name, in bytes. The length must fit one byte of the key. Swarm allows
+/// 63.
 pub const MAX_SERVICE: usize = 255;
 
 /// Value of a key whose container has started.
@@ -16,25 +17,26 @@ pub const STARTED: u8 = 1;
 /// Value of a key whose container has ended.
 const ENDED: u8 = 0;
 
-/// With these bytes the events begin that start or end a container: version, type, and the action behind its length
-/// (docs/spec/event.md). Most events are neither, and need not be decoded.
+/// The byte prefixes of encoded `start` and `die` events: version, type, and the length-prefixed action
+/// (docs/spec/event.md). Most events match neither, and need not be decoded.
 const KINDS: [(&[u8], u8); 2] = [
     (b"\x01\x00\x05\x00\x00\x00start", STARTED),
     (b"\x01\x00\x03\x00\x00\x00die", ENDED),
 ];
 
-/// A container of a service started or ended, as one collector says.
+/// The start or end of a service's container, as recorded by one collector.
 pub struct Transition {
     service: String,
-    /// `ACTOR/COLLECTOR/ID`: nobody changes what another has recorded.
+    /// `ACTOR/COLLECTOR/ID`. The prefix keeps collectors from overwriting each other's entries.
     container: String,
-    /// Engine's time, nanoseconds since the Unix epoch.
+    /// The container engine's time, nanoseconds since the Unix epoch.
     time_nano: u64,
     became: u8,
 }
 
 impl Transition {
-    /// What an event says that this collector has recorded; `None` if it is about something else.
+    /// Extracts the transition from an encoded event. `None` if the event does not start or end a service's
+    /// container.
     pub fn of((actor, collector): (&str, &str), event: &[u8]) -> Result<Option<Self>, Rejection> {
         let kind = KINDS.iter().find_map(|(begin, became)| Some((event.strip_prefix(*begin)?, *became)));
         let Some((rest, became)) = kind else {
@@ -50,49 +52,52 @@ impl Transition {
         }))
     }
 
-    /// Puts it into the index, when its event is the last that was appended to its day.
+    /// Indexes the transition of the event that was just appended to its day's log.
     pub fn keep_newest(&self, context: &CallContext) {
         let day = of_day(&context.actor, Day::filed(self.time_nano as i64, context.block_time_nano));
         self.keep(logs::length(&day).saturating_sub(1));
     }
 
-    /// Puts it into the index; `position` is that of its event among its actor's of that day. Doing so again changes nothing.
+    /// Indexes the transition. `position` is its event's position in the actor's log of that day. Idempotent.
     pub fn keep(&self, position: u64) {
         let mut key = key_at(&self.service, &self.container, self.time_nano);
-        // Of two at the same time the later in the ledger counts: it comes first here.
+        // Of two transitions at the same time, the later one on the ledger wins: the complement sorts it
+        // first.
         key.extend_from_slice(&(!position).to_be_bytes());
         state::put(&key, &[self.became]);
     }
 }
 
-/// Begin of all keys of this version: what it prepares must bear its name.
+/// Prefix of all state keys of this version. A preparation may write only under its version's name.
 pub const OWN: &str = concat!(env!("CARGO_PKG_VERSION"), "/");
 
-/// Begin of the keys of a service. The length makes that no name is the begin of another.
+/// Returns the prefix of a service's keys. It includes the name's length, so that no service's prefix is a
+/// prefix of another's.
 pub fn prefix(service: &str) -> Vec<u8> {
-    // Of at most `MAX_SERVICE` bytes, here and in questions.
+    // The cast is safe: both events and queries are checked against `MAX_SERVICE`.
     let length = service.len() as u8;
     [OWN.as_bytes(), b"run/", &[length], service.as_bytes()].concat()
 }
 
-/// The first key of a container at or before a time: times are kept as their complement, so that the newest comes first
-/// and one look finds the last transition before a moment.
+/// Returns the key at which to scan for a container's last transition at or before a time. Times are stored
+/// complemented, so that the newest sorts first and one read finds it.
 pub fn key_at(service: &str, container: &str, time_nano: u64) -> Vec<u8> {
     let time = (!time_nano).to_be_bytes();
     [prefix(service).as_slice(), container.as_bytes(), &[0], &time].concat()
 }
 
-/// The first key after those of a container. An id holds no control characters, so a longer one comes later.
+/// Returns the first key after all keys of a container. Ids have no control characters, so every longer id
+/// sorts after this key.
 pub fn after(service: &str, container: &str) -> Vec<u8> {
     [prefix(service).as_slice(), container.as_bytes(), &[1]].concat()
 }
 
-/// The first key after those of a service: no id holds this byte.
+/// Returns the first key after all keys of a service. No id contains the byte 0xff.
 pub fn end(service: &str) -> Vec<u8> {
     [prefix(service).as_slice(), &[0xff]].concat()
 }
 
-/// The container that a key of a service is about.
+/// Extracts the container from one of a service's keys.
 pub fn container_of<'a>(service: &str, key: &'a [u8]) -> Result<&'a str, Rejection> {
     let rest = key.strip_prefix(prefix(service).as_slice()).unwrap_or_default();
     let id = rest.split(|byte| *byte == 0).next().unwrap_or_default();

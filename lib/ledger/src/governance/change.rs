@@ -17,57 +17,57 @@ use std::fmt;
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
-    /// Deploys a contract under a name that is free, or replaces the one that has it.
+    /// Deploys a contract, replacing any contract of the same name.
     Chaincode(ChaincodeDefinition),
-    /// Ends a contract; its state stays.
+    /// Deactivates a contract. Its state is kept.
     RemoveChaincode(String),
     /// Sets all limits.
     Limits(Limits),
-    /// Revokes public keys, by digest, with all their certificates: what they signed before stays valid.
+    /// Revokes public keys, by digest, with all their certificates. Earlier signatures stay valid.
     Revoke(BTreeSet<Digest>),
-    /// Sets an actor's certificate authorities, DER bytes. What others have issued for it is no longer trusted.
+    /// Replaces an actor's authorities. Certificates from its other authorities are no longer trusted.
     Authorities {
         /// The actor.
         actor: String,
-        /// Its authorities.
+        /// The DER certificates of the actor's new authorities.
         #[serde(with = "crate::config::hex_list")]
         authorities: Vec<Vec<u8>>,
     },
     /// Admits an actor.
     AddActor(NewActor),
-    /// Removes an actor: from the next height on nothing that it signs is accepted.
+    /// Removes an actor. Its signatures are refused from the next height on.
     RemoveActor(String),
-    /// Gives an actor a new peer, in place of the one it has: one with an empty disk, another signing key and another Raft id.
+    /// Replaces an actor's peer by one with an empty disk, a new signing key and a new Raft id.
     ReplacePeer {
         /// The actor.
         actor: String,
-        /// Its peer from now on.
+        /// The new peer.
         peer: PeerPlace,
     },
-    /// An actor's peer, the same one, is found elsewhere.
+    /// Changes the address of an actor's peer.
     MovePeer {
         /// The actor.
         actor: String,
-        /// `host:port` that others reach it at.
+        /// The new `host:port`.
         address: String,
     },
-    /// Gives an actor that has a peer a vote, as soon as that is ready, or takes it.
+    /// Grants or withdraws an actor's vote. A granted vote takes effect once the actor's peer is ready.
     Vote {
         /// The actor.
         actor: String,
-        /// Whether it is to vote.
+        /// True to grant the vote, false to withdraw it.
         votes: bool,
     },
-    /// Sets the policies.
+    /// Sets the finality and lifecycle policies.
     Policies {
-        /// Endorsements that make a block final.
+        /// How many voters must endorse a block.
         finality: Policy,
-        /// Approvals that change chaincode and configuration.
+        /// How many voters must approve a governance proposal.
         lifecycle: Policy,
     },
-    /// Sets what executes chaincode. Peers of a release with another engine stop at that height.
+    /// Sets the engine profile. Peers whose release has another execution engine stop at that height.
     Engine(EngineProfile),
-    /// Sets the executables that collectors may have, by BLAKE3; none: any.
+    /// Sets the BLAKE3 hashes of the allowed collector executables. An empty set allows any.
     Executables(BTreeSet<Digest>),
     /// Sets the labels that collectors record and tariffs can select by.
     Labels(BTreeSet<String>),
@@ -77,20 +77,20 @@ pub enum Change {
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewActor {
-    /// Its name.
+    /// The actor's name.
     pub name: String,
-    /// DER bytes of its certificate authorities.
+    /// The DER certificates of the actor's authorities.
     #[serde(with = "crate::config::hex_list")]
     pub authorities: Vec<Vec<u8>>,
-    /// Its peer, if it runs one.
+    /// The actor's peer, if it runs one.
     pub peer: Option<PeerPlace>,
-    /// Whether it is to vote, as soon as its peer is ready.
+    /// Whether the actor gets a vote once its peer is ready.
     pub votes: bool,
 }
 
 impl Change {
-    /// What it replaces, as it is in `config`: a digest over that part of the configuration; zero if there is none. A
-    /// revocation adds to others and replaces nothing.
+    /// Returns the digest of the part of `config` that this change replaces. It is zero if that part does not
+    /// exist, and for a revocation, which replaces nothing.
     pub fn replaced_in(&self, config: &NetworkConfig) -> Digest {
         let part = match self {
             Self::Chaincode(ChaincodeDefinition { name, .. }) | Self::RemoveChaincode(name) => {
@@ -98,7 +98,8 @@ impl Change {
             }
             Self::Limits(_) => borsh::to_vec(&config.limits).ok(),
             Self::Revoke(_) => None,
-            // Not more of an actor that is to be removed: what it may change alone, such as its peer's address, must not keep it in the network.
+            // A removal depends only on the actor's authorities. Otherwise the actor could void its removal
+            // by a change that it can make alone, such as moving its peer.
             Self::Authorities { actor, .. } | Self::RemoveActor(actor) => {
                 return config
                     .actor(actor)
@@ -123,10 +124,10 @@ impl Change {
         part.map_or(Digest::ZERO, |part| Domain::ConfigPart.hash(&part))
     }
 
-    /// Makes the change. Whether the whole makes sense is for [`NetworkConfig::check`] to say.
+    /// Applies the change. The caller must then validate the result with [`NetworkConfig::check`].
     ///
     /// # Errors
-    /// What it is about is not there, or may not be changed.
+    /// The actor, peer or contract does not exist, or the change is not allowed.
     pub fn apply(&self, in_force: &mut InForce) -> Result<(), ConfigError> {
         let config: &mut NetworkConfig = in_force;
         match self {
@@ -203,7 +204,7 @@ impl Change {
     }
 }
 
-/// What names an actor's authorities.
+/// Returns the digest of an actor's list of authorities (DER).
 pub fn authorities_digest(authorities: &[Vec<u8>]) -> Digest {
     borsh::to_vec(authorities).map_or(Digest::ZERO, |bytes| Domain::ConfigPart.hash(&bytes))
 }
@@ -329,23 +330,24 @@ impl fmt::Display for NewActor {
     }
 }
 
-/// A change, and what it is meant to replace: it is void when that was changed meanwhile.
+/// A change with a compare-and-swap guard: the change is void if the part of the configuration that it
+/// replaces has changed since it was proposed.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProposedChange {
-    /// What it replaces: [`Change::replaced_in`] the configuration that the proposer saw.
+    /// The result of [`Change::replaced_in`] for the configuration that the proposer saw.
     pub replaces: Digest,
     /// The change.
     pub change: Change,
 }
 
 impl ProposedChange {
-    /// Whether it was made to replace something that this configuration does not have.
+    /// Whether the part of `config` that the change replaces differs from what the proposer saw.
     pub fn is_superseded_in(&self, config: &NetworkConfig) -> bool {
         self.change.replaced_in(config) != self.replaces
     }
 
-    /// A change of this configuration.
+    /// Guards a change by the current value of the part of `config` that it replaces.
     pub fn of(config: &NetworkConfig, change: Change) -> Self {
         Self {
             replaces: change.replaced_in(config),

@@ -1,17 +1,19 @@
-//! The engines that a peer could execute with.
+//! A peer's declaration of the engine profiles to which it could switch.
 
 use crate::canonical::{Canonical, DecodeError};
 use crate::config::EngineProfile;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Most engines that a peer may name.
+/// Maximum number of engine profiles in a declaration.
 const MOST: usize = 8;
 
-/// Argument of [`CAN_EXECUTE`](super::function::CAN_EXECUTE): the engines of the releases that are installed beside a peer, each ready to take
-/// its place. The default is what the ledger assumes of a peer that has declared nothing.
+/// A peer's declaration of the engine profiles of the other releases that are installed beside it, ready to
+/// take over. The argument of [`CAN_EXECUTE`](super::function::CAN_EXECUTE).
+///
+/// The default value stands for a peer that has declared nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Engines {
-    /// Counts the peer's declarations from 1, so that a liar cannot bring an older one back.
+    /// Number of the declaration, counted from 1. It prevents the replay of an older one.
     sequence: u64,
     profiles: Vec<EngineProfile>,
 }
@@ -21,7 +23,7 @@ impl Canonical for Engines {
 }
 
 impl Engines {
-    /// Decodes a peer's declaration in the state. `None` means that it has declared nothing.
+    /// Decodes a peer's declaration from the state. `None` gives the empty default.
     ///
     /// # Errors
     /// The value is not a canonical encoding.
@@ -29,7 +31,7 @@ impl Engines {
         value.map_or_else(|| Ok(Self::default()), Self::decode)
     }
 
-    /// The declaration that replaces this one. It names each engine once, and at most eight.
+    /// Returns the declaration that replaces this one. It keeps the first eight distinct engine profiles.
     pub fn next(&self, engines: impl IntoIterator<Item = EngineProfile>) -> Self {
         let mut profiles = Vec::new();
         for engine in engines {
@@ -41,15 +43,15 @@ impl Engines {
         Self { sequence, profiles }
     }
 
-    /// The engines that it names.
+    /// Returns the declared engine profiles.
     pub fn profiles(&self) -> &[EngineProfile] {
         &self.profiles
     }
 
-    /// Checks that it may replace the declaration that is on the ledger.
+    /// Checks that this declaration may replace the one on the ledger.
     ///
     /// # Errors
-    /// It names more than 8 engines, or was signed to replace another declaration.
+    /// It has more than 8 engine profiles, or its sequence number does not follow that of `replaced`.
     pub fn check(&self, replaced: &Self) -> Result<(), String> {
         if self.profiles.len() > MOST {
             return Err(format!(

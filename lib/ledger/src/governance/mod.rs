@@ -1,8 +1,12 @@
-//! How the actors change together what the ledger does: contracts and configuration.
+//! Governance: how the actors change contracts and configuration (docs/spec/governance.md).
 //!
-//! An admin proposes, the actors' admins approve or reject, and when the lifecycle policy is met the changes are in
-//! force from the next height; contracts that export `prepare` come into force when they are prepared. All of it are calls to the
-//! chaincode [`GOVERNANCE`], which every peer executes by the rules here and which no component can replace.
+//! An administrator submits a [`GovernanceProposal`], which is a list of [`Change`]s. The other actors'
+//! administrators approve or reject it, and its [`ProposalRecord`] tallies their votes. Once the lifecycle
+//! policy is met, the changes apply from the next height. A contract that exports `prepare` first runs its
+//! [`Preparation`]. A [`Resume`] restarts a ledger that cannot go on.
+//!
+//! All of these are calls to the built-in contract [`GOVERNANCE`], which peers execute natively and which no
+//! deployed contract can replace.
 
 mod change;
 mod engines;
@@ -25,29 +29,32 @@ pub use record::{
 };
 pub use resume::{ApprovedResume, InvalidResume, Resume, ResumeSigner};
 
-/// Name of the chaincode that changes the network; no contract can be deployed under it.
+/// Name of the built-in governance contract. No contract can be deployed under this name.
 pub const GOVERNANCE: &str = "governance";
 
-/// Most calls of one actor's admins that a block executes. A short call can take the work of a large proposal or tariff.
+/// Maximum number of calls by one actor's administrators in a block. Bytes are no sufficient limit, because a
+/// short call can cause the work of a large governance proposal or tariff.
 pub const CALLS_PER_BLOCK: usize = 8;
 
-/// Bytes that a proposal may have besides its components.
+/// Maximum size of an encoded governance proposal in bytes, excluding its components.
 pub const PROPOSAL_MAX_BYTES: u64 = 65_536;
 
 /// Functions of [`GOVERNANCE`].
 pub mod function {
-    /// Proposes changes; the argument is a [`Proposing`](super::Proposing). The proposer's actor approves with it.
+    /// Submits a governance proposal, and approves it for the proposer's actor. The argument is a
+    /// [`Proposing`](super::Proposing).
     pub const PROPOSE: &str = "propose";
-    /// Approves a proposal; the argument is a [`Decision`](super::Decision).
+    /// Approves a governance proposal. The argument is a [`Decision`](super::Decision).
     pub const APPROVE: &str = "approve";
-    /// Rejects a proposal; the argument is a [`Decision`](super::Decision).
+    /// Rejects a governance proposal. The argument is a [`Decision`](super::Decision).
     pub const REJECT: &str = "reject";
-    /// Says that the peer of an actor that is to vote has caught up with the others; signed by that peer itself. The argument is
+    /// Reports that the peer of a future voter has caught up. That peer signs the call, and the argument is
     /// the current config root. The actor votes from the next height on.
     pub const READY: &str = "ready";
-    /// Names the engines of other releases that are installed beside a peer; signed by that peer, whose actor votes. The argument is
-    /// [`Engines`](super::Engines).
+    /// Declares the engine profiles of other releases that are installed beside a voter's peer. That peer
+    /// signs the call, and the argument is [`Engines`](super::Engines).
     pub const CAN_EXECUTE: &str = "can_execute";
-    /// Approves a [`Resume`](super::Resume), which is the argument. It counts only in the block of that resume.
+    /// Approves a [`Resume`](super::Resume), which is the argument. It counts only in the block of that
+    /// resume.
     pub const RESUME: &str = "resume";
 }

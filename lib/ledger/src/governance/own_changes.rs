@@ -1,16 +1,18 @@
 use crate::canonical::Canonical;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Changes of its own peer that an actor may decide on alone within [`PERIOD_NANO`].
+/// Maximum number of changes to its own peer that an actor may decide alone within [`PERIOD_NANO`].
 const MOST: usize = 8;
 /// 24 hours of block time, nanoseconds.
 const PERIOD_NANO: i64 = 24 * 3600 * 1_000_000_000;
 
-/// When an actor's last changes of its own peer were approved. It needs nobody's approval for them, and every peer and verifier keeps each
-/// configuration that there was: so there may not be any number of them.
+/// Rate limit on the changes that an actor makes to its own peer: 8 in 24 hours.
+///
+/// Such changes need nobody else's approval. They must be limited, because every peer and reader stores every
+/// past configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct OwnChanges {
-    /// Times of their blocks, nanoseconds since the Unix epoch; the last 8, the newest last.
+    /// Block times of the last 8 changes, the newest last, in nanoseconds since the Unix epoch.
     times_nano: Vec<i64>,
 }
 
@@ -19,14 +21,14 @@ impl Canonical for OwnChanges {
 }
 
 impl OwnChanges {
-    /// Whether the actor may decide on one more alone, at this time of a block.
+    /// Whether the actor may decide another change alone, at block time `now_nano`.
     pub fn may_decide(&self, now_nano: i64) -> bool {
         let oldest = self.times_nano.first();
         self.times_nano.len() < MOST
             || oldest.is_some_and(|oldest| now_nano.saturating_sub(*oldest) >= PERIOD_NANO)
     }
 
-    /// One was approved at this time of a block.
+    /// Records a change that was approved at block time `now_nano`.
     pub fn add(&mut self, now_nano: i64) {
         self.times_nano.push(now_nano);
         let surplus = self.times_nano.len().saturating_sub(MOST);

@@ -3,41 +3,42 @@ use crate::hash::Digest;
 use crate::member::Member;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Keys that one step removes at most.
+/// Maximum number of keys that one `Clear` or `Undo` step removes.
 pub const KEYS_PER_CLEARING: usize = 256;
 
-/// What the next step of a preparation does.
+/// The work that a preparation's next step does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum PreparationPhase {
-    /// Removes what an earlier attempt, or an earlier time of the same version, has left.
+    /// Removes keys that are left from an earlier attempt or an earlier deployment of the same version.
     Clear,
     /// Calls the contract's `prepare`.
     Prepare,
-    /// The proposal has failed or was rejected: removes what the steps have written.
+    /// Removes the keys that the steps have written, after the governance proposal has failed or was
+    /// rejected.
     Undo,
 }
 
-/// An approved proposal whose contracts prepare themselves before they become active.
+/// The progress of an approved governance proposal whose contracts run `prepare` before they become active.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Preparation {
-    /// The proposal.
+    /// Id of the governance proposal.
     pub proposal: Digest,
-    /// Who signed the call that met the policy.
+    /// The administrator whose approval met the lifecycle policy.
     pub approver: Member,
-    /// That call's transaction.
+    /// Id of that approval's transaction.
     pub transaction: Digest,
-    /// Which of the proposal's contracts that export `prepare` is cleared or undone next, from 0.
+    /// Index, among the proposal's contracts that export `prepare`, of the next one to clear or undo.
     pub contract: u32,
-    /// What comes next.
+    /// The work of the next step.
     pub phase: PreparationPhase,
-    /// Calls of `prepare` so far, of all of its contracts.
+    /// Number of calls of `prepare` so far, over all of the proposal's contracts.
     pub steps: u64,
 }
 
-/// The preparations of a network, the one that is worked on first. The state holds none when there is none.
+/// The queue of preparations, of which the first is in progress. An empty queue is not stored in the state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Preparations {
-    /// In the order of their approval.
+    /// The preparations, in the order of their approval.
     pub queue: Vec<Preparation>,
 }
 
@@ -45,12 +46,12 @@ impl Canonical for Preparations {
     const WHAT: &'static str = "preparations";
 }
 
-/// How much a preparation or some migrations have written.
+/// The amount of data that a preparation or a governance proposal's migrations have written.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Written {
-    /// Keys that were written or removed, and entries that were appended.
+    /// Number of keys written or removed, plus log entries appended.
     pub writes: u64,
-    /// Bytes of their keys and values.
+    /// Total size of the keys and values, in bytes.
     pub bytes: u64,
 }
 
@@ -59,7 +60,7 @@ impl Canonical for Written {
 }
 
 impl Written {
-    /// The sum of both.
+    /// Returns the saturating sum of two amounts.
     #[must_use]
     pub fn plus(self, other: Self) -> Self {
         Self {
@@ -69,15 +70,15 @@ impl Written {
     }
 }
 
-/// What the keys begin with that a version may write while it prepares itself.
+/// Returns the prefix of the keys that a contract version may write during its preparation.
 pub fn prepared_prefix(version: &str) -> String {
     format!("{version}/")
 }
 
-/// Whether a version can have keys of its own: its name must not be the begin of others' keys.
+/// Checks that a version's name can serve as a key prefix that does not overlap other keys.
 ///
 /// # Errors
-/// Says what is wrong with the version's name.
+/// The name does not begin with a digit, contains a slash, or is longer than 64 bytes.
 pub fn check_prepared_version(version: &str) -> Result<(), String> {
     let digit = version.starts_with(|first: char| first.is_ascii_digit());
     if digit && version.len() <= MAX_VERSION && !version.contains('/') {
@@ -89,7 +90,7 @@ pub fn check_prepared_version(version: &str) -> Result<(), String> {
     ))
 }
 
-/// Longest version that can be prepared, bytes.
+/// Maximum length of the name of a version that is prepared, in bytes.
 const MAX_VERSION: usize = 64;
 
 #[cfg(test)]

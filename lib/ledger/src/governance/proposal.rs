@@ -9,22 +9,22 @@ use crate::in_force::InForce;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// Most changes of one proposal.
+/// Maximum number of changes in one governance proposal.
 const MAX_CHANGES: usize = 64;
-/// Most contracts that one deploys.
+/// Maximum number of contracts that one governance proposal deploys.
 const MAX_CONTRACTS: usize = 4;
-/// Most bytes of a proposal's note.
+/// Maximum length of a governance proposal's note, in bytes.
 pub const MAX_NOTE: usize = 1024;
 
-/// Changes that come into force together or not at all.
+/// A list of configuration changes that take effect atomically.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GovernanceProposal {
-    /// The changes, made in this order.
+    /// The changes, applied in this order: 1 to 64.
     pub changes: Vec<ProposedChange>,
-    /// Last height at which it can be approved.
+    /// Last height at which the proposal can be approved.
     pub expires_at: u64,
-    /// Why, for people; at most 1,024 bytes.
+    /// A human-readable justification of at most 1,024 bytes.
     pub note: String,
 }
 
@@ -32,15 +32,15 @@ impl Canonical for GovernanceProposal {
     const WHAT: &'static str = "governance proposal";
 }
 
-/// Why a proposal's changes cannot be made.
+/// Why a governance proposal's changes cannot be applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CannotApply {
-    /// What it was meant to replace is not there any more.
+    /// The part of the configuration that the described change replaces has changed since it was proposed.
     #[error(
         "it is superseded: {0}, but what that replaces has changed since it was proposed: propose it anew"
     )]
     Superseded(String),
-    /// The configuration would make no sense.
+    /// The resulting configuration would be invalid.
     #[error("the configuration would not be usable: {0}")]
     Config(#[from] ConfigError),
     /// The configuration already has all that is proposed.
@@ -49,15 +49,15 @@ pub enum CannotApply {
 }
 
 impl GovernanceProposal {
-    /// What names it, and what an approval names.
+    /// Returns the proposal's id: its digest, by which approvals and rejections refer to it.
     pub fn id(&self) -> Digest {
         self.digest_as(Domain::GovernanceProposal)
     }
 
-    /// Checks its form.
+    /// Checks the proposal's size limits.
     ///
     /// # Errors
-    /// Says what it has too much or too little of.
+    /// It has no changes, too many changes or contracts, too many bytes, or too long a note.
     pub fn check_form(&self) -> Result<(), String> {
         if self.changes.is_empty() {
             return Err("the proposal changes nothing".to_owned());
@@ -68,7 +68,7 @@ impl GovernanceProposal {
                 self.changes.len()
             ));
         }
-        // Every peer reads and checks each component.
+        // Limited because every peer must read and validate each component.
         let contracts = self.definitions().count();
         if contracts > MAX_CONTRACTS {
             return Err(format!(
@@ -90,17 +90,18 @@ impl GovernanceProposal {
         Ok(())
     }
 
-    /// What is in force with all changes made.
+    /// Returns the configuration that results from applying all changes to `before`.
     ///
     /// # Errors
-    /// One of them cannot be made, or the whole makes no sense.
+    /// A change is superseded or cannot be applied, or the result is invalid or equal to `before`.
     pub fn apply(&self, before: &InForce) -> Result<InForce, CannotApply> {
         let mut changed = before.clone();
         for proposed @ ProposedChange { change, .. } in &self.changes {
             if proposed.is_superseded_in(before) {
                 return Err(CannotApply::Superseded(change.to_string()));
             }
-            // Also if it leaves by the same proposal: the newcomer would sign in its name.
+            // Refused even if this proposal first removes the actor: the newcomer could then sign in its
+            // name.
             if let Change::AddActor(NewActor { name, .. }) = change
                 && before.actor(name).is_some()
             {
@@ -119,9 +120,11 @@ impl GovernanceProposal {
         Ok(changed)
     }
 
-    /// The actors that it removes, if it does nothing else. Otherwise the list is empty, and those actors have their usual say.
+    /// Returns the actors that the proposal removes, if it does nothing else. They cannot veto such a
+    /// proposal. For any other proposal the list is empty.
     ///
-    /// Its last change may also revoke keys, so that a stolen key cannot reject the removal. The same approvals could revoke them one block later.
+    /// The last change may also revoke keys, so that a stolen key cannot reject the removal. The same
+    /// approvals could revoke them one block later anyway.
     pub fn removed_alone(&self) -> Vec<&str> {
         let removals = match self.changes.split_last() {
             Some((last, earlier)) if matches!(last.change, Change::Revoke(_)) => earlier,
@@ -134,12 +137,13 @@ impl GovernanceProposal {
         removed.collect::<Option<_>>().unwrap_or_default()
     }
 
-    /// Whether it sets this actor's authorities, and does nothing else.
+    /// Whether the proposal only replaces this actor's authorities.
     pub fn only_sets_authorities_of(&self, actor: &str) -> bool {
         self.changes.len() == 1 && self.needs_consent_of(actor)
     }
 
-    /// Actors that it gives other authorities: each of them must approve, also one that does not vote.
+    /// Returns the actors whose authorities the proposal replaces. Each of them must approve, even a
+    /// non-voter.
     pub fn consenting(&self) -> impl Iterator<Item = &str> + Clone {
         self.changes.iter().filter_map(|proposed| match &proposed.change {
             Change::Authorities { actor, .. } => Some(actor.as_str()),
@@ -147,18 +151,18 @@ impl GovernanceProposal {
         })
     }
 
-    /// Whether this actor must approve it, whatever the policy says.
+    /// Whether this actor must approve the proposal, regardless of the lifecycle policy.
     pub fn needs_consent_of(&self, actor: &str) -> bool {
         self.consenting().any(|other| other == actor)
     }
 
-    /// Whether it revokes a key, by its digest.
+    /// Whether the proposal revokes the key with this digest.
     pub fn revokes(&self, key: &Digest) -> bool {
         let mut changes = self.changes.iter();
         changes.any(|proposed| matches!(&proposed.change, Change::Revoke(keys) if keys.contains(key)))
     }
 
-    /// The actors that join by it.
+    /// Returns the actors that the proposal admits.
     pub fn newcomers(&self) -> impl Iterator<Item = &NewActor> {
         self.changes.iter().filter_map(|proposed| match &proposed.change {
             Change::AddActor(actor) => Some(actor),
@@ -166,7 +170,8 @@ impl GovernanceProposal {
         })
     }
 
-    /// The actor that it is the business of alone: all that it changes is that actor's peer.
+    /// Returns the actor that may decide the proposal alone, because it only replaces or moves that actor's
+    /// peer.
     pub fn owner(&self) -> Option<&str> {
         let mut owners = self.changes.iter().map(|proposed| match &proposed.change {
             Change::ReplacePeer { actor, .. } | Change::MovePeer { actor, .. } => Some(actor.as_str()),
@@ -176,14 +181,15 @@ impl GovernanceProposal {
         owners.all(|owner| owner == Some(first)).then_some(first)
     }
 
-    /// What it makes of the collectors' component: the inner one is `None` where it ends it; `None` if it does not touch it.
+    /// Returns the proposal's effect on the collector component: `None` if there is none, `Some(None)` if it
+    /// removes the component, and otherwise the new component's digest.
     pub fn collector(&self) -> Option<Option<Digest>> {
         self.collector_changes()
             .next_back()
             .map(|(_, component)| component)
     }
 
-    /// Whether it was made to replace what collectors record by in this configuration.
+    /// Whether the proposal changes the collector component, starting from the one in `config`.
     pub fn replaces_collector_of(&self, config: &NetworkConfig) -> bool {
         let first = self.collector_changes().next();
         first.is_some_and(|(proposed, _)| !proposed.is_superseded_in(config))
@@ -199,7 +205,7 @@ impl GovernanceProposal {
         })
     }
 
-    /// The contracts that it deploys.
+    /// Returns the contracts that the proposal deploys.
     pub fn definitions(&self) -> impl Iterator<Item = &ChaincodeDefinition> {
         self.changes.iter().filter_map(|proposed| match &proposed.change {
             Change::Chaincode(definition) => Some(definition),
@@ -211,9 +217,10 @@ impl GovernanceProposal {
 /// Argument of [`PROPOSE`](super::function::PROPOSE).
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Proposing {
-    /// The changes.
+    /// The governance proposal.
     pub proposal: GovernanceProposal,
-    /// Components that they deploy and that are not on the ledger yet: it keeps them, so that every peer has them.
+    /// The components to deploy that are not on the ledger yet. The ledger stores them, so that every peer
+    /// has them.
     pub components: Vec<Vec<u8>>,
 }
 
@@ -225,7 +232,8 @@ impl Canonical for Proposing {
     }
 }
 
-/// The proposal that a call is about, and whether it approves it; `None` for other calls.
+/// Returns the id of the governance proposal on which a call votes, and whether the call approves. `None` for
+/// a call that is not a vote.
 pub fn decided_by(call: &Call) -> Option<(Digest, bool)> {
     if call.chaincode != GOVERNANCE {
         return None;
@@ -249,7 +257,7 @@ pub fn decided_by(call: &Call) -> Option<(Digest, bool)> {
 /// Argument of [`APPROVE`](super::function::APPROVE) and [`REJECT`](super::function::REJECT).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Decision {
-    /// The proposal: the digest covers all that it says.
+    /// Id of the governance proposal. It is a digest of the proposal's whole content.
     pub proposal: Digest,
 }
 

@@ -10,78 +10,78 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An actor's decision about a proposal.
+/// An actor's approval or rejection of a governance proposal.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 pub struct Vote {
-    /// The admin that signed it.
+    /// The administrator that signed the vote.
     pub member: Member,
-    /// Digest of the certificate that it was signed with: the vote counts as long as that is trusted.
+    /// Digest of the signer's certificate. The vote counts only while that certificate is trusted.
     pub certificate: Digest,
-    /// The transaction: its receipt holds the signature.
+    /// Id of the vote's transaction, whose receipt holds the signature.
     pub transaction: Digest,
-    /// Height of its block.
+    /// Height of the vote's block.
     pub height: u64,
-    /// Whether it approves.
+    /// True for an approval, false for a rejection.
     pub approves: bool,
 }
 
-/// What became of a proposal.
+/// The status of a governance proposal.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "status")]
 pub enum ProposalStatus {
-    /// The actors decide; it may have expired, if nothing was decided since.
+    /// Voting is open. The proposal may in fact have expired, since the status is updated lazily.
     Open,
-    /// Its changes were made.
+    /// The changes were applied.
     Active {
-        /// First height that they are in force at.
+        /// First height at which the changes apply.
         from_height: u64,
     },
-    /// So many have rejected it that its policy cannot be met.
+    /// The proposal was withdrawn, or rejected by so many actors that it cannot be approved.
     Rejected {
         /// Height of the last rejection.
         height: u64,
     },
-    /// It was approved, and could not be put in force.
+    /// The proposal was approved, but its changes could not be applied.
     Failed {
-        /// Height at which that was tried.
+        /// Height of the failed attempt.
         height: u64,
-        /// Kind of failure.
+        /// The failure's validation code.
         code: ValidationCode,
-        /// What went wrong.
+        /// The failure's description.
         why: String,
     },
-    /// Its last height passed.
+    /// The proposal's last allowed height has passed.
     Expired,
-    /// It is approved, and comes into force when its contracts are prepared.
+    /// The proposal is approved, and takes effect once its contracts are prepared.
     Preparing {
-        /// Height at which it was approved.
+        /// Height of the approval.
         since: u64,
         /// Calls of `prepare` so far.
         steps: u64,
     },
 }
 
-/// What the policy says of the decisions so far.
+/// The result of tallying a governance proposal's votes under the lifecycle policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is not met, and can be.
+    /// The policy is not met yet, but still can be.
     Undecided,
-    /// It is met.
+    /// The policy is met.
     Approved,
-    /// It cannot be met any more.
+    /// The policy can no longer be met.
     Rejected,
 }
 
-/// A proposal on the ledger.
+/// A governance proposal with its votes and status, as stored in the state.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 pub struct ProposalRecord {
-    /// What is proposed.
+    /// The governance proposal.
     pub proposal: GovernanceProposal,
-    /// Who proposed it.
+    /// The administrator that submitted the proposal.
     pub proposer: Member,
-    /// The actors' decisions, by actor; the proposer's among them.
+    /// The votes by actor name, including the proposer's.
     pub votes: BTreeMap<String, Vote>,
-    /// What became of it.
+    /// The proposal's status.
     pub outcome: ProposalStatus,
 }
 
@@ -95,12 +95,15 @@ impl ProposalRecord {
         self.outcome == ProposalStatus::Open && height <= self.proposal.expires_at
     }
 
-    /// Takes an actor's decision, in place of the one that it has made before, and returns what the policy says then. Votes
-    /// whose certificates are not trusted any more must be taken out first. For `alone` see [`verdict`](Self::verdict).
+    /// Records an actor's vote, replacing its earlier one, and returns the new verdict. The caller must first
+    /// remove votes whose certificates are no longer trusted. For `alone` see [`verdict`](Self::verdict).
+    ///
+    /// A rejection may be repeated: its new height invalidates the approvals that were signed since the
+    /// first.
     ///
     /// # Errors
-    /// It is closed or has expired, the actor has no say, or has approved it before and nothing comes of it. A rejection may be
-    /// repeated: its new height takes back the approvals that were signed since the first one.
+    /// The proposal is closed or has expired, the actor may not vote on it, or the actor repeats its approval
+    /// without deciding the proposal.
     pub fn vote(&mut self, vote: Vote, config: &NetworkConfig, alone: bool) -> Result<Verdict, Refused> {
         let undecided = matches!(self.outcome, ProposalStatus::Open | ProposalStatus::Expired);
         // A preparation can take hours. Until it is done, the actors can still reject its proposal.
@@ -126,9 +129,11 @@ impl ProposalRecord {
         }
         let earlier = self.votes.insert(actor.clone(), vote);
         let verdict = match self.verdict(config, alone) {
-            // The actor withdraws its proposal. Otherwise those of a stolen key could keep it from proposing anything.
+            // A rejection by the proposer's actor withdraws the proposal. Otherwise proposals made with a
+            // stolen key could use up the actor's allowance.
             _ if undecided && !approves && actor == self.proposer.actor => Verdict::Rejected,
-            // Fewer may vote than did before. But nothing comes into force by a rejection.
+            // The policy can be met now because voters have left, but a rejection must never activate a
+            // proposal.
             Verdict::Approved if !approves => Verdict::Undecided,
             verdict => verdict,
         };
@@ -144,13 +149,15 @@ impl ProposalRecord {
         }
     }
 
-    /// What the lifecycle policy says of it. Only actors that vote now count.
+    /// Tallies the votes under the lifecycle policy. Only current voters count. There are three special
+    /// cases:
     ///
-    /// An actor's removal cannot wait for that actor: if a proposal does nothing but remove actors, the policy is met by the
-    /// others, but never by fewer than a majority of all, or half of the actors could throw the others out. An actor alone
-    /// decides about its own peer: where that is found, and that one with an empty disk takes its place. With `alone`
-    /// false it has done so [too often](super::OwnChanges), and the policy decides.
-    /// Without its own approval nobody gives an actor other authorities: whoever has those can sign in its name.
+    /// - A proposal that only removes actors needs the policy to be met among the other voters. It also needs
+    ///   a majority of all voters, so that one half cannot expel the other.
+    /// - A voter decides alone to move or replace its own peer. If it has done so [too
+    ///   often](super::OwnChanges), the caller passes false for `alone`, and the policy decides.
+    /// - Replacing an actor's authorities needs that actor's approval, because their holder can sign in its
+    ///   name.
     pub fn verdict(&self, config: &NetworkConfig, alone: bool) -> Verdict {
         let voters: Vec<&str> = config.voters().map(|(actor, _)| actor.name.as_str()).collect();
         if alone
@@ -201,21 +208,23 @@ impl ProposalRecord {
         }
     }
 
-    /// What an actor has decided. Its rejection of its own new authorities only withholds its consent, and closes nothing.
-    /// The thief of an authority could otherwise reject every replacement.
+    /// Returns whether an actor has approved, or `None` if it has not voted.
+    ///
+    /// An actor's rejection of its own new authorities counts as no vote. Otherwise the thief of an authority
+    /// could reject every replacement.
     fn said(&self, actor: &str) -> Option<bool> {
         let approves = self.votes.get(actor)?.approves;
         (approves || !self.proposal.only_sets_authorities_of(actor)).then_some(approves)
     }
 
-    /// Actors whose decision is still open.
+    /// Returns the actors whose vote is still outstanding.
     pub fn undecided<'a>(&'a self, config: &'a NetworkConfig) -> impl Iterator<Item = &'a str> {
         let voters = config.voters().map(|(actor, _)| actor.name.as_str());
         let asked: BTreeSet<&str> = voters.chain(self.proposal.consenting()).collect();
         asked.into_iter().filter(|actor| self.said(actor).is_none())
     }
 
-    /// What became of it, as of a height: one or a few words.
+    /// Describes the proposal's status at a height in a few words, such as `open` or `expired`.
     pub fn status_at(&self, height: u64) -> String {
         match &self.outcome {
             ProposalStatus::Open if height <= self.proposal.expires_at => "open".to_owned(),
@@ -235,7 +244,8 @@ impl ProposalRecord {
     }
 }
 
-/// Whether a member's actor has a say in the network's changes; its role was judged with its envelope.
+/// Checks that a member's actor is a voter, and so may vote on governance proposals. The member's role is
+/// checked with the envelope.
 ///
 /// # Errors
 /// `ROLE_NOT_ALLOWED`.
@@ -252,24 +262,24 @@ pub fn may_decide(member: &Member, config: &NetworkConfig) -> Result<(), Refused
     })
 }
 
-/// Closed proposals that the index names.
+/// Number of closed governance proposals that the index keeps.
 const CLOSED: usize = 64;
 
-/// What has to be known of each open proposal whenever another one is made.
+/// The fields of an open governance proposal that are needed whenever a new one is submitted.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 pub struct OpenProposal {
     /// The proposer's actor.
     pub actor: String,
-    /// Last height at which it can be approved.
+    /// Last height at which the proposal can be approved.
     pub expires_at: u64,
 }
 
-/// Which proposals there are, by id.
+/// The ids of the open and of the recently closed governance proposals.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ProposalIndex {
-    /// Those that are open; some may have expired, if nothing was proposed since.
+    /// The open proposals. Expired ones stay here until the next proposal is submitted.
     pub open: BTreeMap<Digest, OpenProposal>,
-    /// The last 64 that were closed, the newest last.
+    /// The last 64 closed proposals, the newest last.
     pub closed: Vec<Digest>,
 }
 
@@ -278,7 +288,7 @@ impl Canonical for ProposalIndex {
 }
 
 impl ProposalIndex {
-    /// A proposal is closed.
+    /// Moves a proposal from `open` to `closed`. Does nothing if it is not open.
     pub fn close(&mut self, id: &Digest) {
         if self.open.remove(id).is_some() {
             self.closed.push(*id);

@@ -1,7 +1,8 @@
-//! A resume: two thirds of the voting actors go on from a block of their choice, with new signing keys (docs/spec/governance.md).
+//! Resumes: two thirds of the voters restart the ledger from an agreed base block, with new signing keys
+//! (docs/spec/governance.md, "Resumes").
 //!
-//! Each signer's administrator signs a request whose argument is the [`Resume`]. These requests are the block above the base. No leader
-//! proposes that block, and the new voters certify it.
+//! Each signer's administrator signs a request whose argument is the [`Resume`]. These requests form the
+//! block above the base. No leader proposes that block, and the new voters endorse it.
 
 use super::{Change, GOVERNANCE, function};
 use crate::address::check_address;
@@ -21,18 +22,18 @@ use crate::signature::Signer;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the actors agree on.
+/// The agreement to continue the ledger from a base block, in a new epoch.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Resume {
     /// The new epoch.
     pub epoch: u64,
-    /// The block from which the ledger goes on. It names the network.
+    /// Header of the block from which the ledger continues. It also identifies the network.
     pub base: Header,
     /// Time of the resume's block, nanoseconds since the Unix epoch. Not before the base's.
     pub time_nano: i64,
     /// The voting actors that sign, by name.
     pub signers: BTreeMap<String, ResumeSigner>,
-    /// Actors that are removed. None of them signs.
+    /// The actors that are removed. They cannot be signers.
     pub dropped: BTreeSet<String>,
     /// Digests of the X.509 keys that are revoked.
     pub revoked: BTreeSet<Digest>,
@@ -45,18 +46,20 @@ impl Canonical for Resume {
 /// One signer's part in a resume.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ResumeSigner {
-    /// Height and header digest of its peer's newest block. `None` if it has none, or has lost its ledger.
+    /// Height and header digest of the newest block on the signer's peer. `None` if the peer has no block, or
+    /// has lost its ledger.
     pub newest: Option<(u64, Digest)>,
-    /// Its peer from now on, with a new signing key.
+    /// The signer's peer after the resume, with a new signing key.
     pub peer: PeerPlace,
 }
 
-/// A resume with all its approvals, as a peer needs it to go on.
+/// A resume with all its approvals: everything that a peer needs to apply it.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ApprovedResume {
-    /// The proposal of the resume's block.
+    /// The block proposal of the resume's block.
     pub proposal: SignedProposal,
-    /// The headers up to the base, the lowest first. They include all that have no quorum certificate. Empty if the base is the genesis.
+    /// The headers up to the base, in ascending order, including all that have no quorum certificate. Empty
+    /// if the base is the genesis.
     pub headers: Vec<Header>,
 }
 
@@ -67,34 +70,34 @@ impl Canonical for ApprovedResume {
 /// Why a resume cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidResume {
-    /// Its bytes.
+    /// The resume cannot be decoded.
     #[error(transparent)]
     Encoding(#[from] DecodeError),
-    /// The proposal or its headers do not have the one form that the resume determines.
+    /// The block proposal or the headers differ from the exact form that the resume determines.
     #[error("it is not made of one approval of the same resume by each signer, on top of its base")]
     Form,
-    /// A signer's approval does not hold.
+    /// A signer's approval is invalid.
     #[error("the approval of `{actor}` does not hold: {why}")]
     Approval {
         /// The signer.
         actor: String,
-        /// What is wrong.
+        /// Why the approval is invalid.
         why: String,
     },
     /// Too few actors have signed.
     #[error("{found} of {voters} voting actors sign the resume, and {required} must")]
     TooFewSigners {
-        /// Voters that sign.
+        /// Number of voters that have signed.
         found: usize,
-        /// Voters that must.
+        /// Number of voters that must sign.
         required: usize,
-        /// All voters.
+        /// Total number of voters.
         voters: usize,
     },
-    /// It does something that no resume may.
+    /// The resume violates a rule about its epoch, signers or signing keys. The text says which.
     #[error("{0}")]
     Forbidden(String),
-    /// The resulting configuration makes no sense.
+    /// The resulting configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
 }
@@ -105,7 +108,7 @@ impl Resume {
         self.base.height.saturating_add(1)
     }
 
-    /// An administrator's approval. `before` is the configuration after the base.
+    /// Signs an administrator's approval of the resume. `before` is the configuration after the base.
     pub fn sign(&self, before: &InForce, signer: &dyn Signer) -> SignedRequest {
         let (call, mut nonce) = (self.call(), [0; 16]);
         nonce.copy_from_slice(&call.digest().0[..16]);
@@ -127,7 +130,8 @@ impl Resume {
         }
     }
 
-    /// The proposal of the resume's block. Each approval comes with the DER bytes of its certificate. No signature is verified.
+    /// Assembles the block proposal of the resume's block. Each approval comes with its DER certificate. No
+    /// signature is verified.
     ///
     /// # Errors
     /// There is not exactly one approval of this resume for each signer.
@@ -158,7 +162,7 @@ impl Resume {
             envelopes_root: Digest::ZERO,
             envelopes: 0,
         };
-        // Nobody signs this proposal. The first approval's signature fills the place.
+        // Nobody signs this block proposal, so the first approval's signature serves as a placeholder.
         let signature = first.signature.clone();
         let envelopes = requests.into_iter().map(Envelope::Request);
         Ok(SignedProposal::with_roots(
@@ -169,7 +173,7 @@ impl Resume {
         ))
     }
 
-    /// The resume that a proposal is made of. No signature is verified.
+    /// Extracts the resume from its block proposal. No signature is verified.
     ///
     /// # Errors
     /// The proposal is not the one that [`proposal`](Self::proposal) gives.
@@ -191,11 +195,11 @@ impl Resume {
         is_same.then_some(resume).ok_or(InvalidResume::Form)
     }
 
-    /// Checks a resume's proposal and all its approvals. `before` is the configuration after its base. Returns the resume, and the
-    /// configuration that it brings.
+    /// Verifies a resume's block proposal and all its approvals. `before` is the configuration after the
+    /// base. Returns the resume and the resulting configuration.
     ///
     /// # Errors
-    /// The first rule that it breaks.
+    /// The first rule that the resume violates.
     pub fn verify(proposal: &SignedProposal, before: &InForce) -> Result<(Self, InForce), InvalidResume> {
         let resume = Self::of(proposal)?;
         let approvals = proposal.envelopes.iter().zip(&proposal.certificates);
@@ -228,8 +232,9 @@ impl Resume {
         .map_err(|refused| refused.reason)
     }
 
-    /// Checks that two thirds of another configuration's voters have approved it, with certificates that are good there.
-    /// `proposal` is this resume's, and is [verified](Self::verify).
+    /// Checks that two thirds of the voters in another configuration have approved the resume, with
+    /// certificates that are valid in that configuration. `proposal` must be this resume's, and already
+    /// [verified](Self::verify).
     pub(crate) fn check_approved_under(
         &self,
         proposal: &SignedProposal,
@@ -244,10 +249,11 @@ impl Resume {
         check_two_thirds(config, |actor| actors.contains(actor))
     }
 
-    /// The configuration that it brings. `before` is the one after its base. Actors that neither sign nor are dropped stay as they are.
+    /// Returns the configuration after the resume. `before` is the configuration after the base. Actors that
+    /// neither sign nor are dropped stay unchanged.
     ///
     /// # Errors
-    /// The first rule that it breaks.
+    /// The first rule that the resume violates.
     pub fn apply(&self, before: &InForce) -> Result<InForce, InvalidResume> {
         let forbidden = |why: String| Err(InvalidResume::Forbidden(why));
         if self.base.next_config_root != before.root() || self.time_nano < self.base.time_nano {
@@ -308,10 +314,11 @@ fn check_two_thirds(config: &InForce, signs: impl Fn(&String) -> bool) -> Result
 }
 
 impl ApprovedResume {
-    /// The resume, if the headers lead to its base. No signature is verified.
+    /// Extracts the resume, and checks that the headers form a chain that ends at its base. No signature is
+    /// verified.
     ///
     /// # Errors
-    /// The proposal or the headers have another form.
+    /// The block proposal is not that of a resume, or the headers do not lead to its base.
     pub fn resume(&self) -> Result<Resume, InvalidResume> {
         let resume = Resume::of(&self.proposal)?;
         let ends_at_base = self

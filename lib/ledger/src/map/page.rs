@@ -1,4 +1,4 @@
-//! Four levels of the state's Merkle tree, and the bytes in which a peer stores them.
+//! A page: four levels of the state's Merkle tree, and their stored form.
 
 use super::nibble;
 use crate::hash::{Digest, Domain};
@@ -10,7 +10,7 @@ pub(super) enum Node {
     Empty,
     /// A hashed key, and the digest of its value.
     Leaf(Digest, Digest),
-    /// The hash over two leaves or more.
+    /// The hash of a subtree with two or more leaves.
     Inner(Digest),
 }
 
@@ -23,7 +23,7 @@ impl Node {
         }
     }
 
-    /// The subtree over neighbouring slots, whose number is a power of two.
+    /// Combines adjacent slots into one subtree. Their number must be a power of two.
     fn over(slots: &[Self]) -> Self {
         if let [slot] = slots {
             return *slot;
@@ -38,13 +38,14 @@ impl Node {
     }
 }
 
-/// The 16 subtrees below a [path](super::PagePath). It takes 1,040 bytes of memory.
+/// A page of the state's Merkle tree: the 16 subtrees below a [path](super::PagePath). It takes 1,040 bytes
+/// of memory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MapPage {
     pub(super) slots: [Node; 16],
 }
 
-/// In a stored page, the tag of a leaf. The tag of an inner node is its slot.
+/// The tag of a leaf in a stored page. An inner node's tag is its slot number.
 const LEAF: u8 = 16;
 
 impl MapPage {
@@ -56,7 +57,8 @@ impl MapPage {
         self.top().hash()
     }
 
-    /// Adds the hashes beside the way to a slot, from the top. Returns the subtree at which that way ends.
+    /// Appends the sibling hashes on the path to `slot`, from the top down. Returns the node at which the
+    /// path ends.
     pub(super) fn prove(&self, slot: usize, siblings: &mut Vec<Digest>) -> Node {
         let mut width = self.slots.len();
         let around = |slot: usize, width: usize| Node::over(&self.slots[slot / width * width..][..width]);
@@ -70,7 +72,7 @@ impl MapPage {
         }
     }
 
-    /// The hashed keys and value digests that this page holds itself.
+    /// Iterates over the page's own leaves, as hashed key and value digest.
     pub fn leaves(&self) -> impl Iterator<Item = (&Digest, &Digest)> {
         self.slots.iter().filter_map(|slot| match slot {
             Node::Leaf(key, value) => Some((key, value)),
@@ -78,7 +80,7 @@ impl MapPage {
         })
     }
 
-    /// The pages below this one: the nibble that extends the path, and the page's hash.
+    /// Iterates over the child pages, as the nibble that extends the path and the child's hash.
     pub fn children(&self) -> impl DoubleEndedIterator<Item = (u8, &Digest)> {
         (0..16).zip(&self.slots).filter_map(|(nibble, slot)| match slot {
             Node::Inner(hash) => Some((nibble, hash)),
@@ -98,14 +100,15 @@ impl MapPage {
         }
     }
 
-    /// Reads the page of a path from its stored form. `None` if it is malformed, or does not have this hash.
+    /// Decodes the stored page at `path`. Returns `None` if it is malformed or does not have the expected
+    /// `hash`.
     pub fn read(path: &[u8], hash: &Digest, mut bytes: &[u8]) -> Option<Self> {
         let mut page = Self::default();
         while let Some((tag, rest)) = bytes.split_first() {
             let (first, rest) = rest
                 .split_first_chunk()
                 .map(|(first, rest)| (Digest(*first), rest))?;
-            // The hash does not show a lone leaf's slot, so its key decides it.
+            // A lone leaf's hash does not commit to its slot, so the slot is derived from its key.
             let (slot, node, rest) = match *tag {
                 LEAF if path.len() < 64 => {
                     let (value, rest) = rest.split_first_chunk()?;

@@ -6,27 +6,28 @@ use crate::keys::StateKey;
 use crate::log::LogHead;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Digests of headers of successive heights.
+/// The digests of consecutive headers, with a range proof in the log of headers.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct HeaderRange {
-    /// Height of the first.
+    /// Height of the first header.
     pub from: u64,
-    /// The digests.
+    /// The headers' digests, in ascending order of height.
     pub headers: Vec<Digest>,
-    /// Hashes beside them.
+    /// The sibling hashes of the range proof.
     pub beside: Vec<Digest>,
 }
 
-/// Proof of which headers lie below a final one: the state of each block holds a log of all headers before it.
+/// Proof that headers are ancestors of a final block. It uses the log of all earlier headers that each
+/// block's state holds (docs/spec/proofs.md, "Ancestry").
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct AncestryProof {
-    /// Number of headers below the final one, and commitment to them.
+    /// Head of the log of headers in the final block's state.
     pub head: LogHead,
-    /// That the state holds this head.
+    /// Proof that the state holds `head`.
     pub head_proof: MapProof,
-    /// Headers below it.
+    /// The ancestors to prove.
     pub ranges: Vec<HeaderRange>,
-    /// That the block is final.
+    /// Proof that the block is final.
     pub finality: FinalHeaderProof,
 }
 
@@ -35,7 +36,7 @@ impl Canonical for AncestryProof {
 }
 
 impl AncestryProof {
-    /// Checks that all headers lie below a final one. Returns that.
+    /// Verifies that all listed headers are ancestors of the final block, and returns that block.
     ///
     /// # Errors
     /// The first check that fails.
@@ -60,7 +61,7 @@ impl AncestryProof {
         Ok(block)
     }
 
-    /// The header of a height that is proven to lie below, if it is among them.
+    /// Returns the digest of the ancestor at `height`, if the proof lists it.
     pub fn header(&self, height: u64) -> Option<Digest> {
         let found = self.ranges.iter().find_map(|range| {
             let at = usize::try_from(height.checked_sub(range.from)?).ok()?;

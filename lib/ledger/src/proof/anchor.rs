@@ -6,32 +6,33 @@ use crate::in_force::InForce;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-/// What a verifier trusts: a genesis that every actor has approved, and the first changes of its configuration, without a gap.
+/// A verifier's trust anchor: an approved genesis, and the gapless sequence of configuration changes that it
+/// has learned since (docs/spec/proofs.md, "The anchor"). All proofs are verified against it.
 #[derive(Debug)]
 pub struct Anchor {
     /// The header of block 0.
     genesis: Header,
-    /// Ordered by height. The first is that of the genesis.
+    /// The known configurations, ordered by height. The first is the genesis configuration.
     versions: RwLock<Vec<ConfigVersion>>,
-    /// How many versions resumes have dropped.
+    /// Number of configurations that resumes have dropped.
     dropped: AtomicUsize,
     last_verified: Mutex<Option<Verified>>,
 }
 
-/// A proof that was found valid.
+/// The cached result of the last successful finality check.
 #[derive(Debug)]
 struct Verified {
     proof: FinalHeaderProof,
     block: FinalHeader,
-    /// How many configurations were known then. With one more the verdict may differ.
+    /// [`Anchor::count`] at that time. A further configuration invalidates the cache.
     versions: usize,
 }
 
 impl Anchor {
-    /// Trusts a genesis.
+    /// Checks a genesis file, and creates an anchor that trusts it.
     ///
     /// # Errors
-    /// Not every actor has approved it, or it makes no sense.
+    /// The genesis is invalid, or not every actor has approved it.
     pub fn new(file: &GenesisFile) -> Result<Self, GenesisError> {
         file.check()?;
         Ok(Self::checked(&file.genesis))
@@ -47,7 +48,7 @@ impl Anchor {
         &self.genesis
     }
 
-    /// Trusts a genesis that the caller has checked.
+    /// Creates an anchor from a genesis that the caller has already checked.
     pub fn checked(genesis: &Genesis) -> Self {
         Self {
             genesis: genesis.header(),
@@ -57,12 +58,12 @@ impl Anchor {
         }
     }
 
-    /// Trusts the same genesis, and has learned nothing yet.
+    /// Returns a new anchor for the same genesis, without any learned changes.
     pub fn afresh(&self) -> Self {
         self.up_to(0)
     }
 
-    /// A copy that knows only the configurations that begin at this height or below.
+    /// Returns a copy with only the configurations that begin at or below `height`.
     pub fn up_to(&self, height: u64) -> Self {
         Self {
             genesis: self.genesis.clone(),
@@ -72,19 +73,20 @@ impl Anchor {
         }
     }
 
-    /// Hash of the genesis: what every signature names.
+    /// Returns the genesis hash, which identifies the network.
     pub fn network(&self) -> &Digest {
         &self.genesis.network
     }
 
-    /// Every configuration that is known, in order.
+    /// Returns all known configurations, oldest first.
     pub fn versions(&self) -> Vec<ConfigVersion> {
         self.read(<[ConfigVersion]>::to_vec)
     }
 
     /// Returns the genesis version and every version with new authorities or revocations, oldest first.
     ///
-    /// Use these to check a certificate against the network's history. One actor alone can add thousands of other versions.
+    /// Use these to check a certificate against the network's history. One actor alone can add thousands of
+    /// other versions.
     pub fn trust_versions(&self) -> Vec<ConfigVersion> {
         self.read(|versions| {
             versions
@@ -95,7 +97,8 @@ impl Anchor {
         })
     }
 
-    /// How many configurations were learned, that of the genesis and those that a resume has dropped among them. It never shrinks.
+    /// Counts the configurations ever learned, including the genesis configuration and those that a resume
+    /// has dropped. The count never decreases.
     pub fn count(&self) -> usize {
         self.read(|versions| versions.len() + self.dropped.load(Ordering::Relaxed))
     }
@@ -110,36 +113,38 @@ impl Anchor {
         self.version_at(u64::MAX).from
     }
 
-    /// The configuration that a height was executed under, as far as is known.
+    /// Returns the configuration that applies at `height`, as far as the anchor knows.
     pub fn config_at(&self, height: u64) -> Arc<InForce> {
         self.version_at(height).config
     }
 
-    /// Whether the block of a height is a resume, as far as is known.
+    /// Whether the block at `height` is a resume, as far as the anchor knows.
     pub fn resumes_at(&self, height: u64) -> bool {
         self.config_at(height).epoch < self.config_at(height.saturating_add(1)).epoch
     }
 
-    /// The configuration whose voters certify the block of a height. That of a resume is the one that it brings.
+    /// Returns the configuration whose voters endorse the block at `height`. A resume's block is endorsed
+    /// under the new configuration that it introduces.
     pub fn signers_at(&self, height: u64) -> Arc<InForce> {
         self.config_at(height.saturating_add(u64::from(self.resumes_at(height))))
     }
 
-    /// The newest version that begins at a height or below.
+    /// Returns the newest configuration version that begins at or below `height`.
     pub fn version_at(&self, height: u64) -> ConfigVersion {
         let found = self.read(|versions| begun_by(versions, height).last().cloned());
         found.unwrap_or_else(|| unreachable!("the genesis's begins at height 0"))
     }
 
-    /// The configuration that a header says it was executed under.
+    /// Returns the configuration under which a header's block was executed.
     ///
     /// # Errors
-    /// It is not the one that is known for its height: the header is false, or a change is not known.
+    /// The header is of another network, or its `config_root` differs from the one known for its height.
+    /// Either the header is forged, or the anchor lacks a change.
     pub fn config_of(&self, header: &Header) -> Result<Arc<InForce>, ProofError> {
         self.check_network(header)?;
         let (height, found) = (header.height, header.config_root);
         let version = self.version_at(height);
-        // Another block in the place of a resume is of an abandoned chain.
+        // At the height of a known resume, any other block belongs to an abandoned chain.
         let next = self.version_at(height.saturating_add(1));
         let (found, version) = match version.root == found {
             true if next.config.epoch == version.config.epoch || next.root == header.next_config_root => {
@@ -156,7 +161,8 @@ impl Anchor {
         })
     }
 
-    /// Like [`config_of`](Self::config_of), but also finds a configuration that an abandoned chain has replaced.
+    /// Like [`config_of`](Self::config_of), but also accepts an earlier configuration, which an abandoned
+    /// chain has replaced.
     pub(super) fn config_named_by(&self, header: &Header) -> Result<Arc<InForce>, ProofError> {
         self.check_network(header)?;
         let is_named = |version: &&ConfigVersion| version.root == header.config_root;
@@ -174,10 +180,12 @@ impl Anchor {
         })
     }
 
-    /// Learns the next change of the configuration. A change that is known is only verified. A resume drops the changes above its base.
+    /// Verifies and learns the next configuration change. A change that is already known is only verified. A
+    /// resume drops the changes above its base.
     ///
     /// # Errors
-    /// Its block is not final or does not make this change, an earlier change is missing, or it contradicts a known one.
+    /// The change's block is not final or does not make this change, an earlier change is missing, or the
+    /// change contradicts a known one.
     pub fn learn(&self, change: &ConfigChange) -> Result<(), ProofError> {
         let header = &change.finality.header;
         let from = header.height.saturating_add(1);
@@ -186,12 +194,12 @@ impl Anchor {
             return Ok(());
         }
         Err(ProofError::Inconsistent(format!(
-            "block {} changes the configuration otherwise than the blocks that are known",
+            "block {} changes the configuration in a way that contradicts the known changes",
             header.height
         )))
     }
 
-    /// Learns what another anchor of the same genesis knows, up to the first contradiction.
+    /// Copies the configurations of another anchor with the same genesis, up to the first contradiction.
     pub fn learn_all(&self, other: &Self) {
         if self.network() == other.network() {
             let versions = other.versions();
@@ -200,14 +208,16 @@ impl Anchor {
         }
     }
 
-    /// Learns the next configuration without a proof: the caller has executed the final block that brought it. Nothing happens if one
-    /// is known that begins at this height or above.
+    /// Adds the configuration that begins at height `from` without a proof. The caller must have executed the
+    /// final block that introduced it. Does nothing if a known configuration of the same or a later epoch
+    /// begins at or above `from`.
     pub fn know(&self, from: u64, in_force: InForce) {
         let before = self.version_at(from.saturating_sub(1)).root;
         self.append(&before, ConfigVersion::new(from, in_force, None));
     }
 
-    /// Adds a version if it follows the newest one, whose root must be `before`. Returns whether it is known now.
+    /// Appends a version if the newest one has the root `before`. A version of a higher epoch first drops the
+    /// versions above its base. Returns whether the version is known afterwards.
     fn append(&self, before: &Digest, mut version: ConfigVersion) -> bool {
         let mut versions = self.versions.write().unwrap_or_else(PoisonError::into_inner);
         if versions
@@ -239,8 +249,8 @@ impl Anchor {
         true
     }
 
-    /// The changes that somebody who has only the genesis must learn to judge headers up to this height, in order. The list ends early
-    /// at a change that is known here without its proof.
+    /// Returns, in order, the changes that a verifier with only the genesis must learn to check headers up to
+    /// `height`. The list ends early at a change that this anchor knows without its proof.
     pub fn changes_up_to(&self, height: u64) -> Vec<ConfigChange> {
         // A proof for this height may end with a resume.
         let resume = (height..=height.saturating_add(WINDOW)).find(|above| self.resumes_at(*above));
@@ -259,8 +269,8 @@ impl Anchor {
         })
     }
 
-    /// Runs `check`, unless this very proof was the last one found valid. The pages of one reading mostly carry the same proof, and its
-    /// signatures cost more than the rest of a small page.
+    /// Runs `check`, unless the same proof was the last one found valid. Consecutive pages of a log mostly
+    /// carry the same finality proof, whose signatures cost more to verify than a small page.
     pub(super) fn verified_once(
         &self,
         proof: &FinalHeaderProof,
@@ -284,12 +294,12 @@ impl Anchor {
     }
 
     fn read<T>(&self, read: impl FnOnce(&[ConfigVersion]) -> T) -> T {
-        // Nothing panics while it holds the lock for writing: an insertion leaves the list whole.
+        // Ignoring poison is safe: no writer can panic while the list is inconsistent.
         read(&self.versions.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-/// The versions that begin at this height or below.
+/// Returns the versions that begin at or below `height`.
 fn begun_by(versions: &[ConfigVersion], height: u64) -> &[ConfigVersion] {
     &versions[..versions.partition_point(|version| version.from <= height)]
 }

@@ -12,22 +12,25 @@ use crate::member::Member;
 use crate::proposal::{Envelope, EnvelopeSource};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is wrong with a ledger, and where.
+/// The first violation that an audit has found, with its position in the ledger.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("block {height}{}: {why}", .index.map(|index| format!(" transaction {index}")).unwrap_or_default())]
 pub struct AuditError {
-    /// Height of the first block that does not hold.
+    /// Height of the first invalid block.
     pub height: u64,
-    /// Index in it, where one transaction is at fault.
+    /// Index of the transaction in that block, if one transaction is at fault.
     pub index: Option<usize>,
-    /// What does not hold.
+    /// The rule that is violated.
     pub why: String,
 }
 
-/// Checks a whole ledger, block by block from the first: encodings and hashes, the chain of headers and that of
-/// proposals, the leader's and every sender's signature and certificate at the block's time, roles, limits, each
-/// collector's sequence and chain, and the endorsements. It does not execute: whether results and state follow
-/// from the calls is what the endorsers vouch for.
+/// Audits a whole ledger, block by block from the genesis.
+///
+/// It checks hashes, the chains of headers and of block proposals, and the endorsements. For the leader and
+/// every sender it checks signature, certificate and role at the block's time. It also checks limits, and the
+/// sequence and chain of each collector's batches.
+///
+/// It does not execute contracts: for results and state it relies on the endorsements.
 pub struct Auditor<'a> {
     anchor: &'a Anchor,
     tip: Header,
@@ -40,7 +43,7 @@ pub struct Auditor<'a> {
 }
 
 impl<'a> Auditor<'a> {
-    /// Begins after the genesis, whose header this is.
+    /// Starts an audit. `genesis` is the header of block 0.
     pub fn new(anchor: &'a Anchor, genesis: Header) -> Self {
         Self {
             anchor,
@@ -59,30 +62,30 @@ impl<'a> Auditor<'a> {
         self.tip.height
     }
 
-    /// Transactions so far.
+    /// Number of transactions checked so far.
     pub fn transactions(&self) -> u64 {
         self.transactions
     }
 
-    /// Statements that were refused as a whole so far.
+    /// Number of envelopes so far that the ledger has refused as a whole.
     pub fn refused(&self) -> u64 {
         self.refused
     }
 
-    /// Blocks so far that every voting actor has endorsed, as their proofs show.
+    /// Number of blocks so far whose proofs show the endorsements of all voters.
     pub fn sealed(&self) -> u64 {
         self.sealed
     }
 
-    /// Senders of batches, each with its last batch.
+    /// Returns the last batch so far of each collector.
     pub fn heads(&self) -> &BTreeMap<Member, SenderHead> {
         &self.heads
     }
 
-    /// Checks the next block.
+    /// Checks the next block against its finality proof and the blocks before it.
     ///
     /// # Errors
-    /// The first rule that it breaks; the auditor must not be used further.
+    /// The first rule that the block violates. The auditor must not be used afterwards.
     pub fn check(&mut self, block: &Block, proof: &FinalHeaderProof) -> Result<(), AuditError> {
         let height = self.tip.height + 1;
         let fail = |why: String| AuditError {
@@ -139,7 +142,8 @@ impl<'a> Auditor<'a> {
             .map_err(|error| error.to_string())
     }
 
-    /// Certificates are on the ledger once, and named by their digest from then on. Peers skip bytes that are no certificate.
+    /// Remembers the certificates that a block adds, since later blocks refer to them only by digest. Like
+    /// peers, it skips bytes that are not a certificate.
     fn learn(&mut self, block: &Block) {
         let brought = block
             .proposal
@@ -204,7 +208,7 @@ impl<'a> Auditor<'a> {
             for (offset, id) in ids(envelope).into_iter().enumerate() {
                 if outcome.results.get(offset).is_none_or(|result| result.id != id) {
                     return Err(fail(format!(
-                        "call {offset} of the statement has another result's place"
+                        "the result of the envelope's call {offset} is missing, or has another id"
                     )));
                 }
             }
@@ -219,7 +223,7 @@ impl<'a> Auditor<'a> {
         })
     }
 
-    /// The head of a batch's sender counts its calls that have failed.
+    /// Adds a batch's failed calls to its sender's head.
     fn note_failures(&mut self, outcome: &EnvelopeOutcome<'_>) {
         if let Envelope::Batch(batch) = outcome.envelope
             && let Some(head) = self.heads.get_mut(&batch.header.sender)

@@ -12,11 +12,11 @@ use crate::keys::StateKey;
 use crate::member::Role;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Proof that the actors have approved what their collectors record by: the proposal, and every approval with its admin's
-/// signature. The peers' endorsements of the change alone do not show that.
+/// Proof that the actors have approved the active collector component: the governance proposal, and each
+/// approval with its administrator's signature. The peers' endorsements of the change do not show that.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct CollectorApproval {
-    /// The proposal's record, as of a final block.
+    /// The governance proposal's record, proven at a final block.
     pub record: StateValueProof,
     /// Receipts of the approvals.
     pub approvals: Vec<Receipt>,
@@ -30,8 +30,8 @@ impl Canonical for CollectorApproval {
     }
 }
 
-/// The configurations before and since the last change of the collectors' component; `None` if it is the genesis's, which
-/// every actor has signed.
+/// Returns the configurations before and after the last change of the collector component. `None` if it is
+/// unchanged since the genesis, which every actor has signed.
 pub fn last_collector_change(versions: &[ConfigVersion]) -> Option<(&ConfigVersion, &ConfigVersion)> {
     let pairs = versions.windows(2).rev();
     let mut changes =
@@ -40,8 +40,11 @@ pub fn last_collector_change(versions: &[ConfigVersion]) -> Option<(&ConfigVersi
 }
 
 impl CollectorApproval {
-    /// Checks that the component of the newest configuration that is known, or that there is none, was approved under the
-    /// configuration before that change, as a change of what was in force then, and last in the block that made it.
+    /// Verifies that the last known change of the collector component, which may be its removal, was
+    /// approved.
+    ///
+    /// The approvals must meet the policy of the preceding configuration, the proposal must replace that
+    /// configuration's component, and the last approval must be in the block that made the change.
     ///
     /// # Errors
     /// The first check that fails.
@@ -69,7 +72,8 @@ impl CollectorApproval {
         self.check_approvals(anchor, record, &id, (&before.config, from_height))
     }
 
-    /// Votes count whose receipts are shown, and whose certificates were still trusted when the last was given.
+    /// Tallies the approvals. One counts only if its receipt is included, and its certificate was still
+    /// trusted at the time of the last approval.
     fn check_approvals(
         &self,
         anchor: &Anchor,
@@ -96,7 +100,7 @@ impl CollectorApproval {
         if record.verdict(config, false) != Verdict::Approved {
             return inconsistent("the approvals that it shows do not meet the policy");
         }
-        // Or approvals of what was in force once would bring it back.
+        // Otherwise old approvals could be replayed to bring back an earlier component.
         if last.checked_add(1) != Some(from_height) {
             return inconsistent("it came into force later than its last approval");
         }

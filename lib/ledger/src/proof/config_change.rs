@@ -7,17 +7,18 @@ use crate::in_force::InForce;
 use crate::proposal::SignedProposal;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Proof that a block changed the configuration: its header names the next one, and a quorum of the one before has signed it.
-/// A verifier [learns](Anchor::learn) the changes in order, and skips none.
+/// Proof that a block has changed the configuration: its header commits to the next configuration, and a
+/// quorum of the previous one has endorsed it. A verifier [learns](Anchor::learn) the changes in order, and
+/// skips none.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ConfigChange {
     /// The configuration from the next height on.
     pub config: NetworkConfig,
     /// The keys that the block has revoked, in order.
     pub revoked: Vec<Digest>,
-    /// The block's own quorum certificate. The base of a resume may have none, and then has the resume's.
+    /// The block's own quorum certificate. The base of a resume may lack one, and then uses the resume's.
     pub finality: FinalHeaderProof,
-    /// The proposal of the resume, if that is the block which `finality` certifies.
+    /// The resume's block proposal, if the block that `finality` certifies is a resume.
     pub resume: Option<SignedProposal>,
 }
 
@@ -30,7 +31,7 @@ impl Canonical for ConfigChange {
 }
 
 impl ConfigChange {
-    /// The change from `before` to `next`, with the proof that its block is final.
+    /// Builds the proof of the change from `before` to `next`, given the finality proof of its block.
     pub fn new(before: &InForce, next: &InForce, finality: FinalHeaderProof) -> Self {
         Self {
             config: next.config().clone(),
@@ -40,7 +41,7 @@ impl ConfigChange {
         }
     }
 
-    /// Checks the change, and returns what is in force from the next height on.
+    /// Verifies the change, and returns the configuration that applies from the next height on.
     pub(super) fn prove(&self, anchor: &Anchor) -> Result<InForce, ProofError> {
         let header = &self.finality.header;
         let before = match self.resume {
@@ -57,7 +58,8 @@ impl ConfigChange {
         if header.next_config_root == header.config_root || header.next_config_root != self.config.root() {
             return Err(not_included("change of the configuration"));
         }
-        // The signers have checked it. But a quorum's nonsense must not harm a verifier.
+        // The endorsers have validated the configuration, but a dishonest quorum must not be able to give a
+        // verifier an invalid one.
         self.config
             .check()
             .map_err(|error| ProofError::Inconsistent(error.to_string()))?;
@@ -75,8 +77,8 @@ impl ConfigChange {
         Ok(next)
     }
 
-    /// Checks that the certified block is this resume, and that the change's block is that one or its base. `before` is the
-    /// configuration after the base.
+    /// Checks that the certified block is the resume in `proposal`, and that the changing block is that
+    /// resume or its base. `before` is the configuration after the base.
     fn check_resume(
         &self,
         anchor: &Anchor,
@@ -91,7 +93,8 @@ impl ConfigChange {
         if !is_its_block || !(above == 0 || above == 1 && finality.header == resume.base) {
             return Err(InvalidResume::Form.into());
         }
-        // Former actors and revoked keys must not take a verifier back. Nor may a base bring the voters that approve it.
+        // The newest known voters must have approved too. Otherwise former actors or revoked keys could roll
+        // a verifier back, or a forged base could introduce the voters that approve it.
         let newest = anchor.newest();
         if newest.epoch < resume.epoch {
             resume.check_approved_under(proposal, &newest)?;

@@ -8,14 +8,17 @@ use crate::in_force::InForce;
 use crate::proposal::SignedProposal;
 use std::sync::Arc;
 
-/// What is in force from a height on.
+/// One entry in an [`Anchor`]'s history of configurations. A single actor can add eight a day, so entries
+/// share their large parts.
 #[derive(Debug, Clone)]
 pub struct ConfigVersion {
-    /// First height that is executed under it.
+    /// First height at which the configuration applies.
     pub from: u64,
     /// The configuration, and the keys that are revoked.
     pub config: Arc<InForce>,
-    /// The quorum certificate of the block that has brought it, and the resume that it rests on. `None` for the genesis, and if the caller vouches for it.
+    /// The quorum certificate of the block that introduced the configuration, and the resume that the
+    /// certificate relies on, if any. `None` for the genesis, and for a version that was added without a
+    /// proof.
     pub(super) certificate: Option<Arc<(FinalHeaderProof, Option<SignedProposal>)>>,
     /// Commitment to the configuration.
     pub(super) root: Digest,
@@ -34,14 +37,16 @@ impl ConfigVersion {
         }
     }
 
-    /// Time of the block that has brought it, nanoseconds since the Unix epoch. `None` for the genesis, and if it was learned without a proof.
+    /// Returns the time of the block that introduced the configuration, in nanoseconds since the Unix epoch.
+    /// `None` for the genesis, and for a version that was added without a proof.
     pub fn agreed_nano(&self) -> Option<i64> {
         self.certificate
             .as_ref()
             .map(|certificate| certificate.0.header.time_nano)
     }
 
-    /// Whether both have the same authorities and revoked keys, and so trust the same X.509 certificates.
+    /// Whether both versions have the same authorities and revoked keys, and so trust the same X.509
+    /// certificates.
     pub fn trusts_like(&self, other: &Self) -> bool {
         self.trust == other.trust
     }

@@ -3,10 +3,10 @@ use crate::governance::InvalidResume;
 use crate::hash::Digest;
 use crate::signature::SignatureError;
 
-/// Why a proof does not hold.
+/// Why a proof fails verification (docs/spec/proofs.md, "Outcomes").
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProofError {
-    /// It is about another network.
+    /// The proof is for another network.
     #[error("it is from network {found}, the genesis is that of {expected}: use the genesis it belongs to")]
     OtherNetwork {
         /// Network in the proof.
@@ -14,7 +14,7 @@ pub enum ProofError {
         /// Network of the genesis.
         expected: Digest,
     },
-    /// Its block was executed under a configuration that the verifier does not know.
+    /// The proof's block was executed under a configuration that the verifier does not know.
     #[error(
         "block {height} was executed under configuration {found}, known for this height is {expected}{}",
         if *.changed_later { ": the changes of the configuration since then are missing" } else { "" }
@@ -22,14 +22,14 @@ pub enum ProofError {
     Configuration {
         /// Height of the block.
         height: u64,
-        /// Configuration of its header.
+        /// The configuration root in the block's header.
         found: Digest,
-        /// Configuration known.
+        /// The configuration root that the verifier knows for that height.
         expected: Digest,
-        /// Whether a change that is not known yet may be the reason.
+        /// Whether a change that the verifier has not learned yet could explain the mismatch.
         changed_later: bool,
     },
-    /// A header does not name the one below, or has another configuration.
+    /// A header does not follow the previous one under the same configuration, or lies outside the window.
     #[error(
         "header {height} does not follow the header below it under the same configuration, within the window"
     )]
@@ -37,70 +37,68 @@ pub enum ProofError {
         /// Height of the upper header.
         height: u64,
     },
-    /// An endorsement that does not count for the header.
-    #[error("an endorsement is not one of header {height}: {why}")]
+    /// An endorsement is not a voter's valid signature on the header.
+    #[error("an endorsement of header {height} is invalid: {why}")]
     Endorsement {
         /// Height of the header.
         height: u64,
-        /// What does not fit.
+        /// Why the endorsement does not count.
         why: String,
     },
-    /// Fewer actors have endorsed than the policy demands.
+    /// Fewer voters have endorsed the header than the finality policy requires.
     #[error(
         "{found} of {voters} actors have endorsed header {height}, the network's policy demands {required}"
     )]
     TooFewEndorsements {
         /// Height of the header.
         height: u64,
-        /// Actors whose endorsement holds.
+        /// Number of valid endorsements.
         found: usize,
-        /// Actors that the policy demands.
+        /// Number of endorsements that the policy requires.
         required: usize,
-        /// Actors that vote.
+        /// Total number of voters.
         voters: usize,
     },
-    /// A resume.
+    /// A resume in the proof is invalid.
     #[error("resume: {0}")]
     Resume(#[from] InvalidResume),
-    /// A certificate.
+    /// A certificate in the proof is malformed or not trusted.
     #[error("certificate: {0}")]
     Certificate(#[from] CertificateError),
-    /// A signature.
+    /// A signature in the proof is invalid.
     #[error("signature of {signer}: {source}")]
     Signature {
-        /// Whose it should be.
+        /// The member that should have signed.
         signer: String,
-        /// What is wrong.
+        /// Why the signature is refused.
         source: SignatureError,
     },
-    /// Something is not part of what the header commits to.
+    /// A part of the proof does not match the header's commitment.
     #[error("the {what} is not what block {height} commits to")]
     NotIncluded {
-        /// What.
+        /// The mismatching part, such as "transaction".
         what: &'static str,
         /// Height of the block.
         height: u64,
     },
-    /// A chaincode that was not in force.
-    #[error(
-        "no chaincode {name:?} is active at height {height}: what it is said to have recorded says nothing"
-    )]
+    /// The proof is about a contract that was not active at its block.
+    #[error("no chaincode {name:?} is active at height {height}: the proof cannot be about its log")]
     Chaincode {
-        /// The name that it is given.
+        /// The contract's name in the proof.
         name: String,
-        /// Height of the block as of which something is said of it.
+        /// Height of the proof's block.
         height: u64,
     },
     /// The parts of a proof are about different things.
     #[error("the proof contradicts itself: {0}")]
     Inconsistent(String),
-    /// Two statements that are not a contradiction.
-    #[error("these statements do not convict anybody: {0}")]
+    /// The two messages of a piece of evidence do not contradict each other.
+    #[error("the evidence does not convict anybody: {0}")]
     NoContradiction(String),
 }
 
 impl ProofError {
-    /// Whether the proof might hold for a verifier that knows a further change of the configuration, or a resume.
+    /// Whether the proof might be valid for a verifier that knows a further configuration change or a resume.
     pub fn may_be_outdated(&self) -> bool {
         matches!(
             self,

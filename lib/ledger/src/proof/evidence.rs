@@ -12,12 +12,12 @@ use crate::signing_key::PublicKey;
 use crate::vote::SignedVote;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// A statement with its signature and its signer's certificate.
+/// A signed header with its signer's certificate, as evidence contains it.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Signed<T> {
-    /// What was said.
+    /// The signed header.
     pub statement: T,
-    /// By whom.
+    /// The signature on the header's digest.
     pub signature: Signature,
     /// DER bytes of the signer's certificate.
     pub certificate: Vec<u8>,
@@ -32,7 +32,7 @@ impl Canonical for Signed<BatchHeader> {
 }
 
 impl Signed<BatchHeader> {
-    /// Checks that the sender has signed it, with a certificate that was one of the network's at any time.
+    /// Verifies the sender's signature. The certificate may have been issued under any known configuration.
     ///
     /// # Errors
     /// The first check that fails.
@@ -55,19 +55,20 @@ impl Signed<BatchHeader> {
     }
 }
 
-/// Two statements of one signer about one place that cannot both be honest.
+/// Proof of equivocation: two conflicting messages that one member has signed for the same position
+/// (docs/spec/proofs.md, "Evidence").
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Evidence {
-    /// A peer's key has signed two chains.
+    /// A peer's signing key has endorsed two different chains.
     Votes {
-        /// Its vote on one chain.
+        /// The endorsement on the first chain.
         lower: SignedVote,
-        /// Its vote on another chain, for the same height or one above.
+        /// The endorsement on the second chain, at the same or a greater height.
         upper: SignedVote,
-        /// The headers of that other chain above the height of `lower`, up to the one of `upper`. At most [`WINDOW`].
+        /// The second chain's headers above the height of `lower`, up to that of `upper`. At most [`WINDOW`].
         headers: Vec<Header>,
     },
-    /// A leader signed two proposals for one term and height, on top of the same proposal.
+    /// A leader has signed two block proposals for the same term, height and parent.
     Proposals(Signed<ProposalHeader>, Signed<ProposalHeader>),
     /// A collector signed two batches with one incarnation and sequence number.
     Batches(Signed<BatchHeader>, Signed<BatchHeader>),
@@ -77,21 +78,21 @@ impl Canonical for Evidence {
     const WHAT: &'static str = "evidence";
 }
 
-/// Whom evidence convicts, and of what.
+/// The result of verifying [`Evidence`]: who has equivocated, and how.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Guilt {
-    /// Who signed both statements.
+    /// The member that signed both messages.
     pub member: Member,
-    /// What was signed twice, one sentence.
+    /// A description, such as "endorsed two headers at height 7".
     pub what: String,
-    /// Digests of the two statements.
+    /// Digests of the two messages.
     pub statements: (Digest, Digest),
 }
 
 impl Evidence {
-    /// Checks that both statements were signed by one member of the network, about one place, and differ.
+    /// Verifies that one member of the network has signed both messages, and that they conflict.
     ///
-    /// A key that has expired, or was revoked or replaced since, convicts all the same: that must not undo what was signed.
+    /// Evidence stays valid after its key has expired, or was revoked or replaced.
     ///
     /// # Errors
     /// The first check that fails.
@@ -107,7 +108,7 @@ impl Evidence {
         }
     }
 
-    /// The height up to which a verifier must know the configurations to judge it.
+    /// Returns the height up to which a verifier must know the configurations to verify the evidence.
     pub fn height(&self, anchor: &Anchor) -> u64 {
         let certificates = match self {
             Self::Votes { lower, .. } => return holder(anchor, &lower.key).map_or(0, |(from, _)| from),
@@ -118,8 +119,11 @@ impl Evidence {
         certificates.into_iter().filter_map(issued).max().unwrap_or(0)
     }
 
-    /// The evidence against each key that has signed both of two valid proofs, which show different headers to be final at one height.
-    /// `config` is in force at that height. With `n` voters and a quorum of `q`, there are at least `2q − n` pieces.
+    /// Extracts evidence from a fork: two valid finality proofs for different headers at one height. `config`
+    /// is that height's configuration.
+    ///
+    /// Returns one piece for each key that has signed both. With `n` voters and a quorum of `q`, there are at
+    /// least `2q − n`.
     pub fn of_conflict(
         one: &FinalHeaderProof,
         other: &FinalHeaderProof,
@@ -146,7 +150,7 @@ fn innocent(why: impl Into<String>) -> ProofError {
     ProofError::NoContradiction(why.into())
 }
 
-/// Checks both signatures; returns the one member that made them.
+/// Verifies the signatures on two different messages, and returns the one member that made both.
 fn signer<T>(
     anchor: &Anchor,
     role: Role,
@@ -183,7 +187,7 @@ fn signer<T>(
     found.ok_or_else(|| innocent("there is none"))
 }
 
-/// Whether the certificate was one of the network's under any configuration that is known.
+/// Checks that an authority of any known configuration has issued the certificate.
 fn check_issued_ever(certificate: &Certificate, anchor: &Anchor) -> Result<(), ProofError> {
     if issued_from(certificate, anchor).is_some() {
         return Ok(());
@@ -191,7 +195,8 @@ fn check_issued_ever(certificate: &Certificate, anchor: &Anchor) -> Result<(), P
     Ok(certificate.check_issued(&anchor.newest())?)
 }
 
-/// First height of the first configuration that is known and whose authorities have issued the certificate.
+/// Returns the first height of the earliest known configuration whose authorities have issued the
+/// certificate.
 fn issued_from(certificate: &Certificate, anchor: &Anchor) -> Option<u64> {
     let versions = anchor.trust_versions();
     let mut issued = versions
@@ -200,7 +205,7 @@ fn issued_from(certificate: &Certificate, anchor: &Anchor) -> Option<u64> {
     issued.next().map(|version| version.from)
 }
 
-/// The peer that has a signing key, and the first height at which the configuration has it.
+/// Returns the first height at which a voter's peer has this signing key, and that peer.
 fn holder(anchor: &Anchor, key: &PublicKey) -> Option<(u64, Member)> {
     anchor.versions().iter().find_map(|version| {
         let (actor, peer) = version
@@ -270,7 +275,7 @@ fn check_proposals(
             a.term, a.height, b.term, b.height
         )));
     }
-    // Terms begin anew after a resume.
+    // Raft terms restart after a resume, so equal term and height alone are no contradiction.
     if a.previous != b.previous {
         return Err(innocent("they continue different proposals"));
     }

@@ -8,17 +8,21 @@ use crate::vote::{SignedVote, Vote};
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeMap;
 
-/// The most blocks that a peer executes above its newest quorum certificate. So it is also the most headers in a proof.
+/// Maximum number of blocks that a peer executes above its newest quorum certificate. It also bounds the
+/// number of headers in a finality proof.
 pub const WINDOW: u64 = 64;
 
-/// Proof that a header is final: a quorum certificate for it, or for a descendant under the same configuration.
+/// Proof that a header is final: a quorum certificate for it, or for a descendant under the same
+/// configuration.
 ///
-/// A block that changes the configuration always has a quorum certificate of its own, unless it is the base of a resume.
+/// A block that changes the configuration always has a quorum certificate of its own, unless it is the base
+/// of a resume.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct FinalHeaderProof {
-    /// The header.
+    /// The header that is proven final.
     pub header: Header,
-    /// The headers above it, up to the certified one. Fewer than [`WINDOW`], besides a resume; none if the header is certified itself.
+    /// The following headers, up to the certified one. Fewer than [`WINDOW`], not counting a resume. Empty if
+    /// `header` itself is certified.
     pub descendants: Vec<Header>,
     /// The voters' signatures on the [vote](Vote) for the certified header, by actor.
     pub signatures: BTreeMap<String, [u8; 64]>,
@@ -28,26 +32,27 @@ impl Canonical for FinalHeaderProof {
     const WHAT: &'static str = "proof of a final header";
 }
 
-/// A header that is final, and who says so.
+/// A header that is verified to be final, with its endorsers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FinalHeader {
     /// The header.
     pub header: Header,
-    /// Actors that endorsed it, sorted.
+    /// The actors that have endorsed the header, sorted.
     pub endorsed_by: Vec<String>,
-    /// Number of voting actors of its configuration.
+    /// Total number of voters in the header's configuration.
     pub voters: usize,
 }
 
 impl FinalHeader {
-    /// Whether every voting actor has endorsed it.
+    /// Whether the block is sealed: every voter has endorsed it.
     pub fn is_sealed(&self) -> bool {
         self.endorsed_by.len() >= self.voters
     }
 }
 
 impl FinalHeaderProof {
-    /// Puts a proof together. It takes those `votes` that are for the last header, by voters of `config`, and verifies nothing.
+    /// Assembles a proof from those `votes` that are for the last header and by voters of `config`. It
+    /// verifies no signature.
     pub fn new(
         header: Header,
         descendants: Vec<Header>,
@@ -75,17 +80,18 @@ impl FinalHeaderProof {
         }
     }
 
-    /// All its headers, the lowest first.
+    /// Iterates over `header` and its descendants, in ascending order.
     pub fn headers(&self) -> impl Iterator<Item = &Header> {
         std::iter::once(&self.header).chain(&self.descendants)
     }
 
-    /// The header that the signatures are for.
+    /// Returns the header that the signatures are for: the last descendant, or else `header`.
     pub fn certified_header(&self) -> &Header {
         self.descendants.last().unwrap_or(&self.header)
     }
 
-    /// The signatures of the voters of `config`, each as its actor and its vote. They are not verified.
+    /// Returns the signatures of the voters of `config`, each as actor name and signed vote. They are not
+    /// verified.
     pub fn votes(&self, config: &NetworkConfig) -> Vec<(String, SignedVote)> {
         let vote = Vote::of(self.certified_header());
         let signed = config.voters().filter_map(|(actor, peer)| {
@@ -95,7 +101,7 @@ impl FinalHeaderProof {
         signed.collect()
     }
 
-    /// Checks that the header is final in the network of the genesis.
+    /// Verifies that the header is final in the anchor's network.
     ///
     /// # Errors
     /// The first check that fails.
@@ -126,8 +132,8 @@ impl FinalHeaderProof {
         })
     }
 
-    /// Checks that each header follows the one before it, within the window and under one configuration. A resume comes on top of
-    /// the window, and its base may change the configuration.
+    /// Checks that the headers form a chain within the window and under one configuration. A resume at the
+    /// end does not count towards the window, and its base may change the configuration.
     fn check_chain(&self, ends_with_resume: bool) -> Result<(), ProofError> {
         let top = self.certified_header().height;
         for (depth, (below, header)) in (1..).zip(self.headers().zip(&self.descendants)) {

@@ -7,13 +7,14 @@ use crate::in_force::InForce;
 use crate::shared::Shared;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// A verified change without its proof. A program saves these for its own next start, and must take them from nobody else.
+/// A verified configuration change without its proof. A program caches these for its own next start, and must
+/// never accept them from another party.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct KnownChange {
     from: u64,
     /// An empty list of authorities means that they have not changed. No valid configuration has such a list.
     config: NetworkConfig,
-    /// Keys that were revoked since the change before it in the list, in order.
+    /// The keys that were revoked since the previous change, in order.
     revoked: Vec<Digest>,
 }
 
@@ -52,16 +53,17 @@ impl KnownChange {
 }
 
 impl Anchor {
-    /// All known changes in order, without their proofs.
+    /// Returns all known changes in order, without their proofs.
     pub fn known_changes(&self) -> Vec<KnownChange> {
         let known = |pair: &[ConfigVersion]| KnownChange::between(&pair[0].config, &pair[1]);
         self.versions().windows(2).map(known).collect()
     }
 
-    /// Trusts again what [`known_changes`](Self::known_changes) has returned for the same genesis.
+    /// Loads what [`known_changes`](Self::known_changes) has returned for the same genesis, without verifying
+    /// it again.
     ///
     /// # Errors
-    /// A configuration does not commit to the revoked keys. The changes before it are learned.
+    /// A configuration does not commit to its revoked keys. The changes before it stay learned.
     pub fn restore(&self, changes: Vec<KnownChange>) -> Result<(), ProofError> {
         let mut below = 0;
         for change in changes {

@@ -6,12 +6,12 @@ use crate::keys::StateKey;
 use crate::log::{LogEntry, LogHead, Provenance};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// An entry as it stands in a page.
+/// A log entry in a [`LogPageProof`], where its position is implied.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PageEntry {
-    /// Where it comes from.
+    /// The transaction that appended the entry.
     pub provenance: Provenance,
-    /// What was appended.
+    /// The appended bytes.
     pub value: Vec<u8>,
 }
 
@@ -21,26 +21,27 @@ impl PageEntry {
     }
 }
 
-/// Proof that entries are those of a chaincode's log, in order and with none left out between them, as of a
-/// final block. A page with as many entries as the log is long is the whole log; a log of no entries proves
-/// that nothing was ever appended.
+/// Proof of consecutive entries of a contract's log, at a final block (docs/spec/proofs.md, "Log page").
+///
+/// It also proves the log's length. A reader can therefore tell when it has the whole log, or that the log is
+/// empty.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct LogPageProof {
-    /// Name of the chaincode.
+    /// Name of the contract.
     pub chaincode: String,
     /// Name of the log.
     pub log: Vec<u8>,
-    /// Number of entries and commitment to them.
+    /// The log's head: its length and Merkle peaks.
     pub head: LogHead,
-    /// That the state holds this head; that it holds none, for a log of no entries.
+    /// Proof that the state holds `head`, or holds no head if the log is empty.
     pub head_proof: MapProof,
     /// Position of the first entry.
     pub from: u64,
     /// The entries.
     pub entries: Vec<PageEntry>,
-    /// Hashes beside them.
+    /// The sibling hashes of the range proof.
     pub beside: Vec<Digest>,
-    /// That the block is final.
+    /// Proof that the block is final.
     pub finality: FinalHeaderProof,
 }
 
@@ -48,19 +49,19 @@ impl Canonical for LogPageProof {
     const WHAT: &'static str = "proof of a log's page";
 }
 
-/// What a page's proof proves.
+/// The result of verifying a [`LogPageProof`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogPage {
-    /// Number of entries of the log.
+    /// Total number of entries in the log.
     pub length: u64,
-    /// Digests of the entries, in order.
+    /// Digests of the page's entries, in order.
     pub digests: Vec<Digest>,
-    /// The block as of which this holds.
+    /// The final block at which the page was proven.
     pub block: FinalHeader,
 }
 
 impl LogPageProof {
-    /// Checks the page against a genesis.
+    /// Verifies the page against an anchor.
     ///
     /// # Errors
     /// The first check that fails.
@@ -110,7 +111,8 @@ impl LogPageProof {
         self.entries.iter().map(PageEntry::digest).collect()
     }
 
-    /// The entries with their positions, in order. Only [`LogPageProof::verify`] says whether they are the log's.
+    /// Iterates over the entries with their positions. They are unverified until [`LogPageProof::verify`]
+    /// succeeds.
     pub fn log_entries(&self) -> impl Iterator<Item = LogEntry> {
         self.entries
             .iter()

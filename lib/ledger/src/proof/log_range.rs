@@ -1,4 +1,5 @@
-//! Proof that entries are those of a log from one position to another, against the log's head.
+//! Range proofs: that consecutive entries belong to a log with a given head (docs/spec/proofs.md, "Range
+//! proof").
 
 use crate::hash::{Digest, Domain};
 use crate::log::LogHead;
@@ -27,7 +28,7 @@ impl Subtree {
     }
 }
 
-/// The subtrees under the peaks of a log, the first first.
+/// Returns the perfect subtrees under the peaks of a log of this length, from left to right.
 fn peaks(length: u64) -> impl Iterator<Item = Subtree> {
     let mut start = 0;
     (0..u64::BITS).rev().filter_map(move |power| {
@@ -40,10 +41,10 @@ fn peaks(length: u64) -> impl Iterator<Item = Subtree> {
     })
 }
 
-/// Hashes that prove `range` of a log whose entries have these digests, from left to right. Empty for the whole
-/// log.
+/// Returns the sibling hashes, from left to right, that prove `range` of a log whose entries have these
+/// digests. Empty for the whole log.
 pub fn prove_range(entries: &[Digest], range: Range<u64>) -> Vec<Digest> {
-    // Positions are below the number of entries, which are in memory.
+    // The casts are safe: positions are below `entries.len()`.
     let root = |of: Range<u64>| {
         let entries = &entries[of.start as usize..of.end as usize];
         Ok::<_, std::convert::Infallible>(perfect_root(entries))
@@ -54,8 +55,8 @@ pub fn prove_range(entries: &[Digest], range: Range<u64>) -> Vec<Digest> {
     }
 }
 
-/// The same for a log of `length` entries that need not be in memory: `root` gives the root over a perfect subtree, by
-/// its positions.
+/// Like [`prove_range`], for a log of `length` entries that is not in memory. `root` returns the root of the
+/// perfect subtree over a range of positions.
 ///
 /// # Errors
 /// The first error of `root`.
@@ -87,8 +88,8 @@ fn collect<E>(
     Ok(())
 }
 
-/// Root over the entries of a perfect subtree, or over the roots of as many subtrees of one size: their number is a
-/// power of two. Zero for none.
+/// Computes the root of a perfect subtree from its entries, or from the roots of equally sized subtrees.
+/// Their number must be a power of two. An empty slice gives zero.
 pub fn perfect_root(entries: &[Digest]) -> Digest {
     match entries {
         [] => Digest::ZERO,
@@ -100,7 +101,8 @@ pub fn perfect_root(entries: &[Digest]) -> Digest {
     }
 }
 
-/// Whether `entries` are the digests of the log's entries from `from` on, given the hashes of [`prove_range`].
+/// Whether `entries` are the digests of the log's entries from position `from` on. `beside` has the sibling
+/// hashes from [`prove_range`].
 pub fn verify_range(head: &LogHead, from: u64, entries: &[Digest], beside: &[Digest]) -> bool {
     if head.peaks.len() != head.length.count_ones() as usize {
         return false;

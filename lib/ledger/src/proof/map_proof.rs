@@ -2,18 +2,19 @@ use crate::hash::{Digest, Domain};
 use crate::map::bit;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Proof of what a [`MerkleMap`](crate::MerkleMap) holds under a key: a value, or nothing.
+/// Proof that a [`MerkleMap`](crate::MerkleMap) holds a certain value under a key, or that the key is absent.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct MapProof {
-    /// Hashes beside the way from the root down to where the key is or would be.
+    /// The sibling hashes on the key's path, from the root down.
     pub siblings: Vec<Digest>,
-    /// The other leaf, hashed key and digest of its value, that stands where an absent key would be; none
-    /// where nothing does.
+    /// For an absent key: the leaf at which its path ends, as hashed key and value digest. `None` if the key
+    /// is present, or its path ends in an empty subtree.
     pub other: Option<(Digest, Digest)>,
 }
 
 impl MapProof {
-    /// Whether the map with this root holds exactly `value` (its digest; `None`: nothing) under the hashed key.
+    /// Whether the map with this `root` holds the value digest `value` under the hashed `key`. `None` checks
+    /// that the key is absent.
     pub fn verify(&self, root: &Digest, key: &Digest, value: Option<&Digest>) -> bool {
         if self.siblings.len() > 256 {
             return false;
@@ -37,7 +38,7 @@ impl MapProof {
         found == *root
     }
 
-    /// Whether another key would stand at the same place.
+    /// Whether `other` is a different key that shares `key`'s path down to the proof's depth.
     fn is_neighbour(&self, key: &Digest, other: &Digest) -> bool {
         other != key && (0..self.siblings.len()).all(|depth| bit(key, depth) == bit(other, depth))
     }

@@ -1,5 +1,5 @@
-//! What one party can show another: proofs that stand on a genesis alone, checked without a clock, a disk or a
-//! network (docs/spec/proofs.md).
+//! What one party can show another: proofs that stand on a genesis alone, checked without a clock, a disk or
+//! a network (docs/spec/proofs.md).
 
 mod ancestry;
 mod anchor;

@@ -8,22 +8,22 @@ use crate::proposal::envelope_digest;
 use crate::signature::Signature;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Proof of what became of every call of a batch.
+/// Proof of the results of all calls of a batch (docs/spec/proofs.md, "Outcome of a batch").
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct OutcomeProof {
     /// Digest of the batch's header.
     pub statement: Digest,
-    /// The sender's, as it stands in the block.
+    /// The sender's signature, as the block contains it.
     pub signature: Signature,
-    /// What became of its calls, in order.
+    /// The results of the batch's calls, in order.
     pub results: Vec<TransactionResult>,
-    /// Number of the block's transactions, and commitment to them.
+    /// The block's transaction leaves as a log head, whose root is the header's `transactions_root`.
     pub transactions: LogHead,
     /// Index of the first of these results in the block.
     pub first: u32,
-    /// Hashes beside them.
+    /// The sibling hashes of the range proof.
     pub beside: Vec<Digest>,
-    /// That the block is final.
+    /// Proof that the block is final.
     pub finality: FinalHeaderProof,
 }
 
@@ -32,8 +32,8 @@ impl Canonical for OutcomeProof {
 }
 
 impl OutcomeProof {
-    /// The outcome of the batch whose first result has this index in the block; `None` if none begins there, or it was refused as a
-    /// whole.
+    /// Builds the proof for the batch whose first result has the index `first` in the block. Returns `None`
+    /// if no envelope begins there, or it was refused as a whole.
     pub fn new(block: &Block, first: u32, finality: FinalHeaderProof) -> Option<Self> {
         let index = usize::try_from(first).ok()?;
         let mut outcomes = block.outcomes();
@@ -55,8 +55,8 @@ impl OutcomeProof {
         })
     }
 
-    /// Checks against a genesis that these are the results of that batch's calls. Whoever asked compares the statement, and the number of
-    /// results with that of the calls.
+    /// Verifies the results against an anchor, and returns their final block. The caller must still check
+    /// that `statement` is its batch's digest, and that there is one result for each call.
     ///
     /// # Errors
     /// The first check that fails.

@@ -52,36 +52,37 @@ impl Statement {
     }
 }
 
-/// What of the statement the receipt is about.
+/// The part of an envelope that a [`Receipt`] is about.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Subject {
-    /// One of its calls, which was executed.
+    /// One executed call.
     Call {
         /// The call.
         call: Call,
-        /// Its place among the batch's calls; a request has one call only and none.
+        /// Proof that the call is in its batch. `None` for a request, which has only one call.
         path: Option<InclusionProof>,
     },
-    /// All of it: it was refused as a whole and nothing of it was executed.
+    /// The whole envelope, which was refused. None of its calls was executed.
     Refused,
 }
 
-/// Proof that a transaction is in a final block, what it said, who signed it, and what became of it.
+/// Proof of one transaction in a final block: its call, its sender and its result (docs/spec/proofs.md,
+/// "Receipt").
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Receipt {
-    /// What the sender signed.
+    /// The envelope's signed header.
     pub statement: Statement,
-    /// By the sender.
+    /// The sender's signature.
     pub signature: Signature,
-    /// DER bytes of the sender's certificate; may be empty when the statement was refused.
+    /// The sender's DER certificate. It may be empty if the envelope was refused.
     pub certificate: Vec<u8>,
-    /// What of it this is about.
+    /// The proven call, or the refusal of the whole envelope.
     pub subject: Subject,
-    /// What became of it.
+    /// The transaction's result.
     pub result: TransactionResult,
-    /// Place of the transaction in the block: of the statement, the call's number in it, and the result.
+    /// Proof that the transaction's leaf (envelope digest, call number and result) is in the block.
     pub path: InclusionProof,
-    /// That the block is final.
+    /// Proof that the block is final.
     pub finality: FinalHeaderProof,
 }
 
@@ -89,25 +90,25 @@ impl Canonical for Receipt {
     const WHAT: &'static str = "receipt";
 }
 
-/// What a receipt proves.
+/// The result of verifying a [`Receipt`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedTransaction {
-    /// Index in its block.
+    /// The transaction's index in its block.
     pub index: u32,
-    /// Who signed it; of a refused statement only whom it names, as anyone can: a bad signature may be why it was
-    /// refused.
+    /// The sender. For a refused envelope this is only a claim, since a bad signature may be the reason for
+    /// the refusal.
     pub sender: Member,
-    /// The call; none when all of the statement was refused.
+    /// The call, or `None` if the whole envelope was refused.
     pub call: Option<Call>,
-    /// What became of it; holds its id.
+    /// The transaction's result, which includes its id.
     pub result: TransactionResult,
-    /// The block's header, and who endorsed it.
+    /// The block's header and endorsers.
     pub block: FinalHeader,
 }
 
 impl Receipt {
-    /// The receipt of the transaction at `index` of a block; `None` when the block has none there, or is not
-    /// consistent. `certificate` is the sender's.
+    /// Builds the receipt of the transaction at `index` of a block. `certificate` is the sender's (DER).
+    /// Returns `None` if there is no such transaction, or the block is inconsistent.
     pub fn new(
         block: &Block,
         index: usize,
@@ -134,7 +135,7 @@ impl Receipt {
         })
     }
 
-    /// Checks everything that the receipt says against a genesis.
+    /// Verifies the receipt against an anchor.
     ///
     /// # Errors
     /// The first check that fails.
@@ -157,7 +158,8 @@ impl Receipt {
         let call = match &self.subject {
             Subject::Call { call, path } => {
                 self.check_call(call, (number, path.as_ref()), block.header.height)?;
-                // The block is proof that its sender was entitled to sign then: endorsers checked it.
+                // The sender's role and sequence number need no check here: the block's endorsers have
+                // checked them.
                 self.check_sender(anchor, &block.header)?;
                 Some(call.clone())
             }
@@ -175,7 +177,7 @@ impl Receipt {
         })
     }
 
-    /// Number of the call among the statement's; 0 for a statement that was refused as a whole.
+    /// Returns the call's index in its envelope, or 0 for an envelope that was refused as a whole.
     fn number(&self) -> Result<u32, ProofError> {
         match (&self.subject, &self.statement) {
             (Subject::Call { path: Some(path), .. }, Statement::Batch(_)) => Ok(path.index),
@@ -216,10 +218,11 @@ impl Receipt {
     fn check_refused(&self, envelope: &Digest) -> Result<(), ProofError> {
         if self.result.id != *envelope || self.result.code == ValidationCode::Valid {
             return Err(ProofError::Inconsistent(
-                "the result is not that of a statement refused as a whole".to_owned(),
+                "the result is not that of an envelope refused as a whole".to_owned(),
             ));
         }
-        // The signature names its certificate, and is in the block: no other may stand beside it.
+        // The block commits to the signature, which names its certificate. Any other certificate would
+        // mislead.
         let named = Domain::Certificate.hash(&self.certificate) == self.signature.certificate;
         if self.certificate.is_empty() || named {
             return Ok(());
@@ -240,7 +243,7 @@ impl Receipt {
         let sender = self.statement.sender();
         if certificate.member() != sender {
             return Err(ProofError::Inconsistent(format!(
-                "the certificate is that of {}, the statement names {sender}",
+                "the certificate is that of {}, the envelope names {sender}",
                 certificate.member()
             )));
         }

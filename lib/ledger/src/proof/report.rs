@@ -1,4 +1,4 @@
-//! What an actor tells the others of its peer's ledger, so that all can choose the same base for a resume.
+//! An actor's report on its peer's ledger, from which the actors choose a common base for a resume.
 
 use super::{Anchor, ConfigChange, FinalHeaderProof, ProofError};
 use crate::block::Header;
@@ -9,19 +9,21 @@ use crate::member::Member;
 use crate::signing_key::PublicKey;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Most headers of a report. That is several windows, so the reports of peers that were in step overlap.
+/// Maximum number of headers in a [`Report`]. It spans several [windows](super::WINDOW), so that the reports
+/// of peers that were in step overlap.
 pub const REPORTED_HEADERS: usize = 256;
 
-/// A stopped peer's ledger, in brief. A ledger that is lost or damaged is reported as one without blocks.
+/// A summary of a stopped peer's ledger, for choosing the base of a resume. A lost or damaged ledger is
+/// reported as having no blocks.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Report {
     /// Hash of the genesis.
     pub network: Digest,
-    /// Whom the peer's certificate names; `None` if that is in no file.
+    /// The member named in the peer's certificate. `None` if the certificate is not kept in a file.
     pub peer: Option<Member>,
-    /// The key with which it will sign after the resume.
+    /// The key with which the peer will sign after the resume.
     pub signing_key: PublicKey,
-    /// The highest epoch that it knows of, also from an unfinished resume.
+    /// The highest epoch that the peer knows, including that of an unfinished resume.
     pub epoch: u64,
     /// When the report was made, nanoseconds since the Unix epoch.
     pub time_nano: i64,
@@ -29,9 +31,10 @@ pub struct Report {
     pub changes: Vec<ConfigChange>,
     /// The newest quorum certificate; `None` before the first.
     pub finality: Option<FinalHeaderProof>,
-    /// The newest headers, the lowest first, without the genesis and without a resume that is not final.
+    /// The newest headers in ascending order, excluding the genesis and any resume that is not final.
     pub headers: Vec<Header>,
-    /// If the newest block changes the configuration and is not final: the next configuration, and the keys that the block revokes.
+    /// If the newest block changes the configuration and is not final: the next configuration, and the keys
+    /// that the block revokes.
     pub unfinal_change: Option<(NetworkConfig, Vec<Digest>)>,
 }
 
@@ -40,10 +43,12 @@ impl Canonical for Report {
 }
 
 impl Report {
-    /// Checks it against a genesis. Returns an anchor with the configurations of all its headers, and the one after them.
+    /// Verifies the report against the genesis of an anchor. Returns a new anchor that knows the
+    /// configurations of all reported headers, and the one after them.
     ///
     /// # Errors
-    /// A proof does not hold, or the headers are no chain through the certified one that keeps window and barrier.
+    /// A proof is invalid, the headers are not a chain through the certified header, or they extend beyond
+    /// the window or beyond a configuration change that is not final.
     pub fn verify(&self, genesis: &Anchor) -> Result<Anchor, ProofError> {
         let (anchor, inconsistent) = (genesis.afresh(), |why: &str| {
             ProofError::Inconsistent(why.to_owned())

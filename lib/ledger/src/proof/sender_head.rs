@@ -7,17 +7,17 @@ use crate::keys::StateKey;
 use crate::member::Member;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Proof of where a sender of batches stands as of a final block. Each batch names the one before it and peers
-/// execute them without a gap, so all batches up to the one named are on the ledger.
+/// Proof of a collector's last accepted batch, at a final block. Batches are hash-chained and executed
+/// without gaps, so it also proves that all earlier ones are on the ledger.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct SenderHeadProof {
-    /// The sender.
+    /// The collector.
     pub sender: Member,
-    /// Its last batch; zeros before the first.
+    /// The collector's last batch, or the default value before its first.
     pub head: SenderHead,
-    /// That the state holds this head; that it holds none, before the first batch.
+    /// Proof that the state holds `head`, or holds no head before the first batch.
     pub head_proof: MapProof,
-    /// That the block is final.
+    /// Proof that the block is final.
     pub finality: FinalHeaderProof,
 }
 
@@ -26,7 +26,7 @@ impl Canonical for SenderHeadProof {
 }
 
 impl SenderHeadProof {
-    /// Checks the head against a genesis. Returns the block as of which it holds.
+    /// Verifies the head against an anchor, and returns the final block at which it is proven.
     ///
     /// # Errors
     /// The first check that fails.

@@ -5,16 +5,16 @@ use crate::hash::Domain;
 use crate::keys::StateKey;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Proof of what the state holds under a key as of a final block.
+/// Proof of the state's value under a key, or of its absence, at a final block.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct StateValueProof {
-    /// Bytes of the key.
+    /// The bytes of the [`StateKey`].
     pub key: Vec<u8>,
-    /// The value; none where the state holds nothing.
+    /// The value, or `None` if the key is absent.
     pub value: Option<Vec<u8>>,
-    /// That the state holds exactly this.
+    /// Proof that the state holds exactly `value` under `key`.
     pub value_proof: MapProof,
-    /// That the block is final.
+    /// Proof that the block is final.
     pub finality: FinalHeaderProof,
 }
 
@@ -27,7 +27,7 @@ impl Canonical for StateValueProof {
 }
 
 impl StateValueProof {
-    /// Checks the value against a genesis. Returns the block as of which it holds.
+    /// Verifies the value against an anchor, and returns the final block at which it is proven.
     ///
     /// # Errors
     /// The first check that fails.

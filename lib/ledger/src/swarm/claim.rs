@@ -1,24 +1,25 @@
-//! What a container's labels claim.
+//! A container's claim, by its labels, to be a Swarm task.
 
 use e2l_event::labels::{SWARM_NODE_ID, SWARM_SERVICE_ID, SWARM_TASK_ID};
 
-/// A container's claim to be a task.
+/// A container's claim, by its labels, to be a Swarm task.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SwarmClaim {
-    /// The container.
+    /// The container's id.
     pub container: String,
-    /// Actor whose collector reported it.
+    /// The actor whose collector reported the container.
     pub actor: String,
-    /// The task; empty if the labels name none.
+    /// The task's id, or empty if the labels name none.
     pub task: String,
-    /// The service; empty if the labels name none.
+    /// The service's id, or empty if the labels name none.
     pub service: String,
-    /// The node, if the labels name one.
+    /// The node's id, if the labels name one.
     pub node: Option<String>,
 }
 
 impl SwarmClaim {
-    /// What an event of a container claims; `None` if it claims nothing of the kind.
+    /// Reads the claim from the attributes of a container's event. Returns `None` if they name neither a task
+    /// nor a service.
     pub fn of<'a>(container: &str, actor: &str, attribute: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
         let (task, service, node) = (
             attribute(SWARM_TASK_ID),
@@ -35,7 +36,7 @@ impl SwarmClaim {
     }
 }
 
-/// When a container surely was there, nanoseconds since the Unix epoch.
+/// The interval in which a container certainly existed, in nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Life {
     from_nano: i64,
@@ -43,10 +44,11 @@ pub struct Life {
 }
 
 impl Life {
-    /// From the container's events in ledger order: action, engine's time, time of the block. Of a clock that differs and of an
-    /// event that came late the shorter life is taken. `None` if there is no event.
+    /// Derives the interval from a container's events in ledger order, each as action, container engine's
+    /// time and block time. Where the two times differ, the shorter interval is used.
     ///
-    /// `create` does not count, because a manager names a task's container only when it starts.
+    /// `create` is ignored, because a manager learns a task's container only when it starts. Returns `None`
+    /// if there is no other event.
     pub fn of<'a>(events: impl IntoIterator<Item = (&'a str, i64, i64)>) -> Option<Self> {
         let mut life: Option<Self> = None;
         for (action, time_nano, block_time_nano) in
@@ -63,12 +65,12 @@ impl Life {
         life
     }
 
-    /// Whether it began more than `margin_nano` before this moment.
+    /// Whether the interval began more than `margin_nano` before `moment_nano`.
     pub(super) fn began_before(self, moment_nano: i64, margin_nano: i64) -> bool {
         self.from_nano < moment_nano.saturating_sub(margin_nano)
     }
 
-    /// Whether it was there at this moment, and `margin_nano` before and after.
+    /// Whether the interval covers `moment_nano`, with more than `margin_nano` to spare on both sides.
     pub fn spans(self, moment_nano: i64, margin_nano: i64) -> bool {
         let ended_later = |to_nano: i64| to_nano > moment_nano.saturating_add(margin_nano);
         self.began_before(moment_nano, margin_nano) && self.to_nano.is_none_or(ended_later)

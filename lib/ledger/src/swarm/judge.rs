@@ -1,25 +1,26 @@
-//! The comparison of claims and statements.
+//! Compares containers' claims with the task lists that Swarm managers have reported.
 
 use super::{Life, SwarmClaim, SwarmTask, TaskStatement};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// A container that was there for so long before and after a whole statement was in it, if it is a task; nanoseconds.
+/// Margin for clock skew, in nanoseconds. A complete task list must name every task whose container existed
+/// this long before and after the list.
 const MARGIN: i64 = 30_000_000_000;
 
-/// What is known of a claim.
+/// Whether a Swarm's managers confirm a container's claim to be a task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SwarmVerdict {
-    /// Managers say the same.
+    /// A manager has reported the same task and container.
     Confirmed,
-    /// A manager says otherwise.
+    /// A manager's report contradicts the claim.
     Contradicted,
-    /// No manager has said anything of it.
+    /// No manager has reported the task or the container.
     Unconfirmed,
 }
 
 impl SwarmVerdict {
-    /// The word used in every output.
+    /// Returns the lower-case name that all output uses.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Confirmed => "confirmed",
@@ -35,38 +36,41 @@ impl fmt::Display for SwarmVerdict {
     }
 }
 
-/// A verdict and its reason.
+/// The verdict on a [`SwarmClaim`], with its reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Judgement {
     /// The verdict.
     pub verdict: SwarmVerdict,
-    /// Who says what, for people.
+    /// A human-readable reason, such as which manager's collector has reported what.
     pub why: String,
 }
 
-/// What one actor's managers have said about one service. It is indexed, so that a claim costs about the same however much they have said.
+/// The tasks that one actor's managers have reported for one service. They are indexed, so the cost of
+/// checking a claim hardly grows with the number of reports.
 #[derive(Debug, Default)]
 pub struct ServiceTasks {
-    /// Who has named which task, in the order of the ledger. What repeats an earlier contradiction is left out.
+    /// Each reported task with the collector that reported it, in ledger order. Reports that cannot change a
+    /// verdict are omitted.
     named: Vec<(String, SwarmTask)>,
-    /// Places in `named`, by task id and by container id.
+    /// Indexes into `named`, by task id and by container id.
     by_task: BTreeMap<String, Vec<usize>>,
     by_container: BTreeMap<String, Vec<usize>>,
-    /// Statements that name every task, the earliest first.
+    /// The complete task lists, the earliest first.
     whole: Vec<Whole>,
     has_statements: bool,
 }
 
-/// All parts of a statement that names every task.
+/// A complete task list, all of whose parts are on the ledger.
 #[derive(Debug)]
 struct Whole {
-    /// Times of the blocks of its first and last part, nanoseconds since the Unix epoch.
+    /// Block times of the list's first and last part, nanoseconds since the Unix epoch.
     blocks_nano: (i64, i64),
     by: String,
 }
 
 impl ServiceTasks {
-    /// From all statements about a service, in the order of the ledger. Only those of this actor count.
+    /// Indexes the task lists of a service, given in ledger order. Lists from other actors than `actor` are
+    /// ignored.
     pub fn of(actor: &str, mut statements: Vec<TaskStatement>) -> Self {
         statements.retain(|said| said.actor == actor);
         let mut tasks = Self {
@@ -83,7 +87,8 @@ impl ServiceTasks {
         tasks
     }
 
-    /// Indexes a task. Two different values of a field are enough to contradict any claim, so further values are not kept.
+    /// Indexes a task. Two different values of a field are enough to contradict any claim, so further values
+    /// are not kept.
     fn add(&mut self, by: &str, task: SwarmTask) {
         let (named, place) = (&self.named, self.named.len());
         let is_news = |known: &[usize], field: fn(&SwarmTask) -> &String| {
@@ -104,7 +109,7 @@ impl ServiceTasks {
         }
     }
 
-    /// Whether any manager has spoken about the service.
+    /// Whether any manager has reported on the service.
     pub fn has_statements(&self) -> bool {
         self.has_statements
     }
@@ -114,7 +119,8 @@ impl ServiceTasks {
         self.by_container.keys()
     }
 
-    /// Compares a claim with the statements. `life` is needed only where no statement names the task: it tells whether one should have.
+    /// Checks a claim against the task lists. `life` matters only if no list names the task: it shows whether
+    /// a complete list should have.
     pub fn judge(&self, claim: &SwarmClaim, life: Option<Life>) -> Judgement {
         let found = |verdict, why| Judgement { verdict, why };
         let places = [
@@ -144,7 +150,7 @@ impl ServiceTasks {
         found(SwarmVerdict::Unconfirmed, format!("{who} {what}"))
     }
 
-    /// Who named every task of the service while the container was there.
+    /// Returns the collector that reported a complete task list while the container existed, if there is one.
     fn left_out(&self, life: Life) -> Option<&str> {
         let too_early = |whole: &Whole| !life.began_before(whole.blocks_nano.0, MARGIN);
         let first = self.whole.get(self.whole.partition_point(too_early))?;
@@ -152,7 +158,7 @@ impl ServiceTasks {
     }
 }
 
-/// What a manager's task says against a claim.
+/// Describes how a reported task contradicts a claim, or returns `None` if it does not.
 fn denial(claim: &SwarmClaim, task: &SwarmTask) -> Option<String> {
     if task.id != claim.task {
         let is_other = task.container == claim.container;
@@ -165,7 +171,8 @@ fn denial(claim: &SwarmClaim, task: &SwarmTask) -> Option<String> {
     elsewhere.then(|| format!("task {} is on node {}", task.id, task.node))
 }
 
-/// Finds the statements that name every task and have all their parts. Late parts are skipped: their block's time is not the time that they describe.
+/// Finds the complete task lists that have all their parts. Late parts are skipped, because their block time
+/// is not the time that they describe.
 fn whole_ones(statements: &[TaskStatement]) -> Vec<Whole> {
     let is_punctual =
         |said: &TaskStatement| said.block_time_nano.abs_diff(said.time_nano) < MARGIN.unsigned_abs();

@@ -1,8 +1,9 @@
-//! Whether a container is the Swarm task that its labels claim.
+//! Checks whether a container is the Swarm task that its labels claim.
 //!
-//! Labels are set by whoever creates a container. Which tasks there are, and which container each has, only a Swarm's
-//! managers know: their collectors put it on the ledger ([`TaskStatement`]). [`ServiceTasks::judge`] compares. It trusts managers'
-//! collectors of the container's own actor only: nobody can deny another actor's containers.
+//! Whoever creates a container can set its labels, which make a [`SwarmClaim`]. Only a Swarm's managers know
+//! the real tasks and their containers, and the managers' collectors record them as [`TaskStatement`]s.
+//! [`ServiceTasks::judge`] compares the two. It uses only reports of the container's own actor, so that no
+//! actor can deny another's containers.
 
 mod claim;
 mod judge;

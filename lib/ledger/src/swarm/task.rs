@@ -1,25 +1,27 @@
-//! What a manager's collector says of a service's tasks.
+//! The lists of a service's tasks that the collectors of Swarm managers record.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Action of these events, whose type is `collector` and whose `Actor.ID` is the service's id.
+/// Action of the events that list a service's tasks. Their type is `collector`, and their `Actor.ID` is the
+/// service's id.
 pub const TASKS_ACTION: &str = "tasks";
-/// Most tasks of one event, some 130 bytes each.
+/// Maximum number of tasks in one event. Each takes about 130 bytes.
 pub const TASKS_PER_PART: usize = 128;
 
 /// A task that has a container, as a manager knows it. In text: `TASK@NODE@SLOT@CONTAINER`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SwarmTask {
-    /// Its id.
+    /// The task's id.
     pub id: String,
-    /// Id of the node on which it is.
+    /// Id of the node on which the task runs.
     pub node: String,
-    /// Its place among the service's replicas, from 1; 0 where services have none.
+    /// The task's replica number, counted from 1. It is 0 for services without numbered replicas.
     pub slot: u64,
-    /// Id of its container, which it has for good.
+    /// Id of the task's container, which never changes.
     pub container: String,
-    /// What the Swarm has reserved for it: billionths of a CPU, and bytes of memory; 0 for nothing. Not part of the text.
+    /// The task's reservations: billionths of a CPU, and bytes of memory. 0 means none. Not part of the text
+    /// form.
     pub reserved: (u64, u64),
 }
 
@@ -30,7 +32,7 @@ impl fmt::Display for SwarmTask {
 }
 
 impl SwarmTask {
-    /// Reads the text; `None` if it is none.
+    /// Parses `TASK@NODE@SLOT@CONTAINER`. Returns `None` if the text is malformed.
     pub fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('@');
         let mut next = || parts.next().filter(|part| is_id(part)).map(str::to_owned);
@@ -45,7 +47,7 @@ impl SwarmTask {
         })
     }
 
-    /// Whether its ids are such that the text can be read again.
+    /// Whether all ids are valid, so that the text form can be parsed again.
     pub fn is_sound(&self) -> bool {
         [&self.id, &self.node, &self.container]
             .into_iter()
@@ -53,35 +55,37 @@ impl SwarmTask {
     }
 }
 
-/// Longest id, in bytes. Docker's have 25 or 64, and a verdict repeats them for each event.
+/// Maximum length of an id, in bytes. Docker's ids have 25 or 64. The bound matters because a verdict quotes
+/// ids for each event.
 const MAX_ID: usize = 128;
 
 fn is_id(text: &str) -> bool {
     (1..=MAX_ID).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric())
 }
 
-/// What one event says of a service's tasks.
+/// One part of a manager's list of a service's tasks, read from one event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TaskStatement {
-    /// Actor of the collector that says it.
+    /// The actor of the reporting collector.
     pub actor: String,
-    /// Name of that collector.
+    /// The name of the reporting collector.
     pub collector: String,
-    /// When, by its clock, nanoseconds since the Unix epoch. Parts of one statement have the same.
+    /// The collector's clock, in nanoseconds since the Unix epoch. All parts of one list have the same time.
     pub time_nano: i64,
-    /// Time of its block, nanoseconds since the Unix epoch.
+    /// Time of the event's block, nanoseconds since the Unix epoch.
     pub block_time_nano: i64,
-    /// Whether, with its other parts, it names every task of the service that the manager knows.
+    /// Whether the list is complete: its parts together name every task that the manager knows of the
+    /// service.
     pub is_whole: bool,
-    /// How many parts there are.
+    /// Total number of the list's parts.
     pub parts: u64,
-    /// The tasks.
+    /// The tasks in this part.
     pub tasks: Vec<SwarmTask>,
 }
 
 impl TaskStatement {
-    /// From an event of type `collector` and action [`TASKS_ACTION`], sent by a collector of this actor and name, with its time
-    /// and that of its block. Tasks that cannot be read are left out.
+    /// Reads a part from the attributes of a [`TASKS_ACTION`] event, given its sender, its time and its block
+    /// time. Malformed tasks are skipped.
     pub fn read<'a>(
         (actor, collector): (&str, &str),
         (time_nano, block_time_nano): (i64, i64),
@@ -117,10 +121,11 @@ impl TaskStatement {
         }
     }
 
-    /// Its attributes, one set for each event that it takes.
+    /// Encodes a task list as event attributes, one set for each part. `every_s` is the reporting interval in
+    /// seconds.
     pub fn attributes(tasks: &[SwarmTask], is_whole: bool, every_s: u64) -> Vec<Vec<(&'static str, String)>> {
         let parts: Vec<&[SwarmTask]> = match tasks {
-            // That there is none is said too.
+            // An empty list is reported too, as one empty part.
             [] => vec![&[]],
             tasks => tasks.chunks(TASKS_PER_PART).collect(),
         };

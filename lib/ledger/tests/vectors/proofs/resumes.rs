@@ -328,13 +328,13 @@ impl Vectors {
             &[&first],
             "the same epoch as the known one",
             &rival,
-            "otherwise than",
+            "contradicts the known changes",
         );
         self.refused(
             &[&second],
             "a lower epoch than the known one",
             &first,
-            "otherwise than",
+            "contradicts the known changes",
         );
         self.refused(
             &[&dropping],
