@@ -8,7 +8,7 @@ const SOURCES: [&str; 5] = [
     include_str!("../../collector/src/options.rs"),
     include_str!("../../collector/src/source/containerd/selection.rs"),
     include_str!("../../lib/daemon/src/monitoring.rs"),
-    include_str!("../../lib/identity/src/workload.rs"),
+    include_str!("../../lib/identity/src/rotation/workload.rs"),
 ];
 
 /// The lines between the braces of a struct; `None` for any other type.

@@ -17,7 +17,7 @@ const IMAGE: &str = "image";
 /// its history.
 pub fn note(context: &CallContext, event: &Glance, position: u64) {
     let is_first = position == 0;
-    let (from, length) = event.place_of_id();
+    let (from, length) = event.id_span();
     // An entry only refers to the id's bytes in the argument. The host records the sender with each entry.
     let file = |log: &[u8]| logs::append_argument(log, from, length);
     let file_under = |index: Index| file(&index.log(&context.actor));

@@ -1,3 +1,5 @@
+//! The event record, its encoding and its validation.
+
 use crate::subject::{MAX_ID, Subject};
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::Serialize;

@@ -104,7 +104,7 @@ impl<'a> Glance<'a> {
     }
 
     /// Returns the offset and the length of the subject's id in the encoded event, in bytes.
-    pub fn place_of_id(&self) -> (u32, u32) {
+    pub fn id_span(&self) -> (u32, u32) {
         // The id follows version, kind, the action and two 4-byte lengths. The casts are safe, because action
         // and id have validated lengths.
         let before = 1 + 1 + 4 + self.action.len() + 4;

@@ -3,7 +3,7 @@
 use crate::support::link::shake;
 use crate::support::{NETWORK, Two, expired, identity, member, now, valid};
 use e2l_identity::{
-    CurrentIdentity, ExpectedPeer, Identity, Unfit, client_config, introduction_config, server_config,
+    CurrentIdentity, ExpectedPeer, Identity, RotationError, client_config, introduction_config, server_config,
 };
 use e2l_ledger::{Certificate, Role, Signer};
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
@@ -13,7 +13,7 @@ fn now_nano() -> i64 {
 }
 
 /// Takes a successor if it fits.
-fn take(two: &Two, current: &CurrentIdentity, candidate: Identity) -> Result<bool, Unfit> {
+fn take(two: &Two, current: &CurrentIdentity, candidate: Identity) -> Result<bool, RotationError> {
     let successor = current.judge(candidate, &two.config, now_nano())?;
     let taken = successor.is_some();
     if let Some(successor) = successor {

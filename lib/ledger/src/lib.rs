@@ -1,78 +1,82 @@
-//! The pure core of event2ledger: what is hashed, signed, ordered and proven, and the rules for it.
+//! Every hashed or signed format of event2ledger, and the rules for validating it (docs/spec).
 //!
-//! Nothing here knows a clock, a random source, a disk or a network, so the same code decides on every peer,
-//! in the offline verifier and in a browser. Formats are specified in `docs/spec/`.
+//! The crate is pure: it uses no clock, randomness, disk or network. So the same code gives the same result
+//! on every peer, in `e2l verify` and in a browser.
+//!
+//! ```text
+//! Call ─► Envelope ─► SignedProposal ─► Block, Header ─► SignedVote ─► proof
+//!         a member    the leader        every peer       each voter    a reader
+//!         signs       orders            executes         endorses      verifies
+//! ```
+//!
+//! Each room uses only those above it. The items of the first six are exported from the crate's root.
+//!
+//! | room | main types |
+//! |---|---|
+//! | `encoding` | [`Canonical`], [`Digest`], [`InclusionProof`] |
+//! | `pki` | [`Member`], [`Certificate`], [`Signature`], [`SigningKey`] |
+//! | `config` | [`NetworkConfig`], [`InForce`], [`Limits`], [`Policy`] |
+//! | `state` | [`StateKey`], [`MerkleMap`], [`LogHead`] |
+//! | `envelope` | [`Envelope`], [`ValidationCode`], [`QuotaUse`] |
+//! | `block` | [`SignedProposal`], [`Block`], [`Vote`], [`Genesis`] |
+//! | [`governance`] | governance proposals, their votes, and resumes |
+//! | [`proof`] | the trust anchor, and all proofs that start from it |
+//! | [`swarm`] | checks of Swarm labels against managers' reports; uses no other room |
+//!
+//! # Example
+//!
+//! Commit to a value in the state, and prove it to someone who knows only the root:
+//!
+//! ```
+//! use e2l_ledger::{Domain, MerkleMap, StateKey, StateMap};
+//!
+//! let key = StateKey::value("counter", b"total").hash();
+//! let value = Domain::Value.hash(b"42");
+//! let mut state = StateMap::default();
+//! let root = state.update(vec![(key, Some(value))]);
+//!
+//! let Ok(proof) = state.prove(&key);
+//! assert!(proof.verify(&root, &key, Some(&value)));
+//! assert!(!proof.verify(&root, &key, Some(&Domain::Value.hash(b"43"))));
+//! ```
 
-mod address;
-mod admission;
 pub mod attributes;
-mod batch;
 mod block;
-mod canonical;
-mod certificate;
-mod code;
-mod collector_code;
 mod config;
-mod der;
-mod genesis;
+mod encoding;
+mod envelope;
 pub mod governance;
-mod hash;
-mod in_force;
-mod inspection;
-mod keys;
-pub mod limits;
-mod log;
-mod map;
-mod member;
-mod merkle;
-mod packed;
-mod policy;
+mod pki;
 pub mod proof;
-mod proposal;
-mod quota;
-mod request;
-mod shared;
-mod signature;
-mod signing_key;
-mod statement;
-mod suffrage;
+mod state;
 pub mod swarm;
-mod vote;
-mod x509;
 
-pub use address::{InvalidAddress, check_address};
-pub use admission::{Refused, SenderHead, check_envelope, check_signature};
-pub use batch::{BatchHeader, Call, SignedBatch, TransactionIds};
-pub use block::{Block, EnvelopeOutcome, Header, TransactionResult, failures, transactions_root};
-pub use canonical::{Canonical, DecodeError};
-pub use certificate::{Certificate, CertificateError, is_enrolment_authority};
-pub use code::ValidationCode;
-pub use collector_code::{COLLECTOR, RECORD, ReplacedCollector, check_code};
+pub use block::{
+    Approval, Block, EnvelopeOutcome, Genesis, GenesisError, GenesisFile, Header, InspectedProposal,
+    PackedProposal, PackedProposalError, ProposalError, ProposalHeader, SignedProposal, SignedVote,
+    TransactionResult, Vote, failures, transactions_root,
+};
+pub use config::limits;
 pub use config::{
-    ActorConfig, ChaincodeDefinition, ConfigError, EngineProfile, NetworkConfig, PeerConfig, PeerPlace,
+    ActorConfig, COLLECTOR, ChaincodeDefinition, ConfigError, EngineProfile, InForce, InvalidAddress, Limits,
+    NetworkConfig, PeerConfig, PeerPlace, Policy, RECORD, ReplacedCollector, Revocations, Suffrage,
+    check_address,
 };
 pub use e2l_event as event;
-pub use genesis::{Approval, Genesis, GenesisError, GenesisFile};
-pub use hash::{Digest, Domain, Hasher, ParseDigestError};
-pub use in_force::{InForce, Revocations};
-pub use inspection::{InspectedProposal, Inspection};
-pub use keys::{KeyPrefix, StateKey};
-pub use limits::Limits;
-pub use log::{LogEntry, LogHead, Provenance};
-pub use map::{HashedPage, MapChange, MapPage, MapUpdate, MerkleMap, PagePath, StateMap};
-pub use member::{InvalidName, Member, Role, validate_name};
-pub use merkle::{InclusionProof, merkle_root};
-pub use packed::{
-    GROUP_BYTES, PackError, PackedCalls, PackedEnvelope, PackedProposal, PackedProposalError, pack_calls,
-    request_fits,
+pub use encoding::{
+    Canonical, DecodeError, Digest, Domain, Hasher, InclusionProof, ParseDigestError, Shared, merkle_root,
 };
-pub use policy::Policy;
-pub use proposal::{Envelope, EnvelopeSource, ProposalError, ProposalHeader, SignedProposal};
-pub use quota::{QuotaUse, over_quota, refused_certificate, refused_envelope};
-pub use request::{RequestHeader, SignedRequest};
-pub use shared::Shared;
-pub use signature::{Algorithm, Signature, SignatureError, Signer};
-pub use signing_key::{ParseKeyError, PublicKey, SigningKey};
-pub use statement::StatementHeader;
-pub use suffrage::Suffrage;
-pub use vote::{SignedVote, Vote};
+pub use envelope::{
+    BatchHeader, Call, Envelope, EnvelopeSource, GROUP_BYTES, Inspection, PackError, PackedCalls,
+    PackedEnvelope, QuotaUse, Refused, RequestHeader, SenderHead, SignedBatch, SignedRequest,
+    StatementHeader, TransactionIds, ValidationCode, check_code, check_envelope, check_signature, over_quota,
+    pack_calls, refused_certificate, refused_envelope, request_fits,
+};
+pub use pki::{
+    Algorithm, Certificate, CertificateError, InvalidName, Member, ParseKeyError, PublicKey, Role, Signature,
+    SignatureError, Signer, SigningKey, is_enrolment_authority, validate_name,
+};
+pub use state::{
+    HashedPage, KeyPrefix, LogEntry, LogHead, MapChange, MapPage, MapUpdate, MerkleMap, PagePath, Provenance,
+    StateKey, StateMap,
+};

@@ -2,8 +2,7 @@
 
 use crate::support::{Identity, Ledger, NETWORK};
 use e2l_ledger::proof::{
-    AncestryProof, Anchor, FinalHeaderProof, LogPageProof, ProofError, Receipt, SenderHeadProof, Statement,
-    Subject,
+    AncestryProof, Anchor, FinalHeaderProof, LogPageProof, ProofError, Receipt, SenderHeadProof, Subject,
 };
 use e2l_ledger::*;
 use std::sync::Arc;
@@ -177,7 +176,7 @@ fn a_refused_call_is_not_shown_with_the_result_of_another_of_its_number() {
             path: InclusionProof::new(&[call.digest()], 0),
             call,
         },
-        statement: Statement::Batch(refused.header),
+        statement: e2l_ledger::StatementHeader::Batch(refused.header),
         signature: refused.signature,
         ..valid
     };

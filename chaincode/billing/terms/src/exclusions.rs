@@ -1,6 +1,5 @@
 //! Events that issuer and customer agree to leave out of their statements, such as those of a stolen key.
 
-use crate::exchange::{Place, Refused};
 use crate::tariff::check_recorded_by;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -41,7 +40,7 @@ impl Exclusion {
     ///
     /// # Errors
     /// Returns a message that names the violated rule.
-    pub fn check(&self, newest_height: u64) -> Result<(), Refused> {
+    pub fn check(&self, newest_height: u64) -> Result<(), String> {
         check_recorded_by(&self.recorded_by)?;
         if self.first > self.last {
             return Err("the first height is above the last".to_owned());
@@ -90,8 +89,8 @@ impl Exclusions {
             .chain(side.is_customer.then_some(&mut self.of_customer))
     }
 
-    pub(crate) fn exclude(&mut self, side: Side, exclusion: &Exclusion, place: Place) -> Result<(), Refused> {
-        exclusion.check(place.height.saturating_sub(1))?;
+    pub(crate) fn exclude(&mut self, side: Side, exclusion: &Exclusion, height: u64) -> Result<(), String> {
+        exclusion.check(height.saturating_sub(1))?;
         for wanted in self.wanted_by(side) {
             if wanted.len() >= MAX_WANTED {
                 return Err(format!(
@@ -105,7 +104,7 @@ impl Exclusions {
         Ok(())
     }
 
-    pub(crate) fn include(&mut self, side: Side, exclusion: &Exclusion) -> Result<(), Refused> {
+    pub(crate) fn include(&mut self, side: Side, exclusion: &Exclusion) -> Result<(), String> {
         if !self.wanted_by(side).all(|wanted| wanted.remove(exclusion)) {
             return Err("you have no such exclusion to take back".to_owned());
         }

@@ -1,17 +1,38 @@
-//! What two actors say about money, as the contract `billing` keeps it (docs/spec/billing.md).
+//! The rules of the billing contract: tariffs, and the messages about them (docs/spec/billing.md).
 //!
-//! An issuer proposes a [`Tariff`], its customer agrees, the issuer issues statements, and the customer
-//! accepts or disputes them. All of that about one tariff is one list on the ledger, an [`Exchange`]. The
-//! contract and every reader apply the same rules to it.
+//! An issuer proposes a [`Tariff`], and its customer agrees. The issuer then issues statements, which the
+//! customer accepts or disputes. Each step is a [`Message`] in the tariff's log on the ledger. Applying the
+//! messages in order gives an [`Exchange`], the tariff's state. The contract and every reader use this same
+//! code for that.
+//!
+//! # Example
+//!
+//! A customer cannot agree to a tariff that nobody has proposed:
+//!
+//! ```
+//! use billing_terms::{Deed, Exchange, Message, Place};
+//!
+//! let message = Message {
+//!     issuer: "provider".to_owned(),
+//!     tariff: "shop".to_owned(),
+//!     deed: Deed::Agree { version: 1, digest: String::new() },
+//! };
+//! let place = Place { digest: [0; 32], height: 7, time_nano: 0 };
+//!
+//! let refusal = Exchange::default().apply("user", &message, place);
+//! assert_eq!(refusal, Err("provider has proposed no tariff `shop`".to_owned()));
+//! ```
 
 mod calendar;
 mod exchange;
 mod exclusions;
+mod message;
 mod tariff;
 
 pub use calendar::Calendar;
-pub use exchange::{Deed, Exchange, Issued, Message, Place, Refused, StatementState, VersionState};
+pub use exchange::{Exchange, Refused, StatementState, VersionState};
 pub use exclusions::{Exclusion, Exclusions};
+pub use message::{Deed, Issued, Message, Place};
 pub use tariff::{Basis, Bills, Extra, Invoice, Party, Rate, Rounding, Tariff, Tax, Tier, Unit};
 
 /// The member roles that may send messages about tariffs and statements.

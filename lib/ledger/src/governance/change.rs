@@ -1,13 +1,10 @@
-use super::GOVERNANCE;
-use crate::address::check_address;
+//! The kinds of configuration change, and how each is applied.
+
 use crate::config::{
-    ActorConfig, ChaincodeDefinition, ConfigError, EngineProfile, NetworkConfig, PeerConfig, PeerPlace,
+    ActorConfig, ChaincodeDefinition, ConfigError, EngineProfile, GOVERNANCE, InForce, Limits, NetworkConfig,
+    PeerConfig, PeerPlace, Policy, Suffrage, check_address,
 };
-use crate::hash::{Digest, Domain};
-use crate::in_force::InForce;
-use crate::limits::Limits;
-use crate::policy::Policy;
-use crate::suffrage::Suffrage;
+use crate::encoding::{Digest, Domain};
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! A peer's declaration of the engine profiles to which it could switch.
 
-use crate::canonical::{Canonical, DecodeError};
 use crate::config::EngineProfile;
+use crate::encoding::{Canonical, DecodeError};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Maximum number of engine profiles in a declaration.

@@ -1,4 +1,6 @@
-use crate::canonical::Canonical;
+//! The rate limit on an actor's changes to its own peer.
+
+use crate::encoding::Canonical;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Maximum number of changes to its own peer that an actor may decide alone within [`PERIOD_NANO`].

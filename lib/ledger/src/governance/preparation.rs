@@ -1,6 +1,7 @@
-use crate::canonical::Canonical;
-use crate::hash::Digest;
-use crate::member::Member;
+//! The stored progress of contracts' preparations.
+
+use crate::encoding::{Canonical, Digest};
+use crate::pki::Member;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Maximum number of keys that one `Clear` or `Undo` step removes.

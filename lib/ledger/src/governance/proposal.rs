@@ -1,11 +1,12 @@
-use super::change::{Change, NewActor};
-use super::{GOVERNANCE, PROPOSAL_MAX_BYTES, ProposedChange, function};
-use crate::batch::Call;
-use crate::canonical::Canonical;
-use crate::collector_code::COLLECTOR;
-use crate::config::{ChaincodeDefinition, ConfigError, NetworkConfig};
-use crate::hash::{Digest, Domain};
-use crate::in_force::InForce;
+//! Governance proposals, and the arguments of the calls that vote on them.
+
+use super::change::{Change, NewActor, ProposedChange};
+use crate::config::{
+    COLLECTOR, ChaincodeDefinition, ConfigError, GOVERNANCE, InForce, NetworkConfig, PROPOSAL_MAX_BYTES,
+    function,
+};
+use crate::encoding::{Canonical, Digest, Domain};
+use crate::envelope::Call;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 

@@ -1,11 +1,10 @@
-use super::GovernanceProposal;
-use crate::admission::Refused;
-use crate::canonical::Canonical;
-use crate::code::ValidationCode;
-use crate::config::NetworkConfig;
-use crate::hash::Digest;
-use crate::member::Member;
-use crate::policy::Policy;
+//! Votes on governance proposals, and their tally.
+
+use super::proposal::GovernanceProposal;
+use crate::config::{NetworkConfig, Policy};
+use crate::encoding::{Canonical, Digest};
+use crate::envelope::{Refused, ValidationCode};
+use crate::pki::Member;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

@@ -4,21 +4,12 @@
 //! Each signer's administrator signs a request whose argument is the [`Resume`]. These requests form the
 //! block above the base. No leader proposes that block, and the new voters endorse it.
 
-use super::{Change, GOVERNANCE, function};
-use crate::address::check_address;
-use crate::admission::{check_envelope, check_signature};
-use crate::batch::Call;
-use crate::block::Header;
-use crate::canonical::{Canonical, DecodeError};
-use crate::certificate::Certificate;
-use crate::config::{ConfigError, PeerPlace};
-use crate::hash::Digest;
-use crate::in_force::InForce;
-use crate::inspection::Inspection;
-use crate::policy::Policy;
-use crate::proposal::{Envelope, ProposalHeader, SignedProposal};
-use crate::request::SignedRequest;
-use crate::signature::Signer;
+use super::change::Change;
+use crate::block::{Header, ProposalHeader, SignedProposal};
+use crate::config::{ConfigError, GOVERNANCE, InForce, PeerPlace, Policy, check_address, function};
+use crate::encoding::{Canonical, DecodeError, Digest};
+use crate::envelope::{Call, Envelope, Inspection, SignedRequest, check_envelope, check_signature};
+use crate::pki::{Certificate, Signer};
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::{BTreeMap, BTreeSet};
 

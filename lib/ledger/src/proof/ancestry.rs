@@ -1,9 +1,10 @@
+//! Proofs that a block is an ancestor of a final one.
+
+use super::anchor::Anchor;
+use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
-use super::{Anchor, MapProof, ProofError, verify_range};
-use crate::canonical::Canonical;
-use crate::hash::{Digest, Domain};
-use crate::keys::StateKey;
-use crate::log::LogHead;
+use crate::encoding::{Canonical, Digest, Domain};
+use crate::state::{LogHead, MapProof, StateKey, verify_range};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// The digests of consecutive headers, with a range proof in the log of headers.

@@ -1,8 +1,12 @@
-use super::{ConfigChange, ConfigVersion, FinalHeader, FinalHeaderProof, ProofError, WINDOW};
-use crate::block::Header;
-use crate::genesis::{Genesis, GenesisError, GenesisFile};
-use crate::hash::Digest;
-use crate::in_force::InForce;
+//! The trust anchor, and the verification of finality against it.
+
+use super::config_version::ConfigVersion;
+use super::error::ProofError;
+use super::final_header::{FinalHeader, FinalHeaderProof};
+use crate::block::{Genesis, GenesisError, GenesisFile, Header};
+use crate::config::InForce;
+use crate::encoding::Digest;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
@@ -180,25 +184,6 @@ impl Anchor {
         })
     }
 
-    /// Verifies and learns the next configuration change. A change that is already known is only verified. A
-    /// resume drops the changes above its base.
-    ///
-    /// # Errors
-    /// The change's block is not final or does not make this change, an earlier change is missing, or the
-    /// change contradicts a known one.
-    pub fn learn(&self, change: &ConfigChange) -> Result<(), ProofError> {
-        let header = &change.finality.header;
-        let from = header.height.saturating_add(1);
-        let version = ConfigVersion::new(from, change.prove(self)?, Some(change));
-        if self.append(&header.config_root, version) {
-            return Ok(());
-        }
-        Err(ProofError::Inconsistent(format!(
-            "block {} changes the configuration in a way that contradicts the known changes",
-            header.height
-        )))
-    }
-
     /// Copies the configurations of another anchor with the same genesis, up to the first contradiction.
     pub fn learn_all(&self, other: &Self) {
         if self.network() == other.network() {
@@ -218,7 +203,7 @@ impl Anchor {
 
     /// Appends a version if the newest one has the root `before`. A version of a higher epoch first drops the
     /// versions above its base. Returns whether the version is known afterwards.
-    fn append(&self, before: &Digest, mut version: ConfigVersion) -> bool {
+    pub(super) fn append(&self, before: &Digest, mut version: ConfigVersion) -> bool {
         let mut versions = self.versions.write().unwrap_or_else(PoisonError::into_inner);
         if versions
             .last()
@@ -249,29 +234,9 @@ impl Anchor {
         true
     }
 
-    /// Returns, in order, the changes that a verifier with only the genesis must learn to check headers up to
-    /// `height`. The list ends early at a change that this anchor knows without its proof.
-    pub fn changes_up_to(&self, height: u64) -> Vec<ConfigChange> {
-        // A proof for this height may end with a resume.
-        let resume = (height..=height.saturating_add(WINDOW)).find(|above| self.resumes_at(*above));
-        let height = resume.map_or(height, |resume| resume + 1);
-        self.read(|versions| {
-            let versions = begun_by(versions, height);
-            let pairs = versions.iter().zip(versions.iter().skip(1));
-            let changes = pairs.map_while(|(before, version)| {
-                let (finality, resume) = version.certificate.as_deref()?.clone();
-                Some(ConfigChange {
-                    resume,
-                    ..ConfigChange::new(&before.config, &version.config, finality)
-                })
-            });
-            changes.collect()
-        })
-    }
-
     /// Runs `check`, unless the same proof was the last one found valid. Consecutive pages of a log mostly
     /// carry the same finality proof, whose signatures cost more to verify than a small page.
-    pub(super) fn verified_once(
+    fn verified_once(
         &self,
         proof: &FinalHeaderProof,
         check: impl FnOnce() -> Result<FinalHeader, ProofError>,
@@ -293,13 +258,55 @@ impl Anchor {
         Ok(block)
     }
 
-    fn read<T>(&self, read: impl FnOnce(&[ConfigVersion]) -> T) -> T {
+    pub(super) fn read<T>(&self, read: impl FnOnce(&[ConfigVersion]) -> T) -> T {
         // Ignoring poison is safe: no writer can panic while the list is inconsistent.
         read(&self.versions.read().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
 /// Returns the versions that begin at or below `height`.
-fn begun_by(versions: &[ConfigVersion], height: u64) -> &[ConfigVersion] {
+pub(super) fn begun_by(versions: &[ConfigVersion], height: u64) -> &[ConfigVersion] {
     &versions[..versions.partition_point(|version| version.from <= height)]
+}
+
+impl FinalHeaderProof {
+    /// The proof of block 0. It needs no signature, because every founder has approved the genesis.
+    pub fn of_genesis(anchor: &Anchor) -> Self {
+        Self {
+            header: anchor.genesis_header().clone(),
+            descendants: Vec::new(),
+            signatures: BTreeMap::new(),
+        }
+    }
+
+    /// Verifies that the header is final in the anchor's network.
+    ///
+    /// # Errors
+    /// The first check that fails.
+    pub fn verify(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
+        anchor.verified_once(self, || self.check(anchor))
+    }
+
+    fn check(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
+        anchor.check_network(&self.header)?;
+        if *self == Self::of_genesis(anchor) {
+            let founders = Vec::from_iter(anchor.config_at(0).voters().map(|(actor, _)| actor.name.clone()));
+            return Ok(FinalHeader {
+                header: self.header.clone(),
+                voters: founders.len(),
+                endorsed_by: founders,
+            });
+        }
+        let certified = self.certified_header();
+        self.check_chain(anchor.resumes_at(certified.height))?;
+        self.headers()
+            .try_for_each(|header| anchor.config_of(header).map(drop))?;
+        let config = anchor.signers_at(certified.height);
+        self.check_signatures(&config)?;
+        Ok(FinalHeader {
+            header: self.header.clone(),
+            endorsed_by: self.signatures.keys().cloned().collect(),
+            voters: config.voters().count(),
+        })
+    }
 }

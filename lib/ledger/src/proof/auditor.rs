@@ -1,15 +1,16 @@
-use super::{Anchor, FinalHeaderProof, ProofError};
-use crate::admission::{SenderHead, check_envelope, check_signature};
+//! The audit of a whole ledger.
+
+use super::anchor::Anchor;
+use super::error::ProofError;
+use super::final_header::FinalHeaderProof;
 use crate::block::{Block, EnvelopeOutcome, Header};
-use crate::certificate::Certificate;
-use crate::collector_code::check_code;
+use crate::config::{InForce, REQUEST_LIFETIME_BLOCKS};
+use crate::encoding::Digest;
+use crate::envelope::{
+    Envelope, EnvelopeSource, Inspection, SenderHead, check_code, check_envelope, check_signature,
+};
 use crate::governance::Resume;
-use crate::hash::Digest;
-use crate::in_force::InForce;
-use crate::inspection::Inspection;
-use crate::limits::REQUEST_LIFETIME_BLOCKS;
-use crate::member::Member;
-use crate::proposal::{Envelope, EnvelopeSource};
+use crate::pki::{Certificate, Member};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first violation that an audit has found, with its position in the ledger.

@@ -1,15 +1,16 @@
-use super::ConfigVersion;
+//! Proofs that the actors have approved the collector component.
+
+use super::anchor::Anchor;
+use super::config_version::ConfigVersion;
+use super::error::ProofError;
 use super::receipt::{Receipt, VerifiedTransaction};
 use super::state_value::StateValueProof;
-use super::{Anchor, ProofError};
-use crate::canonical::Canonical;
-use crate::certificate::Certificate;
-use crate::code::ValidationCode;
+use crate::config::InForce;
+use crate::encoding::{Canonical, Digest};
+use crate::envelope::ValidationCode;
 use crate::governance::{ProposalRecord, ProposalStatus, Verdict, decided_by};
-use crate::hash::Digest;
-use crate::in_force::InForce;
-use crate::keys::StateKey;
-use crate::member::Role;
+use crate::pki::{Certificate, Role};
+use crate::state::StateKey;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Proof that the actors have approved the active collector component: the governance proposal, and each

@@ -1,10 +1,13 @@
-use super::{Anchor, FinalHeaderProof, ProofError};
-use crate::canonical::Canonical;
-use crate::config::NetworkConfig;
+//! Configuration changes, and how an [`Anchor`] learns, exports and caches them.
+
+use super::anchor::{Anchor, begun_by};
+use super::config_version::ConfigVersion;
+use super::error::ProofError;
+use super::final_header::{FinalHeaderProof, WINDOW};
+use crate::block::SignedProposal;
+use crate::config::{InForce, NetworkConfig};
+use crate::encoding::{Canonical, Digest, Shared};
 use crate::governance::{InvalidResume, Resume};
-use crate::hash::Digest;
-use crate::in_force::InForce;
-use crate::proposal::SignedProposal;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Proof that a block has changed the configuration: its header commits to the next configuration, and a
@@ -42,7 +45,7 @@ impl ConfigChange {
     }
 
     /// Verifies the change, and returns the configuration that applies from the next height on.
-    pub(super) fn prove(&self, anchor: &Anchor) -> Result<InForce, ProofError> {
+    fn prove(&self, anchor: &Anchor) -> Result<InForce, ProofError> {
         let header = &self.finality.header;
         let before = match self.resume {
             Some(_) => anchor.config_named_by(header)?,
@@ -100,5 +103,113 @@ impl ConfigChange {
             resume.check_approved_under(proposal, &newest)?;
         }
         finality.check_signatures(&next)
+    }
+}
+
+/// A verified configuration change without its proof. A program caches these for its own next start, and must
+/// never accept them from another party.
+#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
+pub struct KnownChange {
+    from: u64,
+    /// An empty list of authorities means that they have not changed. No valid configuration has such a list.
+    config: NetworkConfig,
+    /// The keys that were revoked since the previous change, in order.
+    revoked: Vec<Digest>,
+}
+
+impl KnownChange {
+    fn between(below: &InForce, version: &ConfigVersion) -> Self {
+        let mut config = version.config.config().clone();
+        for actor in &mut config.actors {
+            if below
+                .actor(&actor.name)
+                .is_some_and(|known| known.authorities == actor.authorities)
+            {
+                actor.authorities = Shared::default();
+            }
+        }
+        Self {
+            from: version.from,
+            config,
+            revoked: version.config.revoked_since(below.revocations.count),
+        }
+    }
+
+    fn into_config(mut self, below: &InForce) -> Result<InForce, ProofError> {
+        for actor in &mut self.config.actors {
+            if actor.authorities.is_empty()
+                && let Some(known) = below.actor(&actor.name)
+            {
+                actor.authorities = known.authorities.clone();
+            }
+        }
+        let in_force = below.followed_by(self.config, &self.revoked);
+        in_force.ok_or(ProofError::NotIncluded {
+            what: "list of revoked keys",
+            height: self.from.saturating_sub(1),
+        })
+    }
+}
+
+impl Anchor {
+    /// Verifies and learns the next configuration change. A change that is already known is only verified. A
+    /// resume drops the changes above its base.
+    ///
+    /// # Errors
+    /// The change's block is not final or does not make this change, an earlier change is missing, or the
+    /// change contradicts a known one.
+    pub fn learn(&self, change: &ConfigChange) -> Result<(), ProofError> {
+        let header = &change.finality.header;
+        let from = header.height.saturating_add(1);
+        let certificate = (change.finality.clone(), change.resume.clone());
+        let version = ConfigVersion::new(from, change.prove(self)?, Some(certificate));
+        if self.append(&header.config_root, version) {
+            return Ok(());
+        }
+        Err(ProofError::Inconsistent(format!(
+            "block {} changes the configuration in a way that contradicts the known changes",
+            header.height
+        )))
+    }
+
+    /// Returns, in order, the changes that a verifier with only the genesis must learn to check headers up to
+    /// `height`. The list ends early at a change that this anchor knows without its proof.
+    pub fn changes_up_to(&self, height: u64) -> Vec<ConfigChange> {
+        // A proof for this height may end with a resume.
+        let resume = (height..=height.saturating_add(WINDOW)).find(|above| self.resumes_at(*above));
+        let height = resume.map_or(height, |resume| resume + 1);
+        self.read(|versions| {
+            let versions = begun_by(versions, height);
+            let pairs = versions.iter().zip(versions.iter().skip(1));
+            let changes = pairs.map_while(|(before, version)| {
+                let (finality, resume) = version.certificate.as_deref()?.clone();
+                Some(ConfigChange {
+                    resume,
+                    ..ConfigChange::new(&before.config, &version.config, finality)
+                })
+            });
+            changes.collect()
+        })
+    }
+
+    /// Returns all known changes in order, without their proofs.
+    pub fn known_changes(&self) -> Vec<KnownChange> {
+        let known = |pair: &[ConfigVersion]| KnownChange::between(&pair[0].config, &pair[1]);
+        self.versions().windows(2).map(known).collect()
+    }
+
+    /// Loads what [`known_changes`](Self::known_changes) has returned for the same genesis, without verifying
+    /// it again.
+    ///
+    /// # Errors
+    /// A configuration does not commit to its revoked keys. The changes before it stay learned.
+    pub fn restore(&self, changes: Vec<KnownChange>) -> Result<(), ProofError> {
+        let mut below = 0;
+        for change in changes {
+            let from = change.from;
+            self.know(from, change.into_config(&self.config_at(below))?);
+            below = from;
+        }
+        Ok(())
     }
 }

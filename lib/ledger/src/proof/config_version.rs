@@ -1,12 +1,14 @@
-//! One entry in the history of the configuration. One actor alone can add eight a day, so each must be small.
+//! One entry in an anchor's history of configurations.
 
-use super::{ConfigChange, FinalHeaderProof};
-use crate::config::NetworkConfig;
+use super::final_header::FinalHeaderProof;
+use crate::block::SignedProposal;
+use crate::config::{InForce, NetworkConfig};
+use crate::encoding::{Digest, Domain};
 use crate::governance::authorities_digest;
-use crate::hash::{Digest, Domain};
-use crate::in_force::InForce;
-use crate::proposal::SignedProposal;
 use std::sync::Arc;
+
+/// A quorum certificate, and the block proposal of the resume that it relies on.
+type Certification = (FinalHeaderProof, Option<SignedProposal>);
 
 /// One entry in an [`Anchor`]'s history of configurations. A single actor can add eight a day, so entries
 /// share their large parts.
@@ -19,7 +21,7 @@ pub struct ConfigVersion {
     /// The quorum certificate of the block that introduced the configuration, and the resume that the
     /// certificate relies on, if any. `None` for the genesis, and for a version that was added without a
     /// proof.
-    pub(super) certificate: Option<Arc<(FinalHeaderProof, Option<SignedProposal>)>>,
+    pub(super) certificate: Option<Arc<Certification>>,
     /// Commitment to the configuration.
     pub(super) root: Digest,
     /// Digest of the actors' authorities and the revoked keys.
@@ -27,13 +29,13 @@ pub struct ConfigVersion {
 }
 
 impl ConfigVersion {
-    pub(super) fn new(from: u64, in_force: InForce, change: Option<&ConfigChange>) -> Self {
+    pub(super) fn new(from: u64, in_force: InForce, certificate: Option<Certification>) -> Self {
         Self {
             from,
             root: in_force.root(),
             trust: trust_digest(&in_force),
             config: Arc::new(in_force),
-            certificate: change.map(|change| Arc::new((change.finality.clone(), change.resume.clone()))),
+            certificate: certificate.map(Arc::new),
         }
     }
 

@@ -1,7 +1,8 @@
-use crate::certificate::CertificateError;
+//! The error type of all proofs.
+
+use crate::encoding::Digest;
 use crate::governance::InvalidResume;
-use crate::hash::Digest;
-use crate::signature::SignatureError;
+use crate::pki::{CertificateError, SignatureError};
 
 /// Why a proof fails verification (docs/spec/proofs.md, "Outcomes").
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

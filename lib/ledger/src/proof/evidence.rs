@@ -1,15 +1,13 @@
-use super::{Anchor, FinalHeaderProof, ProofError, WINDOW};
-use crate::batch::BatchHeader;
-use crate::block::Header;
-use crate::canonical::Canonical;
-use crate::certificate::Certificate;
+//! Evidence of equivocation.
+
+use super::anchor::Anchor;
+use super::error::ProofError;
+use super::final_header::{FinalHeaderProof, WINDOW};
+use crate::block::{Header, ProposalHeader, SignedVote};
 use crate::config::NetworkConfig;
-use crate::hash::Digest;
-use crate::member::{Member, Role};
-use crate::proposal::ProposalHeader;
-use crate::signature::{Signature, SignatureError};
-use crate::signing_key::PublicKey;
-use crate::vote::SignedVote;
+use crate::encoding::{Canonical, Digest};
+use crate::envelope::BatchHeader;
+use crate::pki::{Certificate, Member, PublicKey, Role, Signature, SignatureError};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// A signed header with its signer's certificate, as evidence contains it.

@@ -1,10 +1,9 @@
 //! Quorum certificates: what makes a block final (docs/spec/proofs.md).
 
-use super::{Anchor, ProofError};
-use crate::block::Header;
-use crate::canonical::Canonical;
+use super::error::ProofError;
+use crate::block::{Header, SignedVote, Vote};
 use crate::config::NetworkConfig;
-use crate::vote::{SignedVote, Vote};
+use crate::encoding::Canonical;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeMap;
 
@@ -71,15 +70,6 @@ impl FinalHeaderProof {
         }
     }
 
-    /// The proof of block 0. It needs no signature, because every founder has approved the genesis.
-    pub fn of_genesis(anchor: &Anchor) -> Self {
-        Self {
-            header: anchor.genesis_header().clone(),
-            descendants: Vec::new(),
-            signatures: BTreeMap::new(),
-        }
-    }
-
     /// Iterates over `header` and its descendants, in ascending order.
     pub fn headers(&self) -> impl Iterator<Item = &Header> {
         std::iter::once(&self.header).chain(&self.descendants)
@@ -101,40 +91,9 @@ impl FinalHeaderProof {
         signed.collect()
     }
 
-    /// Verifies that the header is final in the anchor's network.
-    ///
-    /// # Errors
-    /// The first check that fails.
-    pub fn verify(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
-        anchor.verified_once(self, || self.check(anchor))
-    }
-
-    fn check(&self, anchor: &Anchor) -> Result<FinalHeader, ProofError> {
-        anchor.check_network(&self.header)?;
-        if *self == Self::of_genesis(anchor) {
-            let founders = Vec::from_iter(anchor.config_at(0).voters().map(|(actor, _)| actor.name.clone()));
-            return Ok(FinalHeader {
-                header: self.header.clone(),
-                voters: founders.len(),
-                endorsed_by: founders,
-            });
-        }
-        let certified = self.certified_header();
-        self.check_chain(anchor.resumes_at(certified.height))?;
-        self.headers()
-            .try_for_each(|header| anchor.config_of(header).map(drop))?;
-        let config = anchor.signers_at(certified.height);
-        self.check_signatures(&config)?;
-        Ok(FinalHeader {
-            header: self.header.clone(),
-            endorsed_by: self.signatures.keys().cloned().collect(),
-            voters: config.voters().count(),
-        })
-    }
-
     /// Checks that the headers form a chain within the window and under one configuration. A resume at the
     /// end does not count towards the window, and its base may change the configuration.
-    fn check_chain(&self, ends_with_resume: bool) -> Result<(), ProofError> {
+    pub(super) fn check_chain(&self, ends_with_resume: bool) -> Result<(), ProofError> {
         let top = self.certified_header().height;
         for (depth, (below, header)) in (1..).zip(self.headers().zip(&self.descendants)) {
             let is_resume = ends_with_resume && header.height == top;

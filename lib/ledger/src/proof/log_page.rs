@@ -1,9 +1,10 @@
+//! Proofs of the entries of a contract's log.
+
+use super::anchor::Anchor;
+use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
-use super::{Anchor, MapProof, ProofError, verify_range};
-use crate::canonical::Canonical;
-use crate::hash::{Digest, Domain};
-use crate::keys::StateKey;
-use crate::log::{LogEntry, LogHead, Provenance};
+use crate::encoding::{Canonical, Digest, Domain};
+use crate::state::{LogEntry, LogHead, MapProof, Provenance, StateKey, verify_range};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// A log entry in a [`LogPageProof`], where its position is implied.

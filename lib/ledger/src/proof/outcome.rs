@@ -1,11 +1,13 @@
+//! Proofs of a batch's results.
+
+use super::anchor::Anchor;
+use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
-use super::{Anchor, ProofError, prove_range, verify_range};
 use crate::block::{Block, TransactionResult};
-use crate::canonical::Canonical;
-use crate::hash::Digest;
-use crate::log::LogHead;
-use crate::proposal::envelope_digest;
-use crate::signature::Signature;
+use crate::encoding::{Canonical, Digest};
+use crate::envelope::envelope_digest;
+use crate::pki::Signature;
+use crate::state::{LogHead, prove_range, verify_range};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Proof of the results of all calls of a batch (docs/spec/proofs.md, "Outcome of a batch").

@@ -1,56 +1,13 @@
+//! Receipts: proofs of single transactions.
+
+use super::anchor::Anchor;
+use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
-use super::{Anchor, ProofError};
-use crate::batch::{BatchHeader, Call};
 use crate::block::{Block, Header, TransactionResult};
-use crate::canonical::Canonical;
-use crate::certificate::Certificate;
-use crate::code::ValidationCode;
-use crate::hash::{Digest, Domain};
-use crate::member::Member;
-use crate::merkle::InclusionProof;
-use crate::proposal::{Envelope, envelope_digest};
-use crate::request::RequestHeader;
-use crate::signature::Signature;
+use crate::encoding::{Canonical, Digest, Domain, InclusionProof};
+use crate::envelope::{Call, Envelope, StatementHeader, ValidationCode, envelope_digest};
+use crate::pki::{Certificate, Member, Signature};
 use borsh::{BorshDeserialize, BorshSerialize};
-
-/// What a sender signed, without its calls.
-#[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum Statement {
-    /// A collector's batch.
-    Batch(BatchHeader),
-    /// An admin's or client's request.
-    Request(RequestHeader),
-}
-
-impl Statement {
-    fn of(envelope: &Envelope) -> Self {
-        match envelope {
-            Envelope::Batch(batch) => Self::Batch(batch.header.clone()),
-            Envelope::Request(request) => Self::Request(request.header.clone()),
-        }
-    }
-
-    fn digest(&self) -> Digest {
-        match self {
-            Self::Batch(header) => header.digest(),
-            Self::Request(header) => header.digest(),
-        }
-    }
-
-    fn sender(&self) -> &Member {
-        match self {
-            Self::Batch(header) => &header.sender,
-            Self::Request(header) => &header.sender,
-        }
-    }
-
-    fn network(&self) -> &Digest {
-        match self {
-            Self::Batch(header) => &header.network,
-            Self::Request(header) => &header.network,
-        }
-    }
-}
 
 /// The part of an envelope that a [`Receipt`] is about.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
@@ -71,7 +28,7 @@ pub enum Subject {
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Receipt {
     /// The envelope's signed header.
-    pub statement: Statement,
+    pub statement: StatementHeader,
     /// The sender's signature.
     pub signature: Signature,
     /// The sender's DER certificate. It may be empty if the envelope was refused.
@@ -125,7 +82,7 @@ impl Receipt {
             subject(envelope, index - outcome.first)?
         };
         Some(Self {
-            statement: Statement::of(envelope),
+            statement: StatementHeader::of(envelope),
             signature: envelope.signature().clone(),
             certificate,
             subject,
@@ -180,8 +137,8 @@ impl Receipt {
     /// Returns the call's index in its envelope, or 0 for an envelope that was refused as a whole.
     fn number(&self) -> Result<u32, ProofError> {
         match (&self.subject, &self.statement) {
-            (Subject::Call { path: Some(path), .. }, Statement::Batch(_)) => Ok(path.index),
-            (Subject::Call { path: None, .. }, Statement::Request(_)) | (Subject::Refused, _) => Ok(0),
+            (Subject::Call { path: Some(path), .. }, StatementHeader::Batch(_)) => Ok(path.index),
+            (Subject::Call { path: None, .. }, StatementHeader::Request(_)) | (Subject::Refused, _) => Ok(0),
             _ => Err(ProofError::Inconsistent(
                 "a batch's call comes with its place among the calls, a request's without".to_owned(),
             )),
@@ -195,13 +152,13 @@ impl Receipt {
         height: u64,
     ) -> Result<(), ProofError> {
         let (included, id) = match &self.statement {
-            Statement::Batch(header) => {
+            StatementHeader::Batch(header) => {
                 let leads = |path: &InclusionProof| {
                     path.count == header.count && path.verify(&call.digest(), &header.calls_root)
                 };
                 (path.is_some_and(leads), header.transaction_id(number))
             }
-            Statement::Request(header) => (header.call == call.digest(), header.transaction_id()),
+            StatementHeader::Request(header) => (header.call == call.digest(), header.transaction_id()),
         };
         if !included {
             return Err(ProofError::NotIncluded { what: "call", height });

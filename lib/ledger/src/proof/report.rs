@@ -1,12 +1,13 @@
 //! An actor's report on its peer's ledger, from which the actors choose a common base for a resume.
 
-use super::{Anchor, ConfigChange, FinalHeaderProof, ProofError};
+use super::anchor::Anchor;
+use super::config_change::ConfigChange;
+use super::error::ProofError;
+use super::final_header::FinalHeaderProof;
 use crate::block::Header;
-use crate::canonical::Canonical;
 use crate::config::NetworkConfig;
-use crate::hash::Digest;
-use crate::member::Member;
-use crate::signing_key::PublicKey;
+use crate::encoding::{Canonical, Digest};
+use crate::pki::{Member, PublicKey};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Maximum number of headers in a [`Report`]. It spans several [windows](super::WINDOW), so that the reports

@@ -1,10 +1,12 @@
+//! Proofs of a collector's last accepted batch.
+
+use super::anchor::Anchor;
+use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
-use super::{Anchor, MapProof, ProofError};
-use crate::admission::SenderHead;
-use crate::canonical::Canonical;
-use crate::hash::Domain;
-use crate::keys::StateKey;
-use crate::member::Member;
+use crate::encoding::{Canonical, Domain};
+use crate::envelope::SenderHead;
+use crate::pki::Member;
+use crate::state::{MapProof, StateKey};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Proof of a collector's last accepted batch, at a final block. Batches are hash-chained and executed

@@ -1,8 +1,10 @@
+//! Proofs of values in the state.
+
+use super::anchor::Anchor;
+use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
-use super::{Anchor, MapProof, ProofError};
-use crate::canonical::Canonical;
-use crate::hash::Domain;
-use crate::keys::StateKey;
+use crate::encoding::{Canonical, Domain};
+use crate::state::{MapProof, StateKey};
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Proof of the state's value under a key, or of its absence, at a final block.

@@ -1,6 +1,7 @@
 //! Compares containers' claims with the task lists that Swarm managers have reported.
 
-use super::{Life, SwarmClaim, SwarmTask, TaskStatement};
+use super::claim::{Life, SwarmClaim};
+use super::task::{SwarmTask, TaskStatement};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 

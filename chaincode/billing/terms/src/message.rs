@@ -1,0 +1,152 @@
+//! The messages that issuer and customer send about a tariff.
+
+use crate::exclusions::Exclusion;
+use crate::tariff::{Extra, Tariff};
+use serde::{Deserialize, Deserializer, Serialize};
+use std::collections::BTreeSet;
+
+/// An actor's message about a tariff: the argument of the contract's function `say`, and an entry of the
+/// tariff's log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Message {
+    /// The actor who issues the tariff.
+    pub issuer: String,
+    /// The tariff's name.
+    pub tariff: String,
+    /// The action that the sender takes.
+    pub deed: Deed,
+}
+
+/// An action of the issuer or the customer on a tariff or one of its statements.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Deed {
+    /// The issuer proposes a version of the tariff.
+    Propose(#[serde(deserialize_with = "read_tariff")] Box<Tariff>),
+    /// The customer agrees to a version.
+    Agree {
+        /// The version's number.
+        version: u32,
+        /// [Digest](Place::digest) of the message that proposed the version.
+        digest: String,
+    },
+    /// The customer declines the newest version, even a retracted one. This counts as an answer to all
+    /// earlier versions, so the issuer may propose more.
+    Decline {
+        /// The version's number.
+        version: u32,
+    },
+    /// The issuer takes back the newest version, which the customer has not agreed to.
+    Retract {
+        /// The version's number.
+        version: u32,
+    },
+    /// Either side ends the tariff at a future time. An existing end can only be moved earlier.
+    End {
+        /// The first moment that is not billed, nanoseconds since the Unix epoch.
+        until_nano: i64,
+    },
+    /// Either side asks that statements leave out some events.
+    Exclude(Exclusion),
+    /// Either side takes back its own `Exclude`.
+    Include(Exclusion),
+    /// The issuer issues the next statement.
+    Issue(Issued),
+    /// The issuer cancels the last statement, if it is not accepted yet. Its period is billed again.
+    Cancel {
+        /// The statement's number.
+        statement: u32,
+    },
+    /// The customer accepts a statement.
+    Accept {
+        /// The statement's number.
+        statement: u32,
+        /// [Digest](Place::digest) of the message that issued the statement.
+        digest: String,
+    },
+    /// The customer disputes a line of a statement.
+    Dispute {
+        /// The statement's number.
+        statement: u32,
+        /// The line's number, counted from 1.
+        line: u32,
+        /// The customer's reason: one line of 1 to 256 bytes.
+        reason: String,
+    },
+    /// The issuer answers a dispute.
+    Answer {
+        /// The statement's number.
+        statement: u32,
+        /// The line's number.
+        line: u32,
+        /// The answer: one line of 1 to 256 bytes.
+        text: String,
+    },
+    /// The customer withdraws a dispute.
+    Withdraw {
+        /// The statement's number.
+        statement: u32,
+        /// The line's number.
+        line: u32,
+    },
+}
+
+// Peers limit the compiler's work for one function. Inlined, this would take the parser of `Deed` beyond that
+// limit.
+#[inline(never)]
+fn read_tariff<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Tariff>, D::Error> {
+    Box::deserialize(deserializer)
+}
+
+/// The summary of a statement that is recorded on the ledger. Readers recompute the statement's lines from
+/// the recorded events.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Issued {
+    /// The statement's number within its tariff, counted from 1.
+    pub number: u32,
+    /// Start of the billed period (inclusive), nanoseconds since the Unix epoch.
+    pub since_nano: i64,
+    /// End of the billed period (exclusive), nanoseconds since the Unix epoch.
+    pub until_nano: i64,
+    /// Height of the last block from which the statement is computed.
+    pub height: u64,
+    /// Version of the billing rules by which the statement is computed.
+    pub rules: u32,
+    /// The newest agreed version of the tariff at the time when the statement was computed.
+    pub version: u32,
+    /// Number of the statement's lines, including corrections, extras and taxes.
+    pub lines: u32,
+    /// Numbers of the earlier statements that this statement corrects.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub corrects: BTreeSet<u32>,
+    /// The amount due, as a decimal number.
+    pub total: String,
+    /// Amounts that are not computed from the ledger.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub extras: Vec<Extra>,
+    /// Digest of the whole statement, as 64 lower-case hexadecimal digits.
+    pub digest: String,
+}
+
+/// The metadata that the ledger records with a message: its digest and its block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Place {
+    /// BLAKE3 hash of the message's bytes, with the context `value`. Later messages refer to the message by
+    /// this digest, in lower-case hexadecimal.
+    ///
+    /// A version or statement number alone would be ambiguous: after a resume has dropped blocks, the same
+    /// number could belong to a different offer.
+    pub digest: [u8; 32],
+    /// Height of the message's block.
+    pub height: u64,
+    /// Time of the message's block, nanoseconds since the Unix epoch.
+    pub time_nano: i64,
+}
+
+impl Place {
+    pub(crate) fn hex_digest(&self) -> String {
+        self.digest.iter().map(|byte| format!("{byte:02x}")).collect()
+    }
+}

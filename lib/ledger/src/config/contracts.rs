@@ -1,0 +1,31 @@
+//! The reserved names of contracts, and of their functions.
+
+/// Contract name of the collector component, which decides what collectors record.
+pub const COLLECTOR: &str = "collector";
+
+/// Name of the collector component's query. It takes one event from the container engine, and answers how to
+/// record it.
+pub const RECORD: &str = "record";
+
+/// Name of the built-in governance contract. No contract can be deployed under this name.
+pub const GOVERNANCE: &str = "governance";
+
+/// Functions of [`GOVERNANCE`].
+pub mod function {
+    /// Submits a governance proposal, and approves it for the proposer's actor. The argument is a
+    /// [`Proposing`](crate::governance::Proposing).
+    pub const PROPOSE: &str = "propose";
+    /// Approves a governance proposal. The argument is a [`Decision`](crate::governance::Decision).
+    pub const APPROVE: &str = "approve";
+    /// Rejects a governance proposal. The argument is a [`Decision`](crate::governance::Decision).
+    pub const REJECT: &str = "reject";
+    /// Reports that the peer of a future voter has caught up. That peer signs the call, and the argument is
+    /// the current config root. The actor votes from the next height on.
+    pub const READY: &str = "ready";
+    /// Declares the engine profiles of other releases that are installed beside a voter's peer. That peer
+    /// signs the call, and the argument is [`Engines`](crate::governance::Engines).
+    pub const CAN_EXECUTE: &str = "can_execute";
+    /// Approves a [`Resume`](crate::governance::Resume), which is the argument. It counts only in the block
+    /// of that resume.
+    pub const RESUME: &str = "resume";
+}
