@@ -166,7 +166,7 @@ async fn a_p_256_key_signs_and_shakes_hands() {
     // A key of the other kind, and another key of the same kind.
     let ed25519 = KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap();
     let error = Identity::new(certificate.clone(), &ed25519.serialize_der()).unwrap_err();
-    assert!(error.to_string().contains("of the kind"), "{error}");
+    assert!(error.to_string().contains("of the algorithm"), "{error}");
     let another = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap();
     let error = Identity::new(certificate, &another.serialize_der()).unwrap_err();
     assert!(error.to_string().contains("does not belong to it"), "{error}");

@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// A quorum certificate, and the block proposal of the resume that it relies on.
 type Certification = (FinalHeaderProof, Option<SignedProposal>);
 
-/// One entry in an [`Anchor`]'s history of configurations. A single actor can add eight a day, so entries
+/// One entry in an anchor's history of configurations. A single actor can add eight a day, so entries
 /// share their large parts.
 #[derive(Debug, Clone)]
 pub struct ConfigVersion {
