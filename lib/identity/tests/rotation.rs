@@ -3,7 +3,7 @@
 use crate::support::link::shake;
 use crate::support::{NETWORK, Two, expired, identity, member, now, valid};
 use e2l_identity::{
-    CurrentIdentity, ExpectedPeer, Identity, Unfit, client_config, introduction_config, server_config,
+    CurrentIdentity, ExpectedPeer, Identity, RotationError, client_config, introduction_config, server_config,
 };
 use e2l_ledger::{Certificate, Role, Signer};
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
@@ -13,7 +13,7 @@ fn now_nano() -> i64 {
 }
 
 /// Takes a successor if it fits.
-fn take(two: &Two, current: &CurrentIdentity, candidate: Identity) -> Result<bool, Unfit> {
+fn take(two: &Two, current: &CurrentIdentity, candidate: Identity) -> Result<bool, RotationError> {
     let successor = current.judge(candidate, &two.config, now_nano())?;
     let taken = successor.is_some();
     if let Some(successor) = successor {
@@ -166,7 +166,7 @@ async fn a_p_256_key_signs_and_shakes_hands() {
     // A key of the other kind, and another key of the same kind.
     let ed25519 = KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap();
     let error = Identity::new(certificate.clone(), &ed25519.serialize_der()).unwrap_err();
-    assert!(error.to_string().contains("of the kind"), "{error}");
+    assert!(error.to_string().contains("of the algorithm"), "{error}");
     let another = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap();
     let error = Identity::new(certificate, &another.serialize_der()).unwrap_err();
     assert!(error.to_string().contains("does not belong to it"), "{error}");

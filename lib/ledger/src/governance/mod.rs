@@ -1,8 +1,12 @@
-//! How the actors change together what the ledger does: contracts and configuration.
+//! Governance: how the actors change contracts and configuration (docs/spec/governance.md).
 //!
-//! An admin proposes, the actors' admins approve or reject, and when the lifecycle policy is met the changes are in
-//! force from the next height; contracts that export `prepare` come into force when they are prepared. All of it are calls to the
-//! chaincode [`GOVERNANCE`], which every peer executes by the rules here and which no component can replace.
+//! An administrator submits a [`GovernanceProposal`], which is a list of [`Change`]s. The other actors'
+//! administrators approve or reject it, and its [`ProposalRecord`] tallies their votes. Once the lifecycle
+//! policy is met, the changes apply from the next height. A contract that exports `prepare` first runs its
+//! [`Preparation`]. A [`Resume`] restarts a ledger that cannot go on.
+//!
+//! All of these are calls to the built-in contract [`GOVERNANCE`], which peers execute natively and which no
+//! deployed contract can replace.
 
 mod change;
 mod engines;
@@ -12,6 +16,8 @@ mod proposal;
 mod record;
 mod resume;
 
+pub use crate::config::limits::PROPOSAL_MAX_BYTES;
+pub use crate::config::{GOVERNANCE, function};
 pub use change::{Change, NewActor, ProposedChange, authorities_digest};
 pub use engines::Engines;
 pub use own_changes::OwnChanges;
@@ -25,29 +31,6 @@ pub use record::{
 };
 pub use resume::{ApprovedResume, InvalidResume, Resume, ResumeSigner};
 
-/// Name of the chaincode that changes the network; no contract can be deployed under it.
-pub const GOVERNANCE: &str = "governance";
-
-/// Most calls of one actor's admins that a block executes. A short call can take the work of a large proposal or tariff.
+/// Maximum number of calls by one actor's administrators in a block. Bytes are no sufficient limit, because a
+/// short call can cause the work of a large governance proposal or tariff.
 pub const CALLS_PER_BLOCK: usize = 8;
-
-/// Bytes that a proposal may have besides its components.
-pub const PROPOSAL_MAX_BYTES: u64 = 65_536;
-
-/// Functions of [`GOVERNANCE`].
-pub mod function {
-    /// Proposes changes; the argument is a [`Proposing`](super::Proposing). The proposer's actor approves with it.
-    pub const PROPOSE: &str = "propose";
-    /// Approves a proposal; the argument is a [`Decision`](super::Decision).
-    pub const APPROVE: &str = "approve";
-    /// Rejects a proposal; the argument is a [`Decision`](super::Decision).
-    pub const REJECT: &str = "reject";
-    /// Says that the peer of an actor that is to vote has caught up with the others; signed by that peer itself. The argument is
-    /// the current config root. The actor votes from the next height on.
-    pub const READY: &str = "ready";
-    /// Names the engines of other releases that are installed beside a peer; signed by that peer, whose actor votes. The argument is
-    /// [`Engines`](super::Engines).
-    pub const CAN_EXECUTE: &str = "can_execute";
-    /// Approves a [`Resume`](super::Resume), which is the argument. It counts only in the block of that resume.
-    pub const RESUME: &str = "resume";
-}

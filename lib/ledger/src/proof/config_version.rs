@@ -1,22 +1,27 @@
-//! One entry in the history of the configuration. One actor alone can add eight a day, so each must be small.
+//! One entry in an anchor's history of configurations.
 
-use super::{ConfigChange, FinalHeaderProof};
-use crate::config::NetworkConfig;
+use super::final_header::FinalHeaderProof;
+use crate::block::SignedProposal;
+use crate::config::{InForce, NetworkConfig};
+use crate::encoding::{Digest, Domain};
 use crate::governance::authorities_digest;
-use crate::hash::{Digest, Domain};
-use crate::in_force::InForce;
-use crate::proposal::SignedProposal;
 use std::sync::Arc;
 
-/// What is in force from a height on.
+/// A quorum certificate, and the block proposal of the resume that it relies on.
+type Certification = (FinalHeaderProof, Option<SignedProposal>);
+
+/// One entry in an anchor's history of configurations. A single actor can add eight a day, so entries
+/// share their large parts.
 #[derive(Debug, Clone)]
 pub struct ConfigVersion {
-    /// First height that is executed under it.
+    /// First height at which the configuration applies.
     pub from: u64,
     /// The configuration, and the keys that are revoked.
     pub config: Arc<InForce>,
-    /// The quorum certificate of the block that has brought it, and the resume that it rests on. `None` for the genesis, and if the caller vouches for it.
-    pub(super) certificate: Option<Arc<(FinalHeaderProof, Option<SignedProposal>)>>,
+    /// The quorum certificate of the block that introduced the configuration, and the resume that the
+    /// certificate relies on, if any. `None` for the genesis, and for a version that was added without a
+    /// proof.
+    pub(super) certificate: Option<Arc<Certification>>,
     /// Commitment to the configuration.
     pub(super) root: Digest,
     /// Digest of the actors' authorities and the revoked keys.
@@ -24,24 +29,26 @@ pub struct ConfigVersion {
 }
 
 impl ConfigVersion {
-    pub(super) fn new(from: u64, in_force: InForce, change: Option<&ConfigChange>) -> Self {
+    pub(super) fn new(from: u64, in_force: InForce, certificate: Option<Certification>) -> Self {
         Self {
             from,
             root: in_force.root(),
             trust: trust_digest(&in_force),
             config: Arc::new(in_force),
-            certificate: change.map(|change| Arc::new((change.finality.clone(), change.resume.clone()))),
+            certificate: certificate.map(Arc::new),
         }
     }
 
-    /// Time of the block that has brought it, nanoseconds since the Unix epoch. `None` for the genesis, and if it was learned without a proof.
+    /// Returns the time of the block that introduced the configuration, in nanoseconds since the Unix epoch.
+    /// `None` for the genesis, and for a version that was added without a proof.
     pub fn agreed_nano(&self) -> Option<i64> {
         self.certificate
             .as_ref()
             .map(|certificate| certificate.0.header.time_nano)
     }
 
-    /// Whether both have the same authorities and revoked keys, and so trust the same X.509 certificates.
+    /// Whether both versions have the same authorities and revoked keys, and so trust the same X.509
+    /// certificates.
     pub fn trusts_like(&self, other: &Self) -> bool {
         self.trust == other.trust
     }
