@@ -1,33 +1,36 @@
-//! Judges the answers of other nodes before openraft sees them, as [`Guard`](crate::guard::Guard) judges their messages: it
-//! believes them, and ends, or leads by a vote that nobody gave, when one of them lies.
+//! Validates other nodes' responses before openraft sees them, as [`Guard`](crate::guard::Guard) validates
+//! their requests. openraft trusts responses: a forged one could stop it, or make it leader without an
+//! election.
 
 use crate::terms::highest_term;
 use crate::types::TypeConfig;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::{LogId, Vote};
 
-/// An answer that no honest node gives.
+/// A response that no honest node sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FalseAnswer {
-    #[error("it says that it has voted in term {found}, which is too far ahead of term {asked}")]
+    #[error("the node reports a vote in term {found}, which is too far ahead of term {asked}")]
     Term { found: u64, asked: u64 },
-    #[error("it says that this node has won term {0}, for which this node has only stood")]
+    #[error("the node reports this node as leader of term {0}, in which it is only a candidate")]
     NotWon(u64),
-    #[error("it refuses this node for a vote that is no later than this node's own")]
+    #[error("the node refuses this leader for a later vote, but names one that is not later")]
     NotLater,
-    #[error("it says that it holds an entry that it was not sent")]
+    #[error("the node acknowledges an entry that was not sent to it")]
     NotSent,
-    #[error("it says that what it was sent does not follow an entry, and it was sent nothing that does")]
+    #[error("the node reports a log conflict, but the request named no previous entry")]
     NoConflict,
 }
 
-/// The id of no node. Of two votes in one term, the one for this id is the later.
+/// A node id that no node has. Within a term, a vote for this id compares as later than any other vote.
 const SOMEBODY_ELSE: u64 = u64::MAX;
 
-/// The vote that openraft may take from another node's answer. `asked` is this node's vote; `clock_nano` is the slowest of the voters' clocks.
+/// Sanitises the vote in another node's response, so that openraft may adopt it. `asked` is this node's vote.
+/// `clock_nano` is the slowest of the voters' clocks.
 ///
-/// openraft adopts a later vote, and repeats it in its own answers. So an honest node may name a vote that a liar has made up, even one for
-/// this node. Its term must count, or the two could never elect each other. But it makes nobody a leader.
+/// openraft adopts any later vote and repeats it in its own responses. So an honest node may report a vote
+/// that a liar has made up, even a vote for this node. That vote's term must count, or the two nodes could
+/// never elect each other. But the returned vote makes nobody a leader.
 pub(crate) fn believed_vote(
     asked: &Vote<u64>,
     found: Vote<u64>,
@@ -43,7 +46,7 @@ pub(crate) fn believed_vote(
     if found <= *asked {
         return Ok(found);
     }
-    // If this node has won since it asked, this answer comes too late to matter.
+    // If this node has really won since it asked, dropping this late response does no harm.
     if found_id == asked_id {
         return Err(FalseAnswer::NotWon(found_id.term));
     }
@@ -53,7 +56,8 @@ pub(crate) fn believed_vote(
     }
 }
 
-/// The answer to entries or a heartbeat, as openraft may take it.
+/// Checks that the response to an `AppendEntries` request is possible for that request, and sanitises its
+/// vote.
 pub(crate) fn believed_append(
     sent: &AppendEntriesRequest<TypeConfig>,
     answer: AppendEntriesResponse<u64>,
@@ -63,7 +67,7 @@ pub(crate) fn believed_append(
         AppendEntriesResponse::Success => Ok(answer),
         AppendEntriesResponse::PartialSuccess(reached) => {
             let holds = |id: &LogId<u64>| sent.entries.iter().any(|entry| entry.log_id == *id);
-            // With entries, openraft needs a place to go on from.
+            // If entries were sent, openraft needs a log id to continue from.
             let none_is_enough = reached.is_some() || sent.entries.is_empty();
             if none_is_enough && (reached == sent.prev_log_id || reached.as_ref().is_some_and(holds)) {
                 return Ok(answer);

@@ -1,28 +1,28 @@
-//! What Raft drives.
+//! The interface between Raft and the ledger that it replicates.
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::fmt;
 
-/// An entry that is committed.
+/// A committed entry of the Raft log.
 #[derive(Debug, Clone)]
 pub struct Committed {
-    /// Its place in the log.
+    /// The entry's index, term and leader.
     pub ordered: OrderedAt,
-    /// Canonical bytes of its proposal. Raft's own entries have none.
+    /// Canonical bytes of the block proposal. `None` for Raft's own blank entries.
     pub proposal: Option<Bytes>,
 }
 
-/// A proposal that a leader wants to append.
+/// A block proposal that a leader asks this node to append to its log.
 #[derive(Debug, Clone, Copy)]
 pub struct Incoming<'a> {
-    /// Term of its entry.
+    /// Term of the log entry.
     pub term: u64,
-    /// Place in the log.
+    /// Index of the log entry.
     pub index: u64,
-    /// Its canonical bytes.
+    /// Canonical bytes of the block proposal.
     pub payload: &'a Bytes,
-    /// Whether the sender passes it on from an earlier leader.
+    /// Whether an earlier leader created the entry, and the sender only replicates it.
     pub is_inherited: bool,
     /// Index of the last entry that this node has applied.
     pub applied: u64,
@@ -30,44 +30,45 @@ pub struct Incoming<'a> {
     pub last: u64,
 }
 
-/// A proposal must not be appended.
+/// The application's refusal to append a block proposal to the log.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("entry {index}: {why}")]
 pub struct Refusal {
-    /// Place in the log.
+    /// Index of the refused log entry.
     pub index: u64,
-    /// Why.
+    /// The reason, for logs and for the leader.
     pub why: String,
-    /// When the same proposal may be acceptable.
+    /// Whether and when the same block proposal may become acceptable.
     pub retry: Retry,
 }
 
-/// When a refused proposal may be acceptable.
+/// Whether and when a refused block proposal may become acceptable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Retry {
-    /// Never. Its leader is not heard for the rest of the term.
+    /// Never. The leader's messages are refused for the rest of its term.
     Never,
-    /// After a while. Its leader is not heard until then.
+    /// After some seconds. The leader's messages are refused until then.
     Later,
-    /// When the entries below it are applied. If they are applied already, this counts as [`Later`](Self::Later).
+    /// Once the preceding entries are applied. If they already are, this counts as [`Later`](Self::Later).
     WhenApplied,
-    /// In a moment, whatever is applied. The leader sends it again, and is not blamed.
+    /// Shortly, regardless of what is applied. The leader sends the entry again and is not penalised.
     Soon,
 }
 
-/// The entry of the log that held a block's proposal, as the block says. The default is the genesis's entry.
+/// The position of a block's proposal in the Raft log, as the block records it. The default is the position
+/// of the genesis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct OrderedAt {
     /// Index of the entry.
     pub index: u64,
-    /// Term of its leader.
+    /// Term in which the entry was created.
     pub term: u64,
-    /// Raft id of its leader.
+    /// Raft id of the leader that created the entry.
     pub leader: u64,
 }
 
 impl OrderedAt {
-    /// Whether it can come after another entry in one log.
+    /// Returns whether this entry can come after `earlier` in the same log.
     pub fn follows(&self, earlier: &Self) -> bool {
         let has_same_leader = (self.term, self.leader) == (earlier.term, earlier.leader);
         self.index > earlier.index && (self.term > earlier.term || has_same_leader)
@@ -84,12 +85,12 @@ impl fmt::Display for OrderedAt {
     }
 }
 
-/// A block after which the log can begin.
+/// A block that can serve as a Raft snapshot: the log may begin after its entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SnapshotPoint {
-    /// The height.
+    /// Height of the block.
     pub height: u64,
-    /// Digest of its header.
+    /// Digest of the block's header.
     pub header: [u8; 32],
     /// The block's entry in the Raft log. A node that installs the snapshot continues after this entry.
     pub ordered: OrderedAt,
@@ -101,51 +102,56 @@ pub struct SnapshotPoint {
 pub struct ApplicationError(String);
 
 impl ApplicationError {
-    /// From whatever failed.
+    /// Keeps the message of any error.
     pub fn new(error: &dyn fmt::Display) -> Self {
         Self(error.to_string())
     }
 }
 
-/// The ledger behind Raft.
+/// The ledger, as the state machine that Raft replicates.
 pub trait Application: Send + Sync + 'static {
-    /// Executes committed entries in order. Durable when it is done.
+    /// Executes committed entries in order. The result is durable when the future completes.
     ///
     /// # Errors
     /// The ledger failed; the peer stops.
     fn apply(&self, entries: Vec<Committed>) -> BoxFuture<'_, Result<(), ApplicationError>>;
 
-    /// The newest final block; the log may be purged up to there.
+    /// Returns the newest final block. The log may be purged up to its entry.
     fn snapshot_point(&self) -> Option<SnapshotPoint>;
 
-    /// The newest block, final or not. It is the genesis at first. After a start, the entries above its entry are applied again.
+    /// Returns the newest block, final or not; at first the genesis. After a restart, the log entries above
+    /// that block's entry are applied again.
     fn newest_block(&self) -> SnapshotPoint;
 
-    /// Judges proposals before they are appended; may block.
+    /// Validates block proposals before they are appended to the log. May block.
     ///
     /// # Errors
-    /// The first that must not be.
+    /// The refusal of the first unacceptable block proposal.
     fn validate(&self, leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal>;
 
-    /// A leader sent another payload for a place in the log whose payload is held: both may be proof of who signed
-    /// two stories. May block.
+    /// Reports that a leader sent a different payload for a log entry that this node already holds. The two
+    /// payloads may be evidence of equivocation. May block.
     fn contradiction(&self, held: &[u8], sent: &[u8]);
 
-    /// Fetches and executes final blocks up to the one that a pointer names, and says where that one was ordered. Raft hears of
-    /// the pointer only afterwards: it would purge its log at once, and then wait for blocks that nobody may have.
+    /// Fetches and executes final blocks up to the one that a snapshot pointer names, and returns that
+    /// block's position in the log.
+    ///
+    /// Raft sees the snapshot only afterwards. Otherwise it would purge its log at once, and then wait for
+    /// blocks that may not exist.
     ///
     /// # Errors
-    /// Nobody proves one of the blocks now, or the last has another header.
+    /// No peer can prove one of the blocks now, or the last block has a different header.
     fn catch_up(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>>;
 
-    /// The slowest of the voters' clocks, as far as they are known, in nanoseconds since the Unix epoch. It bounds the terms that are
-    /// accepted. Asked with every message. By default it is this node's clock.
+    /// Returns the slowest of the voters' known clocks, in nanoseconds since the Unix epoch. The value bounds
+    /// the accepted terms, and is read for every message. The default is this node's clock.
     fn slowest_clock_nano(&self) -> i64 {
         let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
         i64::try_from(now.as_nanos()).unwrap_or(i64::MAX)
     }
 
-    /// Index of the newest entry whose block this node has, and another node says that it has executed. `None` if that is not known.
+    /// Returns the log index of the newest block that this node has and that `node` reports as executed.
+    /// `None` if it is unknown.
     fn executed_index(&self, _node: u64) -> Option<u64> {
         None
     }

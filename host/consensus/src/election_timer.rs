@@ -1,22 +1,24 @@
-//! How long a node waits for its leader before it stands for election itself. Pure: times are arguments.
+//! Computes how long a node waits for its leader before it stands for election. It reads no clock: times are
+//! arguments.
 
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Messages that were sent within the lease may arrive so much after it.
+/// Allowance for network delay: a message sent within the leader's lease may arrive this long after the lease
+/// ends.
 const MARGIN: Duration = Duration::from_millis(50);
-/// How long a node waits for the answers to its first poll. The wait doubles with each poll that finds no majority.
+/// Timeout of the first pre-vote. It doubles with each pre-vote that finds no majority.
 const FIRST_POLL: Duration = Duration::from_secs(1);
-/// Longest wait for the answers to a poll.
+/// Longest timeout of a pre-vote.
 const LONGEST_POLL: Duration = Duration::from_secs(4);
 
-/// The timers of one node.
+/// The election timers of one node.
 #[derive(Debug)]
 pub(crate) struct ElectionTimer {
     /// A node follows its leader for this long after the leader's last message.
     lease: Duration,
-    /// Shortest and longest pause after the lease, or after an election in vain. Each is drawn anew, so that two nodes do not
-    /// stand at the same moment again and again.
+    /// Bounds of the random pause after the lease or after a failed election. Each pause is drawn anew, so
+    /// that two nodes do not keep standing at the same moment.
     pause: (Duration, Duration),
     heard: Option<Instant>,
     voted: Option<Instant>,
@@ -25,7 +27,7 @@ pub(crate) struct ElectionTimer {
 }
 
 impl ElectionTimer {
-    /// Of a node that starts now.
+    /// Creates the timers of a node that starts at `now`.
     pub fn new(now: Instant, lease: Duration, pause: (Duration, Duration)) -> Self {
         Self {
             lease,
@@ -37,40 +39,41 @@ impl ElectionTimer {
         }
     }
 
-    /// The leader was heard. `chance` lies between 0 and 1.
+    /// Records a message from the leader. `chance` is a random number between 0 and 1.
     pub fn heard_leader(&mut self, now: Instant, chance: f64) {
         self.heard = Some(now);
         self.due = now + self.lease + self.draw(chance);
         self.poll_timeout = FIRST_POLL;
     }
 
-    /// Returns how long to wait for the answers to a poll that begins now. Until a leader is heard each poll waits longer, because
-    /// the other nodes may be far away.
+    /// Returns the timeout for a pre-vote that begins now. It grows with each call until a leader is heard,
+    /// because the other nodes may be far away.
     pub fn next_poll(&mut self) -> Duration {
         let longer = (self.poll_timeout * 2).min(LONGEST_POLL);
         std::mem::replace(&mut self.poll_timeout, longer)
     }
 
-    /// Nobody was heard, and there is a reason to wait: for `least` and a pause.
+    /// Postpones the next election by `least` plus a random pause.
     pub fn wait(&mut self, now: Instant, least: Duration, chance: f64) {
         self.due = now + least + self.draw(chance);
     }
 
-    /// An election is due at this moment, unless a leader is heard before.
+    /// Schedules an election for `moment`, unless a leader is heard first.
     pub fn stand_at(&mut self, moment: Instant) {
         self.due = moment;
     }
 
-    /// This node has voted for another one, which needs time to win.
+    /// Records a vote for another node, and postpones the next election to give that node time to win.
     pub fn voted(&mut self, now: Instant, chance: f64) {
-        // Only the first vote since the last leader counts. Otherwise a liar could outdate every poll by asking for another vote.
+        // Only the first vote since the last leader counts. Otherwise a liar could invalidate every pre-vote
+        // by requesting another vote.
         if self.voted <= self.heard {
             self.voted = Some(now);
         }
         self.wait(now, Duration::ZERO, chance);
     }
 
-    /// Whether this node has heard a leader, or voted for another node, at this moment or later.
+    /// Returns whether this node has heard a leader, or voted for another node, at or after `moment`.
     pub fn has_followed_since(&self, moment: Instant) -> bool {
         self.heard.max(self.voted) >= Some(moment)
     }
@@ -81,7 +84,7 @@ impl ElectionTimer {
         silence.is_some_and(|silence| silence <= self.lease + MARGIN)
     }
 
-    /// When another leader is needed, unless this one is heard before.
+    /// Returns when the next election is due, unless a leader is heard first.
     pub fn due(&self) -> Instant {
         self.due
     }

@@ -1,6 +1,8 @@
-//! When a node stands for election. openraft 0.9 stands as soon as a node hears no leader, also when all the others hear one,
-//! and its next term then ends that leader's. So its elections are off, and a node first asks the others whether they would
-//! vote for it (Raft's "pre-vote"): that changes nothing anywhere. It stands when a majority would.
+//! Starts elections, with Raft's pre-vote extension.
+//!
+//! openraft 0.9 stands for election as soon as one node hears no leader, and its higher term then deposes a
+//! leader that all others still hear. So openraft's own elections are off. A node first asks the others
+//! whether they would vote for it, which changes no state, and stands only if a majority would.
 
 use crate::application::Application;
 use crate::election_timer::ElectionTimer;
@@ -23,44 +25,45 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// An election takes a few times as long as the question before it: asking the others, and two writes to disks.
+/// How many times longer than its pre-vote an election may take: it adds two disk writes to the round trip.
 const ELECTION: u32 = 3;
 /// Time for a few elections.
 const HOLD_BACK: Duration = Duration::from_secs(3);
 /// How many election timeouts longer a node waits after it has stepped aside.
 const STEP_ASIDE_TIMEOUTS: u32 = 4;
 
-/// How long the other nodes leave a new network's first election to the first candidate. That node may never run.
+/// How long the other nodes leave a new network's first election to the designated first candidate. The wait
+/// is bounded because that node may never start.
 const FOUNDER_FIRST: Duration = Duration::from_secs(30);
-/// Shortest pause between the first candidate's polls.
+/// Shortest pause between the first candidate's pre-votes.
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
 
-/// How long a leader waits for a majority to follow it. Then it asks for another election.
+/// How long a leader waits for a majority's acknowledgement before it starts another election.
 const UNFOLLOWED: Duration = Duration::from_secs(5);
 
-/// Asks another node whether it would vote for the sender.
+/// A pre-vote request: asks another node whether it would vote for the sender.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Poll {
     /// The last entry of the sender's log.
     pub last: Option<LogId<u64>>,
 }
 
-/// What a node knows of its leader, and whether it may lead itself.
+/// A node's election state: when it last heard its leader, and whether it may stand itself.
 pub(crate) struct Elections {
     timer: Mutex<ElectionTimer>,
-    /// This node does not stand before that time.
+    /// The earliest time at which this node may stand for election.
     held_back: Mutex<Instant>,
     /// Longest time from a leader's last message to an election.
     election_timeout: Duration,
-    /// Whether enough of the others call this node.
+    /// Whether enough of the other voters can reach this node.
     reached: AtomicBool,
     leaderless: watch::Sender<bool>,
     scheduler: Arc<dyn Scheduler>,
 }
 
 impl Elections {
-    /// Of a node that starts now. `pause` is the shortest and the longest time between the end of a leader's lease and an
-    /// election.
+    /// Creates the state of a node that starts now. `pause` is the shortest and the longest time between the
+    /// end of a leader's lease and an election.
     pub fn new(lease: Duration, pause: (Duration, Duration), scheduler: Arc<dyn Scheduler>) -> Self {
         Self {
             timer: Mutex::new(ElectionTimer::new(Instant::now(), lease, pause)),
@@ -72,7 +75,7 @@ impl Elections {
         }
     }
 
-    /// A message of the leader has come.
+    /// Records a message from the leader.
     pub fn heard_leader(&self) {
         self.timer
             .lock()
@@ -80,7 +83,7 @@ impl Elections {
         self.tell(false);
     }
 
-    /// This node has voted: whoever asked for it needs time to win.
+    /// Records that this node has granted a vote, and gives the candidate time to win.
     pub fn voted(&self) {
         self.timer.lock().voted(Instant::now(), self.scheduler.random());
     }
@@ -91,25 +94,28 @@ impl Elections {
             .wait(Instant::now(), least, self.scheduler.random());
     }
 
-    /// This node cannot do a leader's work. It gives the others time to miss their leader, and then to hold a few elections.
+    /// Keeps this node out of elections long enough for the others to time out and hold a few elections. For
+    /// a node that cannot do a leader's work.
     pub fn step_aside(&self) {
         *self.held_back.lock() = Instant::now() + self.election_timeout * STEP_ASIDE_TIMEOUTS + HOLD_BACK;
     }
 
-    /// Whether a leader was heard so lately that no other is needed.
+    /// Returns whether a leader was heard within its lease.
     pub fn hears_leader(&self) -> bool {
         self.timer.lock().hears_leader(Instant::now())
     }
 
-    /// Whether a poll that began at this moment is outdated, because another node leads or is about to.
+    /// Returns whether a pre-vote that began at `poll` is outdated, because another node leads or is about
+    /// to.
     ///
-    /// A leader sends its next heartbeat when the last one was answered. On a long line it therefore arrives after the lease has ended,
-    /// but before the answers to a poll.
+    /// A leader sends its next heartbeat only when the last one was answered. On a link with high latency the
+    /// heartbeat therefore arrives after the lease has ended, but before the pre-vote's responses.
     fn is_outdated(&self, poll: Instant) -> bool {
         self.hears_leader() || self.timer.lock().has_followed_since(poll)
     }
 
-    /// Whether this node has not heard its leader for longer than elections take.
+    /// Subscribes to a flag that is true while the election timeout has passed without a message from the
+    /// leader.
     pub fn leaderless(&self) -> watch::Receiver<bool> {
         self.leaderless.subscribe()
     }
@@ -119,12 +125,12 @@ impl Elections {
             .send_if_modified(|known| std::mem::replace(known, leaderless) != leaderless);
     }
 
-    /// Notes whether enough of the others call this node.
+    /// Records whether enough of the other voters can reach this node.
     pub fn reached(&self, reached: bool) {
         self.reached.store(reached, Ordering::Release);
     }
 
-    /// Waits until another leader seems to be needed.
+    /// Waits until the election timer expires.
     async fn due(&self) {
         loop {
             let due = self.timer.lock().due();
@@ -136,11 +142,12 @@ impl Elections {
     }
 }
 
-/// A node that stands for election when it is needed.
+/// The task that runs pre-votes and starts this node's elections.
 pub(crate) struct Candidate {
     pub node_id: u64,
     pub voters: BTreeSet<u64>,
-    /// Whether this node stands at once, because the group is new. The others wait as for a silent leader.
+    /// Whether this node stands at once, because the group is new. The other nodes wait for their election
+    /// timeout.
     pub is_first: bool,
     pub raft: Raft<TypeConfig>,
     pub elections: Arc<Elections>,
@@ -189,7 +196,8 @@ impl Candidate {
                 Duration::ZERO
             };
             self.elections.wait(least);
-            // The others join the group a moment later. The pause doubles with each poll.
+            // In a new group the other nodes join a moment later, so retry soon. The pause doubles with each
+            // pre-vote.
             let is_early = self.is_first && started.elapsed() < self.others_first;
             if is_early && !would_win && !self.elections.is_outdated(started) {
                 self.elections
@@ -203,7 +211,8 @@ impl Candidate {
                 }
             } else if would_win {
                 stood = Instant::now();
-                // The others may refuse a leader for its whole term, after it has sent an entry that they do not accept.
+                // A deserted leader needs a new term: followers may refuse it for its whole term once it has
+                // sent an unacceptable entry.
                 let has_failed = leads && self.leave(metrics.current_term).await.is_err();
                 if has_failed || self.raft.trigger().elect().await.is_err() {
                     return;
@@ -212,24 +221,27 @@ impl Candidate {
         }
     }
 
-    /// Gives up the lead of a term. It fails only if Raft has stopped.
+    /// Steps down as leader of `term`. Fails only if Raft has stopped.
     async fn leave(&self, term: u64) -> Result<(), RaftError<u64>> {
         let last = self.raft.data_metrics().borrow().last_log;
         let later = VoteRequest::new(Vote::new(term.saturating_add(1), NOBODY), last);
         self.raft.vote(later).await.map(drop)
     }
 
-    /// Whether the log ends before the entry of the newest block. No block would come of this node's proposals.
+    /// Returns whether the log ends before the newest block's entry. This node's block proposals would then
+    /// be ignored.
     fn lacks_newest_block(&self) -> bool {
         let block = self.application.newest_block();
         block.height > 0 && self.raft.data_metrics().borrow().last_log < Some(log_id(&block.ordered))
     }
 
-    /// Installs a snapshot of this node's own newest block. The node has fetched its blocks, and no leader will fill its log.
+    /// Installs a snapshot of this node's own newest block. Needed when the node has fetched blocks and no
+    /// leader will fill its log.
     async fn install_newest_block(&self) -> Result<(), Fatal<u64>> {
         let _turn = self.appending.lock().await;
         let block = self.application.newest_block();
-        // openraft takes a snapshot only from a leader. This one's term is later than the block's, so terms never go back in the log.
+        // openraft accepts snapshots only from a leader, so invent one. Its term is above the block's, so
+        // that terms in the log never decrease.
         let term = self.raft.metrics().borrow().current_term.max(block.ordered.term);
         let vote = Vote::new_committed(term.saturating_add(1), NOBODY);
         let pointer = Pointer {
@@ -244,7 +256,7 @@ impl Candidate {
         self.elections.reached.load(Ordering::Acquire) && *self.elections.held_back.lock() <= Instant::now()
     }
 
-    /// Whether a majority would vote for this node.
+    /// Runs a pre-vote, and returns whether a majority would vote for this node.
     async fn ask(&self) -> bool {
         let last = self.raft.data_metrics().borrow().last_log;
         let Ok(poll) = encode(&Poll { last }) else {

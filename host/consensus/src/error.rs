@@ -1,17 +1,17 @@
-//! What goes wrong with ordering.
+//! Errors of the Raft node.
 
 use e2l_store::StoreError;
 
 /// Why ordering cannot be started or used.
 #[derive(Debug, thiserror::Error)]
 pub enum ConsensusError {
-    /// The log.
+    /// The stored Raft log cannot be read or written.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The settings.
+    /// openraft rejects the [`RaftOptions`](crate::RaftOptions).
     #[error("the Raft settings are not usable: {0}")]
     Settings(String),
-    /// A record of the log has an unknown form.
+    /// A record of the Raft log cannot be encoded or decoded.
     #[error(
         "a record of the Raft log cannot be read or written: {0}; replace this peer with `e2l peer replace`"
     )]
@@ -19,15 +19,15 @@ pub enum ConsensusError {
     /// Raft does not start.
     #[error("ordering does not start: {0}")]
     Start(String),
-    /// Leadership is not confirmed.
+    /// This node is not the leader, or a majority did not confirm it in time.
     #[error("leadership is not confirmed: {0}")]
     NotConfirmed(String),
 }
 
-/// Why a proposal did not get through.
+/// Why a block proposal was not applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// Another node leads; the proposal may or may not be in the log.
+    /// Another node is the leader. The block proposal may or may not be in the log.
     #[error("another node leads: {0}")]
     NotLeader(String),
     /// Ordering has stopped.

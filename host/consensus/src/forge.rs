@@ -1,5 +1,5 @@
-//! Raft's messages as a malicious peer would alter or make them, for tests that stand in one: only this crate knows
-//! their form.
+//! Builds and alters Raft messages, for tests that play a malicious peer. It lives here because only this
+//! crate knows their encoding.
 
 use crate::network::SnapshotMessage;
 use crate::types::{Payload, Pointer, TypeConfig, decode, encode};
@@ -7,10 +7,10 @@ use bytes::Bytes;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Vote};
 
-/// Puts other payloads into the proposals of an append message.
+/// Replaces the block proposals in an encoded `AppendEntries` request, wherever `other` returns a payload.
 ///
 /// # Errors
-/// It is none.
+/// `body` is not such a request.
 pub fn replace_proposals(
     body: &[u8],
     mut other: impl FnMut(&Bytes) -> Option<Bytes>,
@@ -26,10 +26,10 @@ pub fn replace_proposals(
     encode(&request).map(Bytes::from)
 }
 
-/// Proposals in an append message.
+/// Counts the block proposals in an encoded `AppendEntries` request.
 ///
 /// # Errors
-/// It is none.
+/// `body` is not such a request.
 pub fn proposals(body: &[u8]) -> Result<usize, postcard::Error> {
     let request: AppendEntriesRequest<TypeConfig> = decode(body)?;
     let proposals = request.entries.iter();
@@ -38,19 +38,19 @@ pub fn proposals(body: &[u8]) -> Result<usize, postcard::Error> {
         .count())
 }
 
-/// A request for votes for `candidate`.
+/// Encodes a vote request for `candidate`.
 ///
 /// # Errors
-/// It cannot be encoded.
+/// Encoding fails.
 pub fn vote_request(term: u64, candidate: u64) -> Result<Bytes, postcard::Error> {
     let request: VoteRequest<u64> = VoteRequest::new(Vote::new(term, candidate), None);
     encode(&request).map(Bytes::from)
 }
 
-/// A heartbeat of who leads a term, or says so.
+/// Encodes a heartbeat which claims that `leader` leads `term`.
 ///
 /// # Errors
-/// It cannot be encoded.
+/// Encoding fails.
 pub fn heartbeat(term: u64, leader: u64) -> Result<Bytes, postcard::Error> {
     let request: AppendEntriesRequest<TypeConfig> = AppendEntriesRequest {
         vote: Vote::new_committed(term, leader),
@@ -61,11 +61,13 @@ pub fn heartbeat(term: u64, leader: u64) -> Result<Bytes, postcard::Error> {
     encode(&request).map(Bytes::from)
 }
 
-/// A message that appends entries of the leader's own term after `previous`, and commits up to the last of them if asked to.
-/// `previous` is term, leader and index of an entry. `None` among the payloads is an empty entry.
+/// Encodes an `AppendEntries` request with entries of the leader's own term. With `commits`, it also commits
+/// them.
+///
+/// `previous` is the term, leader and index of the preceding entry. A `None` payload makes a blank entry.
 ///
 /// # Errors
-/// It cannot be encoded.
+/// Encoding fails.
 pub fn append(
     (term, leader): (u64, u64),
     previous: (u64, u64, u64),
@@ -87,10 +89,10 @@ pub fn append(
     encode(&request).map(Bytes::from)
 }
 
-/// A pointer to a height.
+/// Encodes a snapshot message that points to the block with this height and header digest.
 ///
 /// # Errors
-/// It cannot be encoded.
+/// Encoding fails.
 pub fn pointer(
     (term, leader): (u64, u64),
     (height, header): (u64, [u8; 32]),

@@ -22,33 +22,33 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::time::Instant;
 
-/// Largest message, bytes.
+/// Largest accepted Raft message, in bytes.
 pub const MAX_BODY: usize = 64 << 20;
 
-/// The guard.
+/// Validates other nodes' requests against this node's log, vote and application.
 pub struct Guard {
     application: Arc<dyn Application>,
     log: RaftLog,
     /// Index of the last entry applied.
     applied: Arc<AtomicU64>,
-    /// Index up to which Raft was told to commit. It notes that in the log only after it has answered.
+    /// The highest commit index passed to Raft. Raft stores it in the log only after it has responded.
     told_committed: AtomicU64,
     refused: RefusedLeaders,
     voters: BTreeSet<u64>,
-    /// Held while blocks are fetched for a pointer of a leader.
+    /// One lock per leader, held while the blocks for its snapshot pointer are fetched.
     fetching: Turns,
 }
 
-/// Entries for Raft, and how many of the message's were left out.
+/// A validated `AppendEntries` request, ready for Raft.
 pub struct Judged {
-    /// The message, without them.
+    /// The request, without the entries that cannot be validated yet.
     pub request: AppendEntriesRequest<TypeConfig>,
-    /// Whether the rest can be judged only when this node has executed more.
+    /// Whether entries were cut off, because this node must execute more before it can validate them.
     pub is_partial: bool,
 }
 
 impl Judged {
-    /// Up to where the log has what was sent, if Raft takes it.
+    /// Returns the id of the last log entry that matches the leader's, once Raft accepts the request.
     pub fn reaches(&self) -> Option<LogId<u64>> {
         let last = self.request.entries.last().map(|entry| entry.log_id);
         last.or(self.request.prev_log_id)
@@ -56,7 +56,7 @@ impl Judged {
 }
 
 impl Guard {
-    /// The guard of a node. `applied` follows the index of its last applied entry.
+    /// Creates a node's guard. `applied` tracks the index of the node's last applied entry.
     pub(crate) fn new(
         application: Arc<dyn Application>,
         log: RaftLog,
@@ -79,7 +79,7 @@ impl Guard {
         self.applied.load(Ordering::Acquire)
     }
 
-    /// Raft has taken a message that commits the log up to this entry.
+    /// Records that Raft has accepted a request with this commit id.
     pub fn saw_commit(&self, commit: Option<LogId<u64>>) {
         self.told_committed
             .fetch_max(commit.map_or(0, |id| id.index), Ordering::AcqRel);
@@ -102,31 +102,31 @@ impl Guard {
         Ok(())
     }
 
-    /// Checks that the sender leads by this vote, and is not refused for what it has sent.
+    /// Checks that `vote` makes the sender a leader, and that the sender is not refused for earlier messages.
     pub fn check_leader(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         self.check_vote(sender, vote)?;
         if !vote.committed {
             return Err(HandleError::Malformed(
-                "a leader says that it has not won".to_owned(),
+                "a leader's message carries a vote that no majority has granted".to_owned(),
             ));
         }
         self.check_heard(sender, vote.leader_id.term)
     }
 
-    /// A request for a vote.
+    /// Decodes and validates a vote request.
     pub fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteRequest<u64>, HandleError> {
         let request: VoteRequest<u64> = parse(body)?;
         self.check_vote(sender, &request.vote)?;
         // Raft would take the sender for its leader.
         if request.vote.committed {
             return Err(HandleError::Malformed(
-                "a candidate says that it has won".to_owned(),
+                "a vote request claims that the election is already won".to_owned(),
             ));
         }
         Ok(request)
     }
 
-    /// A question whether this node would vote for its sender.
+    /// Decodes a pre-vote request, and checks that its sender is a voter.
     pub fn poll(&self, sender: u64, body: &[u8]) -> Result<Poll, HandleError> {
         match self.voters.contains(&sender) {
             true => parse(body),
@@ -134,23 +134,26 @@ impl Guard {
         }
     }
 
-    /// A pointer.
+    /// Decodes a snapshot message, and checks that its sender is a leader.
     pub fn snapshot(&self, sender: u64, body: &[u8]) -> Result<SnapshotMessage, HandleError> {
         let message: SnapshotMessage = parse(body)?;
         self.check_leader(sender, &message.vote)?;
         Ok(message)
     }
 
-    /// Brings the ledger to the block that a pointer names, and returns the id of its entry.
+    /// Catches the ledger up to the block that a snapshot points to, and returns the id of that block's log
+    /// entry.
     ///
-    /// One sender's pointers take turns, because each fetch may hold a large answer in memory. Another sender's pointer does not wait for them.
+    /// One sender's snapshots are handled one at a time, because each fetch may hold a large response in
+    /// memory. Different senders do not wait for each other.
     pub async fn point(&self, message: &SnapshotMessage) -> Result<LogId<u64>, HandleError> {
         let sender = message.vote.leader_id;
         let _turn = self.fetching.take(sender.node_id).await;
         let (height, header) = (message.pointer.height, message.pointer.header);
         let checked = self.application.catch_up(height, header).await;
         let last = log_id(&checked.map_err(|why| HandleError::Pointer { height, why })?);
-        // Otherwise this node's log would end in a later term than its vote, and its next own entries would go back in term.
+        // Otherwise this node's log would end in a later term than its vote, and the terms of its own next
+        // entries would decrease.
         if last.leader_id != sender && last.leader_id.term >= sender.term {
             let why = format!(
                 "that block was ordered by {}, after the sender's election",
@@ -161,7 +164,8 @@ impl Guard {
         Ok(last)
     }
 
-    /// Checks a snapshot that ends with this entry. Raft would let it replace entries that no message with entries may replace.
+    /// Checks that installing a snapshot that ends at `last` is safe. Raft would let a snapshot replace
+    /// entries that no `AppendEntries` request may replace.
     pub fn check_snapshot(&self, last: LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
         let is_ignored = Some(last) <= self.committed_id()? || self.is_outdated(vote)?;
         let replaces = last.index <= self.known_committed()?
@@ -172,7 +176,7 @@ impl Guard {
         Ok(())
     }
 
-    /// Whether this node has a later vote.
+    /// Returns whether this node has stored a later vote than `vote`.
     fn is_outdated(&self, vote: &Vote<u64>) -> Result<bool, HandleError> {
         Ok(self.own_vote()?.is_some_and(|own| own > *vote))
     }
@@ -182,14 +186,16 @@ impl Guard {
         self.log.vote()?.map(|bytes| parse(&bytes)).transpose()
     }
 
-    /// Entries or a heartbeat. May block: it reads the log and asks the application.
+    /// Decodes and validates an `AppendEntries` request or heartbeat. May block: it reads the log and calls
+    /// the application.
     pub fn append(&self, sender: u64, body: &[u8]) -> Result<Judged, HandleError> {
         let mut request = decode::decode_append(body)?;
         self.check_leader(sender, &request.vote)?;
         let term = request.vote.leader_id.term;
         let own = self.own_vote()?;
         if own > Some(request.vote) {
-            // A former leader's log may differ from this one in every honest way. Raft only tells it of the later vote.
+            // A deposed leader's log may legitimately differ from this one, so skip the checks. Raft only
+            // responds with the later vote.
             (request.prev_log_id, request.entries, request.leader_commit) = (None, Vec::new(), None);
         }
         let mut checked = self.check_entries(&request);
@@ -197,7 +203,7 @@ impl Guard {
         if let Err(HandleError::Proposal(refusal)) = &checked
             && self.can_wait(refusal)
         {
-            // Those below it are taken. It is sent again, until they are applied.
+            // Accept the entries before the early one. The leader resends the rest until those are applied.
             let first_early = refusal.index;
             request.entries.retain(|entry| entry.log_id.index < first_early);
             is_cut = true;
@@ -208,12 +214,13 @@ impl Guard {
                 let for_now =
                     matches!(&error, HandleError::Proposal(refusal) if refusal.retry != Retry::Never);
                 self.refused.refuse(sender, term, for_now, Instant::now());
-                tracing::warn!(leader = sender, term, %error, "what this leader sends is refused: it is not heard for now");
+                tracing::warn!(leader = sender, term, %error, "refused this leader's entries: ignoring it for now, so that another is elected");
                 Err(error)
             }
             checked => {
                 checked?;
-                // This node may have led, and committed, while a long message was judged.
+                // This node may have become leader, and committed entries, while a long request was
+                // validated.
                 let is_current = self.own_vote()? == own;
                 request.leader_commit = self.committed(&request)?.filter(|_| is_current);
                 Ok(Judged {
@@ -224,7 +231,7 @@ impl Guard {
         }
     }
 
-    /// Whether a refused proposal has merely come too early.
+    /// Returns whether a refused block proposal has merely arrived too early.
     fn can_wait(&self, refusal: &Refusal) -> bool {
         match refusal.retry {
             Retry::Never | Retry::Later => false,
@@ -233,8 +240,8 @@ impl Guard {
         }
     }
 
-    /// What a leader calls committed, as far as this message or the log has just that entry. openraft takes a leader's word for any place,
-    /// notes it on disk, and ends when it cannot apply what is not there.
+    /// Returns the leader's commit id, limited to entries that the request or the log really contains.
+    /// openraft accepts any commit id, stores it, and stops when it cannot apply the missing entries.
     fn committed(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -244,7 +251,8 @@ impl Guard {
             return Ok(None);
         };
         if claimed.index.min(reach.index) <= self.known_committed()? {
-            // It says nothing new. openraft would go back to it if its term is a later one, and end.
+            // The commit id is not new. If its term were later, openraft would move its commit back, and
+            // stop.
             return Ok(None);
         }
         if claimed.index > reach.index {
@@ -262,7 +270,7 @@ impl Guard {
         Ok(held.filter(|id| *id == claimed))
     }
 
-    /// The entry that the log has at a place.
+    /// Reads the log entry at `index`.
     fn held(&self, index: u64) -> Result<Option<Entry<TypeConfig>>, HandleError> {
         let held = self.log.entries(index..index.saturating_add(1))?;
         held.first().map(|(_, bytes)| parse(bytes)).transpose()
@@ -275,7 +283,7 @@ impl Guard {
         Ok(())
     }
 
-    /// Up to where the log is committed, as far as this node knows.
+    /// Returns the highest index that this node knows to be committed.
     fn known_committed(&self) -> Result<u64, HandleError> {
         let noted = self.noted_commit()?.map_or(0, |noted| noted.index);
         Ok(noted

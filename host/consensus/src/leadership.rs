@@ -1,19 +1,19 @@
-//! Who leads, as a node knows.
+//! A node's view of who the leader is.
 
 use openraft::{ServerState, Vote};
 use std::cmp::Ordering;
 use std::fmt;
 
-/// What a node is at the moment.
+/// A node's current Raft role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RaftRole {
-    /// It orders.
+    /// Proposes and replicates entries.
     Leader,
-    /// It follows.
+    /// Accepts a leader's entries.
     Follower,
-    /// It stands for election.
+    /// Stands for election.
     Candidate,
-    /// It follows and does not vote.
+    /// Accepts a leader's entries, but does not vote.
     Learner,
 }
 
@@ -39,14 +39,14 @@ impl fmt::Display for RaftRole {
     }
 }
 
-/// Who leads, as this node knows.
+/// A node's view of the current term and its leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Leadership {
-    /// The term.
+    /// The current term.
     pub term: u64,
-    /// This node's role in it.
+    /// This node's role in the term.
     pub role: RaftRole,
-    /// The leader's id; `None` if this node knows none, or has not heard it for longer than elections take.
+    /// The leader's id. `None` if it is unknown, or was silent for longer than the election timeout.
     pub leader: Option<u64>,
 }
 
@@ -66,8 +66,8 @@ impl Leadership {
         self.role == RaftRole::Leader
     }
 
-    /// Whether this node led by a vote and does so no more. What it knows may be a moment older than the vote: then it is
-    /// still the candidate, or in an earlier term.
+    /// Returns whether this node's leadership under `vote` has ended. This view may lag behind the vote, so
+    /// being a candidate, or in an earlier term, does not count as ended.
     pub(crate) fn has_ended(&self, vote: &Vote<u64>) -> bool {
         match self.term.cmp(&vote.leader_id.term) {
             Ordering::Less => false,

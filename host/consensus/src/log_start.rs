@@ -1,4 +1,4 @@
-//! Fits the stored log and vote to the ledger, before Raft starts on them.
+//! Aligns the stored log and vote with the ledger before Raft starts.
 
 use crate::error::ConsensusError;
 use crate::types::{NOBODY, TypeConfig, decode, encode};
@@ -25,15 +25,17 @@ pub(crate) fn prepare(log: &RaftLog, node_id: u64, applied: LogId<u64>) -> Resul
     if vote != stored {
         log.save_vote(&encode(&vote)?)?;
     }
-    // A new log lacks the entry, and so does one whose node has fetched that block.
+    // The entry is missing if the log is new, or if the block was fetched from another peer.
     if held(log, applied.index)? != Some(applied) {
         log.reset_to(applied.index, &encode(&applied)?)?;
     }
-    // openraft starts from what is applied. The guard must let a leader tell it the rest again.
+    // openraft starts from the applied entry. Clear the commit id, so that the guard passes a leader's commit
+    // id on again.
     Ok(log.save_committed(&encode(&None::<LogId<u64>>)?)?)
 }
 
-/// The vote with which a node starts. Its term never goes back, also from one group to the next. So no node leads a term twice.
+/// Returns the vote with which a node starts. Its term never decreases, even from one group to the next, so
+/// no node leads the same term twice.
 fn first_vote(stored: Vote<u64>, node_id: u64, block_term: u64, is_new_log: bool) -> Vote<u64> {
     if is_new_log || stored.leader_id.term < block_term {
         return Vote::new(stored.leader_id.term.max(block_term), NOBODY);
@@ -45,7 +47,7 @@ fn first_vote(stored: Vote<u64>, node_id: u64, block_term: u64, is_new_log: bool
     }
 }
 
-/// The id of the entry at an index, if the log has it or was purged just up to it.
+/// Returns the id of the entry at `index`, if the log has that entry or was purged exactly up to it.
 fn held(log: &RaftLog, index: u64) -> Result<Option<LogId<u64>>, ConsensusError> {
     if let Some((_, entry)) = log.entries(index..index.saturating_add(1))?.first() {
         return Ok(Some(decode::<Entry<TypeConfig>>(entry)?.log_id));

@@ -1,4 +1,4 @@
-//! openraft's log storage over the durable log.
+//! Implements openraft's log storage on [`RaftLog`].
 
 use crate::recent_entries::RecentEntries;
 use crate::scheduler::{Scheduler, run_blocking};
@@ -15,11 +15,11 @@ use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Most bytes of entries in one message to a follower; one entry always goes. A follower on a slow line then says now and
-/// then how far it is, and no message is longer than a node accepts.
+/// Most bytes of entries in one message to a follower; a single entry is sent regardless. So a follower on a
+/// slow link acknowledges regularly, and no message exceeds what a node accepts.
 const MESSAGE_BYTES: usize = 2 << 20;
 
-/// The log.
+/// The Raft log as openraft uses it: the durable log with a cache of its newest entries.
 #[derive(Clone)]
 pub struct LogStore {
     log: RaftLog,
@@ -31,7 +31,7 @@ pub struct LogStore {
 type Result<T> = std::result::Result<T, StorageError<u64>>;
 
 impl LogStore {
-    /// Over a durable log.
+    /// Wraps a durable log. `scheduler` runs its disk syncs.
     pub fn new(log: RaftLog, scheduler: Arc<dyn Scheduler>) -> Self {
         Self {
             log,
@@ -49,7 +49,7 @@ fn failed(
     move |error| StorageIOError::new(subject, verb, AnyError::error(error.to_string())).into()
 }
 
-/// Any failure of the log: Raft stops on it.
+/// Converts an error into openraft's `StorageError`, on which Raft stops.
 macro_rules! io {
     ($subject:ident, $verb:ident, $result:expr) => {
         $result.map_err(|error| failed(ErrorSubject::$subject, ErrorVerb::$verb)(&error))
@@ -57,7 +57,7 @@ macro_rules! io {
 }
 
 impl LogStore {
-    /// The newest entries; holding them does not keep the log open.
+    /// Returns the cache of the newest entries. Holding it does not keep the log's database open.
     pub fn recent(&self) -> Arc<Mutex<RecentEntries>> {
         self.recent.clone()
     }
@@ -157,8 +157,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         io!(Logs, Write, self.log.save_committed(&bytes))
     }
 
-    /// openraft would execute the committed entries before it starts. But execution can wait for the other peers' signatures, and they
-    /// cannot call a peer that has not started. So a leader says again what is committed.
+    /// Reports no commit id, or openraft would execute the committed entries before it starts. Execution can
+    /// wait for other peers' signatures, and those peers cannot reach a node that has not started. The leader
+    /// sends its commit id again anyway.
     async fn read_committed(&mut self) -> Result<Option<LogId<u64>>> {
         Ok(None)
     }
@@ -171,7 +172,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let (mut encoded, mut appended) = (Vec::new(), Vec::new());
         let purged = self.log.purged_index();
         for entry in entries {
-            // What is purged is applied for good: nobody reads it again.
+            // Purged entries are applied and never read again.
             if purged.is_some_and(|purged| entry.log_id.index <= purged) {
                 continue;
             }
@@ -182,7 +183,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let mut recent = self.recent.lock();
         appended.into_iter().for_each(|entry| recent.push(entry));
         drop(recent);
-        // openraft 0.9 waits for this before its next append, so there is never more than one sync to do.
+        // openraft 0.9 waits for the callback before its next append, so at most one sync is pending.
         let log = self.log.clone();
         self.scheduler.spawn_blocking(Box::new(move || {
             let failed =

@@ -3,7 +3,7 @@
 use openraft::{EmptyNode, LogId, Membership, StoredMembership};
 use std::collections::BTreeSet;
 
-/// The voters, as if entry 0 had named them.
+/// Returns the group's fixed voters as an openraft membership, as if entry 0 had set it.
 pub(crate) fn membership(voters: &BTreeSet<u64>) -> StoredMembership<u64, EmptyNode> {
     StoredMembership::new(
         Some(LogId::default()),

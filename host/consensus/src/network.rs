@@ -1,8 +1,8 @@
-//! openraft's network over the transport.
+//! Implements openraft's network on [`Transport`].
 //!
-//! openraft 0.9 sends one message at a time to each follower, and no heartbeat while another message is under way. So that a
-//! follower does not take its leader for lost while a large block travels on a slow line, heartbeats go beside every message
-//! that takes longer than a moment.
+//! openraft 0.9 sends one message at a time to each follower, and no heartbeat while a message is in flight.
+//! A follower would time out while a large block crosses a slow link. So this module sends heartbeats
+//! concurrently with every slow call.
 
 use crate::answers::{FalseAnswer, believed_append, believed_vote};
 use crate::application::Application;
@@ -24,21 +24,20 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
-/// Longest wait for an answer, besides the time that the message itself takes.
+/// Timeout of a call, excluding the time to transfer the message.
 const ANSWER: Duration = Duration::from_secs(5);
-/// Bytes a second of the slowest line that is waited for.
+/// The lowest bandwidth that timeouts allow for, in bytes per second.
 const SLOWEST_LINE: u64 = 32 << 10;
-/// How long a follower may take to fetch and execute what a pointer names. It goes on where it was when the
-/// pointer comes again.
+/// How long a follower may take to fetch and execute the blocks up to a snapshot. It continues where it
+/// stopped when the snapshot is sent again.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
-/// How long a node is left alone that was unreachable or has refused a message, in milliseconds: longer each time, up to the
-/// last.
+/// Backoff in milliseconds after a node was unreachable or refused a message. The last value repeats.
 const PAUSES: [u64; 5] = [100, 100, 200, 400, 1000];
 
 /// Before it sends more bytes than this, a leader checks that the follower needs them. The slowest line takes a second for them.
 const LARGE: usize = 32 << 10;
 
-/// A pointer on its way.
+/// A Raft snapshot as it is sent: a pointer to a final block.
 #[derive(Serialize, Deserialize)]
 pub struct SnapshotMessage {
     /// The leader's vote.
@@ -47,20 +46,21 @@ pub struct SnapshotMessage {
     pub pointer: Pointer,
 }
 
-/// Makes connections.
+/// Creates openraft's connections to the other nodes.
 #[derive(Clone)]
 pub struct Network {
     /// Carries the messages.
     pub transport: Arc<dyn Transport>,
     /// How many other nodes the group has.
     pub followers: usize,
-    /// Whether this node leads.
+    /// This node's view of the leadership.
     pub leadership: watch::Receiver<Leadership>,
-    /// How often a leader shows that it is alive.
+    /// Interval between a leader's heartbeats.
     pub heartbeat: Duration,
-    /// How long a candidate keeps back an answer that names a later vote. It does not stand again meanwhile.
+    /// How long a candidate delays a response with a later vote, so that granted votes arrive first. It does
+    /// not stand again meanwhile.
     pub others_first: Duration,
-    /// Knows the other nodes' clocks and heights.
+    /// Provides the other nodes' clocks and executed heights.
     pub application: Arc<dyn Application>,
 }
 
@@ -68,11 +68,12 @@ pub struct Network {
 pub struct Connection {
     network: Network,
     target: u64,
-    /// Whether the node must take a heartbeat before it is sent entries: at first, and after it has refused some. It then knows its
-    /// leader although it refuses the entries, and can fetch that leader's blocks.
+    /// Whether to send a heartbeat before the next entries: at first, and after a refusal. The follower then
+    /// knows its leader even if it refuses the entries, and can fetch that leader's blocks.
     needs_heartbeat: bool,
     window: Window,
-    /// The last entry that the node has needed and taken. It needs the next ones too, so it is not asked about them first.
+    /// The last entry that the follower lacked and accepted. It lacks the following ones too, so they are
+    /// sent without a probe.
     appended: Option<LogId<u64>>,
 }
 
@@ -90,14 +91,14 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     }
 }
 
-/// Why there is no answer. openraft pauses after each of these.
+/// Why a call has no usable response. openraft backs off after each of these.
 #[derive(Debug, thiserror::Error)]
 enum CallError {
     #[error(transparent)]
     Transport(#[from] TransportError),
     #[error("a message cannot be encoded, or its answer decoded: {0}")]
     Form(#[from] postcard::Error),
-    #[error("the answer is not believed: {0}")]
+    #[error("the response is invalid: {0}")]
     False(#[from] FalseAnswer),
     #[error("this node does not lead any more")]
     LeadsNoMore,
@@ -109,7 +110,7 @@ impl<E: std::error::Error> From<CallError> for RPCError<u64, EmptyNode, E> {
     }
 }
 
-/// How a call ended that heartbeats went beside.
+/// The outcome of a call that was accompanied by heartbeats.
 enum Ended<A> {
     Answered(A),
     /// The other node has voted in a later term.
@@ -123,7 +124,8 @@ impl Connection {
         self.network.application.slowest_clock_nano()
     }
 
-    /// Longest time that a message of so many bytes may take. The copies for all followers share the leader's line.
+    /// Returns the timeout for a message of this size. The copies for all followers share the leader's
+    /// bandwidth.
     fn timeout(&self, bytes: usize) -> Duration {
         ANSWER + Duration::from_millis((bytes * self.network.followers.max(1)) as u64 * 1000 / SLOWEST_LINE)
     }
@@ -151,7 +153,7 @@ impl Connection {
         Ok(believed_append(request, answer.await?, self.clock_nano())?)
     }
 
-    /// Shows that the leader of this vote is alive.
+    /// Sends one heartbeat as the leader of `vote`.
     async fn heartbeat(&self, vote: Vote<u64>) -> Result<AppendEntriesResponse<u64>, CallError> {
         self.append(&AppendEntriesRequest {
             vote,
@@ -162,28 +164,29 @@ impl Connection {
         .await
     }
 
-    /// Shows again and again that the leader of this vote is alive; ends when the other node has voted in a later term.
+    /// Sends heartbeats as the leader of `vote` until the follower reports a later vote, and returns that
+    /// vote.
     async fn heartbeats(&self, vote: Vote<u64>) -> Vote<u64> {
         let every = self.network.heartbeat;
         let mut ticks = interval_at(Instant::now() + every, every);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
-            // One that does not get through says nothing that the call beside it will not say.
+            // Ignore failed heartbeats: the concurrent call reports the same failure.
             if let Ok(AppendEntriesResponse::HigherVote(later)) = self.heartbeat(vote).await {
                 return later;
             }
         }
     }
 
-    /// Waits until this node does not lead by this vote any more. openraft may still have messages under way then.
+    /// Waits until this node no longer leads under `vote`. openraft may still have messages in flight then.
     async fn end_of_lead(&self, vote: Vote<u64>) {
         let mut leadership = self.network.leadership.clone();
-        // It has ended also when nobody tells any more.
+        // A closed channel also means that the leadership has ended.
         let _ = leadership.wait_for(|now| now.has_ended(&vote)).await;
     }
 
-    /// Waits for the answer to a call, and meanwhile shows the other node that its leader is alive.
+    /// Awaits `call` while sending heartbeats to the same follower.
     async fn beside_heartbeats<A>(
         &self,
         vote: Vote<u64>,
@@ -196,7 +199,7 @@ impl Connection {
         }
     }
 
-    /// Whether a message goes on after the last entry that the node has needed.
+    /// Returns whether a request directly follows the last entry that the follower lacked and accepted.
     fn continues(&self, request: &AppendEntriesRequest<TypeConfig>) -> bool {
         self.appended.is_some() && self.appended == request.prev_log_id
     }
@@ -213,7 +216,8 @@ impl Connection {
             entries: Vec::new(),
             ..*request
         };
-        // Entries that the node has not executed are always sent. It compares their content, because a liar can give two entries one id.
+        // Entries that the follower has not executed are always sent. It compares their content, because a
+        // liar can give two entries one id.
         let executed = self.network.application.executed_index(self.target);
         let mut ids = request.entries.iter().map(|entry| entry.log_id);
         let last = ids.rfind(|id| Some(id.index) <= executed);
@@ -254,7 +258,8 @@ fn is_large(request: &AppendEntriesRequest<TypeConfig>) -> bool {
     request.entries.iter().map(entry_size).sum::<usize>() > LARGE
 }
 
-/// How many entries of a message a follower has taken. `None` if it has another log or a later vote.
+/// Returns how many of the sent entries the follower accepted. `None` if its log conflicts or it has a later
+/// vote.
 fn taken(sent: &AppendEntriesRequest<TypeConfig>, answer: &AppendEntriesResponse<u64>) -> Option<usize> {
     match answer {
         AppendEntriesResponse::Success => Some(sent.entries.len()),
@@ -305,7 +310,8 @@ impl RaftNetwork<TypeConfig> for Connection {
         let mut answer: VoteResponse<u64> = self.call(MessageKind::Vote, encode(&rpc), |_| ANSWER).await?;
         answer.vote = believed_vote(&rpc.vote, answer.vote, self.clock_nano()).map_err(CallError::from)?;
         if answer.vote > rpc.vote {
-            // openraft ends its candidacy for one such answer, and a liar's may be the first. Those who vote for this node come before it.
+            // openraft ends its candidacy on the first such response, which may be a liar's. Delay it, so
+            // that granted votes arrive first.
             tokio::time::sleep(self.network.others_first).await;
         }
         Ok(answer)

@@ -31,22 +31,22 @@ use tokio::task::{JoinHandle, JoinSet};
 
 /// How long a leader may take to learn whether it still leads.
 const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a leader waits before it tries again to give up its lead, and how often it does.
+/// Pause between a leader's attempts to step down.
 const GIVE_UP_PAUSE: Duration = Duration::from_millis(100);
 const GIVE_UP_TRIES: usize = 20;
-/// Proposals that wait to be handed to Raft.
+/// Most block proposals that wait to be handed to Raft.
 const QUEUE: usize = 64;
 
-/// How far logs reach; indexes, 0 for none.
+/// The progress of a node's Raft log. An index is 0 if there is no such entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reach {
-    /// The term.
+    /// The current term.
     pub term: u64,
-    /// Who leads in it, if known.
+    /// Id of the term's leader, if known.
     pub leader: Option<u64>,
-    /// Last entry of this node's log.
+    /// Index of the last entry of this node's log.
     pub last: u64,
-    /// Last one applied here.
+    /// Index of the last entry that this node has applied.
     pub applied: u64,
 }
 
@@ -58,25 +58,27 @@ pub struct RaftNode {
     guard: Arc<Guard>,
     elections: Arc<Elections>,
     proposals: mpsc::Sender<Proposed>,
-    /// Held while a message with entries is judged and appended, or a snapshot is installed.
+    /// Held while entries are validated and appended, or a snapshot is installed.
     appending: Arc<Mutex<()>>,
-    /// Held while a sender's request for a vote, or its bare heartbeat, is in openraft's queue. That queue has no limit of its own.
-    /// Do not wait for `appending` while holding it.
+    /// One lock per sender, held while its vote request or bare heartbeat is in openraft's queue, which is
+    /// unbounded. Do not wait for `appending` while holding it.
     queueing: Turns,
-    /// How long a leader counts as heard or followed after the last sign of it.
+    /// How long a leader's last message, or a majority's last acknowledgement, counts as current.
     lease: Duration,
     leadership: watch::Sender<Leadership>,
     scheduler: Arc<dyn Scheduler>,
     /// Why ordering has stopped for good.
     fatal: watch::Sender<Option<String>>,
-    /// Runs everything beside openraft.
+    /// The task that supervises this node's background tasks.
     tasks: parking_lot::Mutex<Option<JoinHandle<()>>>,
 }
 
 impl RaftNode {
-    /// Starts as a follower. The entries up to that of the application's newest block count as applied. An empty log begins there.
+    /// Starts the node as a follower. The log entries up to the application's newest block count as applied,
+    /// and an empty log begins there.
     ///
-    /// In a new group, the leader of that block stands for election at once. If it is no voter, the node with the lowest id does.
+    /// In a new group, the leader that ordered that block stands for election at once. If it is not a voter,
+    /// the node with the lowest id does.
     ///
     /// # Errors
     /// The log is corrupt, or begins above that block. The settings are unusable.
@@ -113,7 +115,7 @@ impl RaftNode {
         let guard = Guard::new(application.clone(), log, machine.applied_index(), voters.clone());
         let raft = Raft::new(node_id, config, network, store.clone(), machine).await;
         let raft = raft.map_err(|error| not_started(&error))?;
-        // Its metrics are empty until it has answered once.
+        // openraft's metrics are empty until it has handled one request.
         raft.with_raft_state(|_| ())
             .await
             .map_err(|error| not_started(&error))?;
@@ -164,32 +166,36 @@ impl RaftNode {
         })
     }
 
-    /// Says whether enough of the other voters call this node. One that cannot be called gets no work from them: it stands
-    /// for no election, and gives up the lead if it has it.
+    /// Records whether enough of the other voters can reach this node. An unreachable node would get no
+    /// forwarded batches, so it stands in no election, and steps down if it is the leader.
     pub async fn reached(&self, reached: bool) {
         self.elections.reached(reached);
         if !reached && self.leadership.borrow().is_leader() {
-            tracing::warn!("too few of the others reach this node: it gives up the lead");
+            tracing::warn!(
+                "too few voters can reach this peer, so it steps down as leader: check its address and firewall"
+            );
             self.give_up_lead().await;
         }
     }
 
-    /// Gives up the lead, and stands in no election for some seconds. Use it when this node could not propose in the next term either.
-    /// A former leader's timer usually ends first, so it would win again and again.
+    /// Steps down, and stands in no election for some seconds. Use it when this node could not propose in the
+    /// next term either: a former leader's timer usually expires first, so it would keep winning.
     pub async fn step_aside(&self) {
         self.give_up_lead().await;
         self.elections.step_aside();
     }
 
-    /// Ends this node's lead, if it leads: in the next term it votes for nobody, and the others elect a leader when they
-    /// hear it no more. It may be this one again. Returns when that is so, or cannot be for now.
+    /// Steps down if this node is the leader, by voting for nobody in the next term. The others then time out
+    /// and elect a leader, which may be this node again. Returns once it has stepped down, or after about two
+    /// seconds of trying.
     pub async fn give_up_lead(&self) {
         let mut leadership = self.leadership.subscribe();
         let led = leadership.borrow().clone();
         if !led.is_leader() {
             return;
         }
-        // openraft has no such command, and votes for whoever has a log as long as its own.
+        // openraft cannot step down on command, but grants a vote to any candidate whose log is at least as
+        // long as its own.
         let request = VoteRequest::new(
             Vote::new(led.term.saturating_add(1), NOBODY),
             Some(LogId::new(CommittedLeaderId::new(u64::MAX, NOBODY), u64::MAX)),
@@ -200,7 +206,7 @@ impl RaftNode {
                 // Ordering has stopped.
                 Err(_) => return,
             }
-            // It refuses while its own lease lasts.
+            // openraft refuses the vote while its own lease lasts.
             let ended = leadership.wait_for(|now| !now.is_leader() || now.term > led.term);
             if tokio::time::timeout(GIVE_UP_PAUSE, ended).await.is_ok() {
                 return;
@@ -208,7 +214,7 @@ impl RaftNode {
         }
     }
 
-    /// How far this node's log reaches.
+    /// Returns the progress of this node's log.
     pub fn reach(&self) -> Reach {
         let metrics = self.raft.metrics().borrow().clone();
         let index = |id: &LogId<u64>| id.index;
@@ -220,8 +226,8 @@ impl RaftNode {
         }
     }
 
-    /// Hands a proposal to Raft; they get there in the order of the calls. The future resolves when the
-    /// proposal is applied here, or cannot be.
+    /// Hands a block proposal to Raft, in the order of the calls. The future resolves when this node has
+    /// applied the entry, or has failed to.
     pub fn propose(&self, payload: Bytes) -> impl Future<Output = Result<(), ProposeError>> + Send + 'static {
         let (done, waiting) = oneshot::channel();
         let queued = self.proposals.try_send(Proposed {
@@ -234,10 +240,10 @@ impl RaftNode {
         }
     }
 
-    /// Waits until this node has confirmed that it leads and has applied all that was committed before.
+    /// Waits until a majority confirms that this node leads, and it has applied everything committed before.
     ///
     /// # Errors
-    /// It does not lead, or cannot reach a majority.
+    /// This node is not the leader, or no majority answers within two seconds.
     pub async fn linearizable(&self) -> Result<(), ConsensusError> {
         let confirmed = tokio::time::timeout(LINEARIZABLE_TIMEOUT, self.raft.ensure_linearizable()).await;
         match confirmed {
@@ -249,12 +255,12 @@ impl RaftNode {
         }
     }
 
-    /// Follows who leads.
+    /// Subscribes to this node's view of the leadership.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.subscribe()
     }
 
-    /// Becomes a reason when ordering has stopped for good: the peer must stop.
+    /// Subscribes to the reason why ordering has stopped for good. Once there is one, the peer must stop.
     pub fn fatal(&self) -> watch::Receiver<Option<String>> {
         self.fatal.subscribe()
     }
@@ -264,7 +270,7 @@ impl RaftNode {
         let tasks = self.tasks.lock().take();
         if let Some(tasks) = tasks {
             tasks.abort();
-            // It was cancelled, or had ended before.
+            // The task was cancelled or had already ended.
             let _ = tasks.await;
         }
         if let Err(error) = self.raft.shutdown().await {
@@ -290,7 +296,7 @@ fn config(options: &RaftOptions) -> Result<Arc<Config>, ConsensusError> {
         install_snapshot_timeout: 10_000,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(options.purge_after),
         max_in_snapshot_log_to_keep: options.keep,
-        // See `elections.rs`.
+        // `Candidate` starts the elections instead, after a pre-vote.
         enable_elect: false,
         ..Config::default()
     };

@@ -1,4 +1,4 @@
-//! Settings of ordering.
+//! Settings of a Raft node.
 
 use crate::scheduler::{Scheduler, System};
 use std::collections::BTreeSet;
@@ -9,28 +9,28 @@ use std::sync::Arc;
 pub struct RaftOptions {
     /// Id of this node.
     pub node_id: u64,
-    /// Ids of the group's nodes, this one among them.
+    /// Ids of the group's nodes, including this node.
     pub voters: BTreeSet<u64>,
-    /// How often a leader shows that it is alive, also while a large block travels.
+    /// Interval between a leader's heartbeats, also while a large block is in transit.
     pub heartbeat_ms: u64,
-    /// A follower asks for votes `election_timeout_max_ms` (the leader's lease) and then a time drawn between these two after
-    /// it has last heard the leader.
+    /// Lower bound of the random part of the election timeout. After the leader's last message a follower
+    /// waits `election_timeout_max_ms` (the leader's lease), plus a random time between the two bounds.
     pub election_timeout_min_ms: u64,
-    /// See [`election_timeout_min_ms`](Self::election_timeout_min_ms).
+    /// The leader's lease, and the upper bound of the random part of the election timeout.
     pub election_timeout_max_ms: u64,
-    /// Most entries in one message, at most 256. Its bytes are bounded besides. On a line with a long way this is what a follower gets in
-    /// the time of a message and its answer.
+    /// Most entries in one message, at most 256. The message's bytes are bounded separately. A follower
+    /// receives at most this many entries per round trip.
     pub max_payload_entries: u64,
-    /// Entries after which the log is purged up to the newest final height.
+    /// Number of new entries after which the log is purged up to the newest final block.
     pub purge_after: u64,
-    /// Entries kept below that height, for a follower that is a little behind.
+    /// Number of entries that a purge keeps below that block, for followers that lag a little.
     pub keep: u64,
     /// Syncs the log, and draws the election timeouts.
     pub scheduler: Arc<dyn Scheduler>,
 }
 
 impl RaftOptions {
-    /// Short times, for a local network. A peer sets its own.
+    /// Returns settings with short timeouts, suitable for a local network.
     pub fn new(node_id: u64, voters: BTreeSet<u64>) -> Self {
         Self {
             node_id,

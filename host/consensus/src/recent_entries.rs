@@ -1,21 +1,22 @@
-//! The newest entries of the log, as they were appended: who replicates or applies them need not read them back.
+//! A cache of the newest log entries, so that replicating and applying them needs no disk read.
 
 use crate::types::TypeConfig;
 use openraft::{Entry, EntryPayload};
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// Most bytes of payloads kept: some blocks at full load.
+/// Most payload bytes in the cache: a few blocks at full load.
 const MAX_BYTES: usize = 8 << 20;
-/// Bytes of the log beyond which its older part goes, where that is final.
+/// Size of the log, in bytes, above which its older entries are purged, as far as their blocks are final.
 const LOG_BYTES: usize = 64 << 20;
 
-/// A run of entries without gaps, up to the last of the log. The oldest go when there are too many bytes.
+/// Consecutive entries up to the end of the log. The oldest are evicted above [`MAX_BYTES`].
 #[derive(Default)]
 pub struct RecentEntries {
     entries: VecDeque<Entry<TypeConfig>>,
     bytes: usize,
-    /// Bytes of older entries of the log; what was there at the start is not counted.
+    /// Bytes evicted from the cache since the last purge of the log. Entries from before this process started
+    /// are not counted.
     older: usize,
 }
 
@@ -38,7 +39,7 @@ impl RecentEntries {
         }
     }
 
-    /// The entries of a range; `None` unless all of them are here.
+    /// Returns the entries in `range`; `None` unless all of them are cached.
     pub fn get(&self, range: Range<u64>) -> Option<Vec<Entry<TypeConfig>>> {
         let first = self.entries.front()?.log_id.index;
         let last = self.entries.back()?.log_id.index;
@@ -59,7 +60,8 @@ impl RecentEntries {
         self.bytes = self.entries.iter().map(size).sum();
     }
 
-    /// Last entry of the part of the log that need not be kept for its size: what is here is.
+    /// If the log exceeds [`LOG_BYTES`], returns the index up to which to purge it: everything below the
+    /// cached entries.
     pub fn excess(&self) -> Option<u64> {
         let first = self.entries.front()?.log_id.index;
         (self.older + self.bytes > LOG_BYTES).then(|| first.saturating_sub(1))
@@ -89,7 +91,7 @@ impl RecentEntries {
     }
 }
 
-/// What an entry keeps in memory, about.
+/// Estimates the bytes of memory that an entry occupies.
 fn size(entry: &Entry<TypeConfig>) -> usize {
     let payload = match &entry.payload {
         EntryPayload::Normal(payload) => payload.0.len(),

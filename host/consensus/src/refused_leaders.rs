@@ -1,27 +1,28 @@
-//! Leaders whose entries this node has refused. It does not hear them any more in that term, so that another is elected.
+//! Tracks leaders whose entries this node has refused. Their further messages in that term are refused too,
+//! so that another leader is elected.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a leader is not heard whose proposal may be acceptable later. If nobody has taken its place by then, the others
-/// follow it, and this node must not stay behind for ever.
+/// How long a leader is refused if its block proposal may become acceptable. If no other leader is elected by
+/// then, the others evidently follow it, and this node must catch up.
 const WHILE: Duration = Duration::from_secs(10);
 
-/// In which term, and for how long, a leader is not heard.
+/// The term in which a leader is refused, and until when.
 struct Refused {
     term: u64,
     /// `None` for as long as its term lasts.
     until: Option<Instant>,
 }
 
-/// By node. Only voters of the configuration are noted, so it is bounded.
+/// The refused leaders by node id. Only voters are recorded, so the map is bounded.
 #[derive(Default)]
 pub(crate) struct RefusedLeaders(Mutex<BTreeMap<u64, Refused>>);
 
 impl RefusedLeaders {
-    /// Refuses to hear a leader for the rest of its term, or only `for_now`.
+    /// Refuses a leader's messages for the rest of its term, or with `for_now` only for a few seconds.
     pub fn refuse(&self, leader: u64, term: u64, for_now: bool, now: Instant) {
         let until = for_now.then(|| now + WHILE);
         self.0.lock().insert(leader, Refused { term, until });

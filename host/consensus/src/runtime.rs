@@ -1,15 +1,17 @@
-//! Tokio as openraft's runtime, except for time-outs. openraft 0.9 gives every append the time of a heartbeat, however much
-//! there is to send, and every answer to a vote request the time after which a new election begins. Here the network ends
-//! its own calls (`network.rs`): it knows how long each may take.
+//! Tokio as openraft's async runtime, with openraft's timeouts disabled.
+//!
+//! openraft 0.9 limits every append to one heartbeat interval regardless of its size, and every vote request
+//! to the election timeout. Instead, [`Network`](super::network::Network) sets a suitable timeout for each
+//! call.
 
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use std::future::Future;
 use std::time::Duration;
 
-/// Longer than any call of the network takes.
+/// The timeout that replaces openraft's. It is longer than any network call takes.
 const LONGEST: Duration = Duration::from_secs(3600);
 
-/// See the module.
+/// The Tokio runtime, with every relative timeout raised to at least an hour.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Runtime;
 

@@ -1,4 +1,4 @@
-//! Threads and randomness: all that makes two runs with the same messages and timers differ.
+//! Abstracts threads and randomness, the sources of nondeterminism, so that the simulator can replace them.
 
 use std::fmt::Debug;
 use std::hash::{BuildHasher, RandomState};
@@ -9,14 +9,14 @@ pub type Job = Box<dyn FnOnce() + Send>;
 
 /// Runs blocking work, and draws random numbers.
 pub trait Scheduler: Debug + Send + Sync + 'static {
-    /// Runs a job beside the tasks. A job that cannot be run is dropped.
+    /// Runs a job without blocking the async tasks. A job that cannot be run is dropped.
     fn spawn_blocking(&self, job: Job);
 
-    /// A number from 0 up to 1. It need not be secret.
+    /// Returns a random number in `0.0..1.0`. It need not be unpredictable.
     fn random(&self) -> f64;
 }
 
-/// The operating system.
+/// The production [`Scheduler`]: Tokio's blocking threads and the operating system's randomness.
 #[derive(Debug, Clone, Copy)]
 pub struct System;
 
@@ -30,7 +30,7 @@ impl Scheduler for System {
     }
 }
 
-/// Blocking work has panicked, or the process ends.
+/// A blocking job has panicked, or was dropped because the process is ending.
 #[derive(Debug, thiserror::Error)]
 #[error("this peer is stopping")]
 pub struct Stopped;

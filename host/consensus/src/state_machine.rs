@@ -1,4 +1,4 @@
-//! openraft's state machine over the application.
+//! Implements openraft's state machine on [`Application`].
 
 use crate::application::{Application, Committed, OrderedAt};
 use crate::types::{Pointer, TypeConfig, decode, log_id};
@@ -13,17 +13,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 type Result<T> = std::result::Result<T, StorageError<u64>>;
 
-/// The application, as Raft drives it.
+/// The adapter through which openraft applies entries to the [`Application`] and takes snapshots of it.
 #[derive(Clone)]
 pub struct StateMachine {
     application: Arc<dyn Application>,
     last: Option<LogId<u64>>,
-    /// It is not stored: the group has fixed voters.
+    /// The group's voters. They are fixed, so they are not stored on disk.
     membership: StoredMembership<u64, EmptyNode>,
     log: RaftLog,
-    /// Index of the last entry applied, for the rest of the node.
+    /// Index of the last applied entry, shared with the guard.
     applied: Arc<AtomicU64>,
-    /// Whether openraft has still to ask for the snapshot that it starts with. Later ones go to followers.
+    /// Whether openraft has yet to request its startup snapshot. Later requests are for sending to followers.
     is_starting: bool,
 }
 
@@ -37,7 +37,7 @@ fn failed(error: &dyn std::fmt::Display, verb: ErrorVerb) -> StorageError<u64> {
 }
 
 impl StateMachine {
-    /// A state machine that has applied nothing, and has no voters.
+    /// Creates a state machine that has applied nothing and has no voters.
     pub fn new(application: Arc<dyn Application>, log: RaftLog) -> Self {
         Self {
             application,
@@ -49,7 +49,7 @@ impl StateMachine {
         }
     }
 
-    /// Makes it the state machine of a group, with the entries up to `last` applied.
+    /// Sets the group's voters, and marks the entries up to `last` as applied.
     pub(crate) fn of_group(self, membership: StoredMembership<u64, EmptyNode>, last: LogId<u64>) -> Self {
         self.applied.store(last.index, Ordering::Release);
         Self {
@@ -60,12 +60,12 @@ impl StateMachine {
         }
     }
 
-    /// Follows the index of the last entry applied.
+    /// Returns a shared handle to the index of the last applied entry.
     pub(crate) fn applied_index(&self) -> Arc<AtomicU64> {
         self.applied.clone()
     }
 
-    /// A pointer to the newest final height.
+    /// Returns a snapshot that points to the newest final block.
     fn current(&self) -> Option<Snapshot<TypeConfig>> {
         let point = self.application.snapshot_point()?;
         let pointer = Pointer {
@@ -75,10 +75,13 @@ impl StateMachine {
         Some(snapshot(pointer, log_id(&point.ordered), self.membership.clone()))
     }
 
-    /// Fits a snapshot for openraft's own use. It must end between the last purged and the last applied entry.
+    /// Clamps a snapshot for openraft's own use, so that it ends between the last purged and the last applied
+    /// entry.
     ///
-    /// Fetched blocks may lie beyond the applied entry. With their snapshot openraft would purge entries that it has still to apply, and
-    /// ignore a leader's pointer to the same block. A snapshot of its own newest block may have purged the log beyond the final block, and openraft would then panic.
+    /// Fetched blocks may lie beyond the applied entry. With their snapshot, openraft would purge entries
+    /// that it has yet to apply, and ignore a leader's snapshot of the same block. Conversely, a snapshot of
+    /// this node's own newest block may have purged the log beyond the final block, and openraft would then
+    /// panic.
     fn within_log(&self, mut snapshot: Snapshot<TypeConfig>) -> Result<Snapshot<TypeConfig>> {
         let (applied, last) = (self.last.unwrap_or_default(), &mut snapshot.meta.last_log_id);
         let purged = self
@@ -103,7 +106,7 @@ impl StateMachine {
     }
 }
 
-/// The snapshot of a block whose entry is `last`.
+/// Builds the snapshot of a block whose log entry is `last`.
 pub(crate) fn snapshot(
     pointer: Pointer,
     last: LogId<u64>,
@@ -119,7 +122,7 @@ pub(crate) fn snapshot(
     }
 }
 
-/// The snapshot before anything is final. It purges nothing, and no follower takes it.
+/// Returns the snapshot used while no block is final. It purges nothing, and no follower accepts it.
 fn empty_snapshot() -> Snapshot<TypeConfig> {
     Snapshot {
         meta: SnapshotMeta::default(),
@@ -154,7 +157,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<Entry<TypeConfig>> = entries.into_iter().collect();
-        // openraft's contract asks for this. The guard lets no such entry into a log.
+        // openraft's trait requires this, although the guard admits no membership entry to the log.
         for entry in &entries {
             if let EntryPayload::Membership(membership) = &entry.payload {
                 self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
@@ -191,7 +194,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>> {
-        // openraft ends if a follower needs purged entries and there is no snapshot.
+        // openraft stops if a follower needs purged entries and there is no snapshot.
         let is_purged = self.log.purged_index().is_some();
         let current = self.current().or_else(|| is_purged.then(empty_snapshot));
         if std::mem::take(&mut self.is_starting) {

@@ -1,4 +1,4 @@
-//! What runs beside openraft for as long as it does.
+//! The node's background tasks, which live as long as openraft runs.
 
 use crate::error::ProposeError;
 use crate::leadership::Leadership;
@@ -11,16 +11,17 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
-/// Least time between two purges of the log for its size.
+/// Shortest interval between two purges of an oversized log.
 const PURGE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A proposal on its way to Raft, and who waits for it.
+/// A queued block proposal, and the channel for its outcome.
 pub(crate) struct Proposed {
     pub payload: Payload,
     pub done: oneshot::Sender<Result<(), ProposeError>>,
 }
 
-/// Has the log purged when it is large in bytes, whatever the number of its entries: blocks are the archive.
+/// Purges the log whenever it is too large in bytes, regardless of its number of entries. The ledger keeps
+/// the blocks.
 pub(crate) async fn bound_log(raft: Raft<TypeConfig>, recent: Arc<Mutex<RecentEntries>>) {
     let mut metrics = raft.data_metrics();
     while metrics.changed().await.is_ok() {
@@ -35,11 +36,11 @@ pub(crate) async fn bound_log(raft: Raft<TypeConfig>, recent: Arc<Mutex<RecentEn
     }
 }
 
-/// Gives proposals to Raft one after the other.
+/// Passes queued block proposals to Raft in order.
 pub(crate) async fn hand_over(raft: Raft<TypeConfig>, mut queue: mpsc::Receiver<Proposed>) {
     while let Some(Proposed { payload, done }) = queue.recv().await {
         let Ok(waiting) = raft.client_write_ff(payload).await else {
-            // Whoever proposed may have gone.
+            // The proposer may have stopped waiting.
             let _ = done.send(Err(ProposeError::Stopped));
             continue;
         };
@@ -54,8 +55,10 @@ pub(crate) async fn hand_over(raft: Raft<TypeConfig>, mut queue: mpsc::Receiver<
     }
 }
 
-/// Turns Raft's metrics, which change with every entry, into what others wait for. Says in `fatal` why ordering has stopped:
-/// because Raft has, or a part of the work beside it has panicked. That work ends with the returned task.
+/// Spawns the supervisor task, which publishes changes of leadership from Raft's metrics.
+///
+/// If Raft stops or a task in `work` panics, it publishes the reason in `fatal` and ends. The tasks in `work`
+/// end with it.
 pub(crate) fn follow(
     raft: &Raft<TypeConfig>,
     mut leaderless: watch::Receiver<bool>,
@@ -101,7 +104,7 @@ pub(crate) fn follow(
     })
 }
 
-/// Waits until one of these tasks panics, and says how.
+/// Waits until one of the tasks panics, and returns a message that describes the panic.
 async fn panicked(work: &mut JoinSet<()>) -> String {
     while let Some(ended) = work.join_next().await {
         if let Err(error) = ended

@@ -5,8 +5,8 @@
 
 /// Terms up to this one are accepted whatever the clocks say. Honest elections never get further.
 const HONEST: u64 = 1 << 32;
-/// How far a term may always be above a node's own, so that elections go on when a clock is put back. A liar can raise a term by this much for
-/// each write to disk. The clock's bound grows faster than that.
+/// How far above its own term a node always accepts, so that elections continue when a clock is set back. A
+/// liar can raise the term by this much per disk write, which is slower than the clock's bound grows.
 const STEP: u64 = 16;
 
 /// The highest term that a node in term `own` accepts. `clock_nano` is from

@@ -1,10 +1,10 @@
-//! The network, as Raft sees it.
+//! The interface through which a Raft node sends messages to other nodes.
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::time::Duration;
 
-/// Form of the messages between Raft nodes that this release speaks.
+/// Version of the encoding of Raft messages.
 pub const MESSAGE_FORMAT: u32 = 1;
 
 /// Kind of a message between Raft nodes.
@@ -14,13 +14,13 @@ pub enum MessageKind {
     AppendEntries,
     /// A request for a vote.
     Vote,
-    /// A pointer to a final height.
+    /// A snapshot, which is a pointer to a final block.
     Snapshot,
-    /// A question whether one would vote for the sender.
+    /// A pre-vote request: would the receiver vote for the sender?
     Poll,
 }
 
-/// A number that stands for no message.
+/// A number that is not the code of any [`MessageKind`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0} is not a kind of Raft message")]
 pub struct UnknownMessage(u32);
@@ -50,19 +50,19 @@ impl TryFrom<u32> for MessageKind {
     }
 }
 
-/// Why there is no answer.
+/// Why a call to another node has no response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
-    /// No link, or no answer in time.
+    /// There is no connection, or the call timed out.
     #[error("unreachable: {0}")]
     Unreachable(String),
-    /// The other side's guard refused.
+    /// The other node refused the message; see [`HandleError`](crate::HandleError).
     #[error("refused: {0}")]
     Refused(String),
 }
 
-/// Carries messages to other nodes. A large one must not hold up those that come after it: a leader's heartbeats go beside
-/// its blocks.
+/// Carries Raft messages to other nodes. A large message must not delay later ones, because a leader sends
+/// heartbeats concurrently with its blocks.
 pub trait Transport: Send + Sync + 'static {
     /// Sends a message and waits for its answer, at most `timeout`.
     fn call(

@@ -1,4 +1,4 @@
-//! Lets each other node have one piece of work under way at a time.
+//! Limits each sending node to one request in progress.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -10,7 +10,7 @@ use tokio::sync::OwnedMutexGuard;
 pub(crate) struct Turns(Mutex<BTreeMap<u64, Arc<tokio::sync::Mutex<()>>>>);
 
 impl Turns {
-    /// Waits until the sender's earlier work has dropped its turn. Other senders do not wait for it.
+    /// Waits for the sender's lock. Other senders are not affected.
     pub async fn take(&self, sender: u64) -> OwnedMutexGuard<()> {
         let turn = self.0.lock().entry(sender).or_default().clone();
         turn.lock_owned().await

@@ -1,4 +1,4 @@
-//! The types Raft is made for.
+//! openraft's type parameters, and the encoding of entries and messages.
 
 use crate::application::OrderedAt;
 use crate::runtime::Runtime;
@@ -11,7 +11,7 @@ use std::fmt;
 /// No node has this id.
 pub(crate) const NOBODY: u64 = 0;
 
-/// Canonical bytes of a proposal; Raft does not look into them.
+/// Canonical bytes of a block proposal. They are opaque to Raft.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Payload(pub Bytes);
 
@@ -21,17 +21,17 @@ impl fmt::Debug for Payload {
     }
 }
 
-/// A snapshot: a pointer to a final height.
+/// The content of a Raft snapshot: a pointer to a final block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pointer {
-    /// The height.
+    /// Height of the block.
     pub height: u64,
-    /// Digest of its header.
+    /// Digest of the block's header.
     pub header: [u8; 32],
 }
 
 openraft::declare_raft_types!(
-    /// Raft over proposals.
+    /// openraft's type parameters for a log of block proposals.
     pub TypeConfig:
         D = Payload,
         R = (),
@@ -41,7 +41,7 @@ openraft::declare_raft_types!(
         AsyncRuntime = Runtime,
 );
 
-/// The proposal that an entry holds, if it holds one.
+/// Returns an entry's block proposal, if it has one.
 pub fn proposal(entry: &Entry<TypeConfig>) -> Option<&[u8]> {
     match &entry.payload {
         EntryPayload::Normal(payload) => Some(&payload.0),
@@ -49,7 +49,7 @@ pub fn proposal(entry: &Entry<TypeConfig>) -> Option<&[u8]> {
     }
 }
 
-/// The id of a block's entry.
+/// Converts a block's position in the log to openraft's log id.
 pub fn log_id(ordered: &OrderedAt) -> LogId<u64> {
     LogId::new(
         CommittedLeaderId::new(ordered.term, ordered.leader),
@@ -57,23 +57,23 @@ pub fn log_id(ordered: &OrderedAt) -> LogId<u64> {
     )
 }
 
-/// Encodes for the log and the wire between peers of one release.
+/// Encodes a value with postcard, for the Raft log and for messages between peers of one release.
 pub fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, postcard::Error> {
     postcard::to_stdvec(value)
 }
 
-/// Encodes an entry; the buffer of a large one is not to grow step by step.
+/// Encodes an entry into a preallocated buffer, because entries can be large.
 pub fn encode_entry(entry: &Entry<TypeConfig>) -> Result<Vec<u8>, postcard::Error> {
     postcard::to_extend(entry, Vec::with_capacity(entry_size(entry)))
 }
 
-/// Encodes a message with entries.
+/// Encodes an `AppendEntries` request into a preallocated buffer.
 pub fn encode_append(request: &AppendEntriesRequest<TypeConfig>) -> Result<Vec<u8>, postcard::Error> {
     let size = request.entries.iter().map(entry_size).sum::<usize>();
     postcard::to_extend(request, Vec::with_capacity(size + 256))
 }
 
-/// Bytes that an entry takes, about.
+/// Estimates an entry's encoded size in bytes.
 pub fn entry_size(entry: &Entry<TypeConfig>) -> usize {
     match &entry.payload {
         EntryPayload::Normal(payload) => payload.0.len() + 64,
@@ -81,7 +81,7 @@ pub fn entry_size(entry: &Entry<TypeConfig>) -> usize {
     }
 }
 
-/// Decodes; trailing bytes are an error.
+/// Decodes a postcard value. Trailing bytes are an error.
 pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, postcard::Error> {
     let (value, rest) = postcard::take_from_bytes(bytes)?;
     if rest.is_empty() {

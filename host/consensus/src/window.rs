@@ -1,12 +1,12 @@
-//! How many entries a leader sends to one follower at once.
+//! Flow control: how many entries a leader sends to one follower in one message.
 //!
-//! A follower takes only what it can execute soon. What it leaves has crossed the line in vain. So the leader sends fewer entries after a
-//! message was taken in part, and one more after each full message that was taken whole.
+//! A follower accepts only what it can execute soon, and the rest is wasted bandwidth. So the window shrinks
+//! when a message is accepted in part, and grows by one when a full message is accepted whole.
 
-/// Fewest entries of a message, if there are so many.
+/// Smallest window, in entries.
 const LEAST: usize = 4;
 
-/// See the module.
+/// The most entries that the next message to one follower may have.
 pub struct Window(usize);
 
 impl Default for Window {
@@ -21,7 +21,7 @@ impl Window {
         self.0
     }
 
-    /// The follower took so many of the entries that were sent.
+    /// Adjusts the window after the follower accepted `taken` of `sent` entries.
     pub fn note(&mut self, taken: usize, sent: usize) {
         if taken < sent {
             self.0 = taken.max(sent / 2).max(LEAST);

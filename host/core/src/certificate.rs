@@ -24,21 +24,21 @@ pub struct FinalityProof {
     pub certificate: QuorumCertificate,
 }
 
-/// Why a proof shows nothing.
+/// Why a [`FinalityProof`] is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidProof {
-    /// The signers are no quorum.
+    /// Fewer voters than a quorum have signed the header.
     #[error("{signed} voters have signed its header, and {quorum} must")]
     NoQuorum {
         /// How many of the signers are voters.
         signed: usize,
-        /// How many must be.
+        /// How many voters must sign.
         quorum: usize,
     },
     /// A header does not name the one before it as its parent.
     #[error("its headers are no chain")]
     Unlinked,
-    /// It has too many headers.
+    /// The proof has more than [`WINDOW`] headers.
     #[error("it has more than {WINDOW} headers")]
     TooLong,
     /// The two proofs do not contradict each other.
@@ -47,28 +47,30 @@ pub enum InvalidProof {
 }
 
 impl FinalityProof {
-    /// All its headers, the lowest first.
+    /// Returns all headers of the proof, the lowest first.
     pub fn headers(&self) -> impl Iterator<Item = &Header> {
         self.ancestors.iter().chain([&self.certificate.header])
     }
 
-    /// The blocks that it shows to be final, the lowest first. The first is the parent of its lowest header.
+    /// Returns the blocks that the proof shows to be final, the lowest first. The first is the parent of its
+    /// lowest header.
     pub(crate) fn blocks(&self) -> impl Iterator<Item = BlockId> {
         let parent = self.headers().next().and_then(Header::parent);
         parent.into_iter().chain(self.headers().map(|header| header.id))
     }
 
-    /// The digest of its block at a height, if it reaches there.
+    /// Returns the digest of the proven block at `height`, if the proof covers that height.
     pub(crate) fn digest_at(&self, height: u64) -> Option<Digest> {
         self.blocks()
             .find(|block| block.height == height)
             .map(|block| block.digest)
     }
 
-    /// Checks it against the configuration of its group. The caller must know that configuration from another source.
+    /// Verifies the proof against the configuration of its Raft group. The caller must know that
+    /// configuration from another source.
     ///
     /// # Errors
-    /// The first check that fails.
+    /// The proof is too long, its headers are not linked, or its signers are no quorum.
     pub fn verify(&self, configuration: &Configuration) -> Result<(), InvalidProof> {
         if self.ancestors.len() as u64 >= WINDOW {
             return Err(InvalidProof::TooLong);
@@ -88,9 +90,11 @@ impl FinalityProof {
         Ok(())
     }
 
-    /// The voters' keys that have signed both this proof and a conflicting one of the same group. There are at least `2q − n`.
+    /// Returns the voters' keys that have signed both this proof and a conflicting one of the same group.
+    /// With `n` voters and a quorum of `q`, there are at least `2q − n`.
     ///
-    /// Every fork has two such proofs: on each side, the first quorum certificate above the last common block.
+    /// Every fork has two such proofs: on each side, the first quorum certificate above the last common
+    /// block.
     ///
     /// # Errors
     /// One of the proofs is invalid under `configuration`, or they do not conflict.

@@ -1,4 +1,4 @@
-//! What the rules need to know of blocks.
+//! The view of blocks that the agreement rules need: ids, headers and Raft groups.
 
 use crate::configuration::Configuration;
 use e2l_ledger::Digest;
@@ -9,36 +9,38 @@ use std::sync::Arc;
 pub struct BlockId {
     /// 0 for the genesis.
     pub height: u64,
-    /// Digest of its header.
+    /// Digest of the block's header.
     pub digest: Digest,
 }
 
 /// Names a Raft group. It has fixed members, and orders the blocks of one configuration. Later groups compare as greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Group {
-    /// The epoch of its configuration.
+    /// The epoch of the group's configuration.
     pub epoch: u64,
-    /// The block that has brought its configuration.
+    /// The block that introduced the group's configuration.
     pub opened_by: BlockId,
 }
 
-/// A block's place in the chain, and its voters. The header's digest must commit to all of it.
+/// The parts of a block header that the agreement needs: its position in the chain, and its voters. The
+/// header's digest must commit to all fields.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Header {
-    /// The block.
+    /// The block's height and digest.
     pub id: BlockId,
-    /// Digest of the header below it.
+    /// Digest of the parent block's header.
     pub parent: Digest,
-    /// The group that has ordered it. The genesis and a resume name the group that they open.
+    /// The Raft group that ordered the block. The genesis and a resume name the group that they open.
     pub group: Group,
-    /// The configuration of that group. Its keys sign this header.
+    /// The configuration of `group`, whose voters sign this header.
     pub configuration: Arc<Configuration>,
-    /// The configuration that the block brings, if it is the genesis, a change of the configuration, or a resume.
+    /// The configuration that the block introduces, if it is the genesis, a change of the configuration, or a
+    /// resume.
     pub opens: Option<Arc<Configuration>>,
 }
 
 impl Header {
-    /// The block below it. The genesis has none.
+    /// Returns the parent block's id; `None` for the genesis.
     pub fn parent(&self) -> Option<BlockId> {
         Some(BlockId {
             height: self.id.height.checked_sub(1)?,

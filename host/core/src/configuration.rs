@@ -14,7 +14,7 @@ pub struct Configuration {
     pub epoch: u64,
     /// Each voting actor's key, by the actor's name. There is at least one, and no key occurs twice.
     pub voters: BTreeMap<String, Key>,
-    /// How many of them make a block final. It must be more than half of them.
+    /// The finality policy: how many voters must sign a block. It must require more than half of them.
     pub policy: Policy,
 }
 
@@ -24,7 +24,7 @@ impl Configuration {
         self.policy.required(self.voters.len())
     }
 
-    /// Whether this is a voter's key.
+    /// Returns whether `key` is a voter's signing key.
     pub fn has_key(&self, key: &Key) -> bool {
         self.voters.values().any(|voter| voter == key)
     }

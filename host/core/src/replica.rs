@@ -9,20 +9,20 @@ use crate::signer::SignerFile;
 use crate::tally::Tally;
 use e2l_ledger::Digest;
 
-/// What a peer finds on its disk when it starts.
+/// The durable state that a peer reads from its disk when it starts.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Stored {
     /// The signer file. A new key has the default one.
     pub signer_file: SignerFile,
     /// The header of the ledger's newest quorum certificate, or the genesis.
     pub last_final: Header,
-    /// A height that was sealed. It may be outdated.
+    /// A height that is known to be sealed. The true sealed height may be higher.
     pub sealed_height: u64,
-    /// The newest Raft group that has its storage here.
+    /// The newest Raft group whose storage exists on this peer's disk.
     pub group: Option<Group>,
 }
 
-/// What a peer must do next.
+/// A side effect that the [`Replica`] asks its caller to perform.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Action {
     /// Replace the signer file with this one, and sync it.
@@ -35,19 +35,20 @@ pub enum Action {
     CreateGroup(Group),
 }
 
-/// Why a peer executes, signs and votes no more. It still serves the blocks that it has.
+/// Why a peer has stopped executing, signing and voting. It still serves the blocks that it has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum Halt {
-    /// A block that conflicts with the own chain is final.
+    /// A block that conflicts with this peer's chain is final.
     #[error("block {}, {}, is final and conflicts with this peer's chain", .0.height, .0.digest)]
     Conflict(BlockId),
     /// The peer may have voted in a Raft group whose storage is missing.
     #[error("the Raft log is missing")]
     LostRaftLog,
-    /// The key has signed this block, which is above the signer file.
+    /// This peer's key has signed a block above the one in the signer file, so the peer's files are an old
+    /// copy.
     #[error("this peer's key has signed block {}, so its files are an old copy", .0.height)]
     OldCopy(BlockId),
-    /// The key is retired.
+    /// The key is retired, because its administrator has signed a resume.
     #[error("this peer's administrator has signed a resume")]
     Retired,
 }
@@ -55,13 +56,13 @@ pub enum Halt {
 /// Where the next block comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Source {
-    /// This Raft group has committed it.
+    /// This Raft group has committed the block's proposal.
     Raft(Group),
-    /// Another peer has sent it. Its header has this digest.
+    /// Another peer has sent the block, whose header has this digest.
     Fetched(Digest),
-    /// It is the base of a resume, or one of the base's ancestors.
+    /// The block is the base of a resume, or one of the base's ancestors.
     Base,
-    /// It is a resume whose base is the tip. The caller has verified the administrators' signatures.
+    /// The block is a resume whose base is the tip. The caller has verified the administrators' signatures.
     Resume,
 }
 
@@ -70,26 +71,27 @@ pub enum Source {
 pub enum Refusal {
     /// The peer has halted.
     Halted(Halt),
-    /// Another group orders the next block. The entry is void.
+    /// A different Raft group orders the next block, so the log entry is void.
     OtherGroup,
     /// The tip changes the configuration, and is not final yet.
     Barrier,
-    /// [`WINDOW`] blocks are not final yet.
+    /// The tip is already [`WINDOW`] blocks above the newest final block.
     Window,
     /// No verified proof covers the fetched block.
     Unproven,
 }
 
-/// What a proof means for a peer.
+/// The outcome of comparing a finality proof with this peer's chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Verdict {
-    /// Its block becomes final. The blocks that the peer lacks may be [fetched](Source::Fetched).
+    /// The proof's block will become final. The blocks that the peer lacks may be [fetched](Source::Fetched).
     Accepted,
-    /// It shows nothing new, or is of an earlier epoch.
+    /// The proof shows nothing new, or is of an earlier epoch.
     Outdated,
-    /// It is too far ahead to be verified or used. Ask for the first proof above the final block.
+    /// The proof is too far ahead to be verified or used. Ask for the first proof above the final block.
     Ahead,
-    /// It conflicts with the own chain, and is evidence. The peer has halted, unless its own block is sealed.
+    /// The proof conflicts with this peer's chain, and is evidence. The peer has halted, unless its own block
+    /// at that height is sealed.
     Conflict,
 }
 
@@ -104,7 +106,7 @@ pub struct Replica {
     /// The highest height that was signed since the start.
     announced: u64,
     tally: Tally,
-    /// A verified proof that continues the own chain, until its block is final here.
+    /// A verified proof that extends this peer's chain. It is kept until its block is final here.
     target: Option<FinalityProof>,
     halt: Option<Halt>,
     /// See [`Replica::hold`].
@@ -112,7 +114,8 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// Starts with what is on the disk.
+    /// Creates the replica from the state on disk. It starts halted if the key is retired or the Raft log is
+    /// missing.
     pub fn start(key: Key, stored: Stored) -> Self {
         let halt = if stored.signer_file.is_retired {
             Some(Halt::Retired)
@@ -130,8 +133,10 @@ impl Replica {
         }
     }
 
-    /// While it is held, the peer signs no new block, and votes in no group. Hold it after a start, until other peers
-    /// have shown what its key has signed. Otherwise an [old copy](Halt::OldCopy) could overtake those signatures unnoticed.
+    /// Pauses or resumes signing new blocks and voting in Raft.
+    ///
+    /// Hold the replica after a start, until other peers have reported what its key has signed. Otherwise an
+    /// [old copy](Halt::OldCopy) could sign past those signatures unnoticed.
     pub fn hold(&mut self, is_held: bool) {
         self.is_held = is_held;
     }
@@ -164,10 +169,11 @@ impl Replica {
             .filter(|joined| *joined == current && self.halt.is_none() && !self.is_held)
     }
 
-    /// Whether the block after the tip may be executed. Call [`on_executed`](Self::on_executed) when it is on the chain.
+    /// Checks whether the block after the tip may be executed. Call [`on_executed`](Self::on_executed) once
+    /// it is on the chain.
     ///
     /// # Errors
-    /// Why it may not.
+    /// The rule that forbids executing the block now.
     pub fn may_execute(&self, chain: &impl Chain, source: Source) -> Result<(), Refusal> {
         if let Some(halt) = self.halt {
             return Err(Refusal::Halted(halt));
@@ -188,14 +194,15 @@ impl Replica {
         }
     }
 
-    /// The chain has a new tip.
+    /// Handles a new tip of the chain. Call it after each executed block.
     pub fn on_executed(&mut self, chain: &impl Chain) {
         if let Some(proof) = self.target.take() {
             self.judge(chain, proof);
         }
     }
 
-    /// A key has signed a block. Returns whether that conflicts with the own chain, which calls for an alarm and no more.
+    /// Counts a verified signature of `key` on `block`. Returns whether the block conflicts with this peer's
+    /// chain, which calls for an alarm but not a halt.
     pub fn on_signature(&mut self, chain: &impl Chain, key: Key, block: BlockId) -> bool {
         if key == self.key && block.height > self.signer_file().height() {
             self.halt.get_or_insert(Halt::OldCopy(block));
@@ -204,7 +211,7 @@ impl Replica {
         conflicts(chain, block)
     }
 
-    /// Another peer shows that a block is final.
+    /// Verifies another peer's finality proof, and compares it with this peer's chain.
     ///
     /// # Errors
     /// The proof is invalid.
@@ -213,7 +220,8 @@ impl Replica {
         if header.group.epoch < chain.tip().group.epoch {
             return Ok(Verdict::Outdated);
         }
-        // A header's own word says nothing about its voters. They are known if it is executed, or its group was opened by a final block.
+        // Do not trust the voters that a header claims. They are known only if the header is executed, or a
+        // final block opened its group.
         let opener = chain.header(header.group.opened_by.height).filter(|opener| {
             opener.next_group() == header.group
                 && (header.group <= self.last_final().next_group() || opener.id == header.id)
@@ -225,7 +233,7 @@ impl Replica {
         Ok(self.judge(chain, proof))
     }
 
-    /// Compares a verified proof with the own chain.
+    /// Compares a verified proof with this peer's chain, and halts on a conflict above the sealed height.
     fn judge(&mut self, chain: &impl Chain, proof: FinalityProof) -> Verdict {
         let (header, final_height) = (&proof.certificate.header, self.last_final().id.height);
         if header.group.epoch < chain.tip().group.epoch {
@@ -233,7 +241,8 @@ impl Replica {
         }
         let conflict = proof.blocks().find(|block| conflicts(chain, *block));
         if let Some(conflict) = conflict {
-            // Every voter has signed the own block. Otherwise the keys of any former quorum could halt the ledger.
+            // A sealed block has every voter's signature, so no conflict with it halts the peer. Otherwise
+            // the keys of any former quorum could halt the ledger.
             if conflict.height > self.sealed_height() {
                 self.halt.get_or_insert(Halt::Conflict(header.id));
             }
@@ -250,10 +259,11 @@ impl Replica {
         Verdict::Accepted
     }
 
-    /// Retires the key for good. The administrator may release its signature on a resume when the signer file says so.
+    /// Retires the key for good. The administrator may release its signature on a resume once the signer file
+    /// records the retirement.
     ///
     /// # Errors
-    /// The resume reports another block than the highest that the key has signed. Nothing changes then.
+    /// `reported` is not the highest block that the key has signed. Nothing changes then.
     pub fn retire(&mut self, reported: Option<BlockId>) -> Result<(), ResumeError> {
         if reported != self.signer_file().signed {
             return Err(ResumeError::OutdatedReport);
@@ -262,7 +272,7 @@ impl Replica {
         Ok(())
     }
 
-    /// What the peer must do now.
+    /// Returns the action that the caller must perform next, if any.
     pub fn next_action(&self, chain: &impl Chain) -> Option<Action> {
         let file = self.signer_file();
         match self.halt {
@@ -278,7 +288,7 @@ impl Replica {
         }
     }
 
-    /// The action that [`next_action`](Self::next_action) has returned is done.
+    /// Records that the action returned by [`next_action`](Self::next_action) has been performed.
     pub fn complete(&mut self, chain: &impl Chain, action: Action) {
         match action {
             Action::SyncSignerFile(file) => self.stored.signer_file = file,
@@ -307,7 +317,8 @@ impl Replica {
         self.stored.sealed_height = self.sealed_height().max(sealed.unwrap_or(0));
     }
 
-    /// Signs every block from the final one up, so that all voters sign the same headers. One sync covers all that are executed.
+    /// Returns the next signing action. Every block from the final one up is signed, so that all voters sign
+    /// the same headers. One sync of the signer file covers all executed blocks.
     fn sign_next(&self, chain: &impl Chain) -> Option<Action> {
         let file = self.signer_file();
         let heights =
@@ -325,7 +336,8 @@ impl Replica {
     }
 
     fn next_certificate(&self, chain: &impl Chain) -> Option<QuorumCertificate> {
-        // Only the executed header says which configuration its block brings.
+        // Use this peer's executed header, because only it is sure to name the configuration that the block
+        // introduces.
         let proven = self
             .target
             .as_ref()
@@ -340,9 +352,11 @@ impl Replica {
         proven.or_else(|| self.tally.certificate(chain))
     }
 
-    /// The next action that joins the current group. It may be performed before the other actions.
+    /// Returns the next action for joining the current Raft group. It may be performed before the other
+    /// actions.
     ///
-    /// A voter creates a group's storage, notes the group in its signer file, and only then votes. It never joins an earlier group again.
+    /// A voter creates a group's storage, notes the group in its signer file, and only then votes. It never
+    /// joins an earlier group again.
     pub fn join_group(&self) -> Option<Action> {
         let (file, group) = (self.signer_file(), self.last_final().next_group());
         let is_voter = self.last_final().next_configuration().has_key(&self.key);
@@ -352,7 +366,8 @@ impl Replica {
         if self.stored.group < Some(group) {
             return Some(Action::CreateGroup(group));
         }
-        // A crash has interrupted the joining of a later group, and the ledger was restored since.
+        // The storage may be a later group's, if a crash interrupted joining that group and the ledger was
+        // restored since. Then do not join.
         let is_created = self.stored.group == Some(group);
         is_created.then_some(Action::SyncSignerFile(SignerFile {
             group: Some(group),
@@ -361,7 +376,7 @@ impl Replica {
     }
 }
 
-/// Whether the chain has another block at this one's height.
+/// Returns whether the chain has a different block at `block`'s height.
 fn conflicts(chain: &impl Chain, block: BlockId) -> bool {
     chain.header(block.height).is_some_and(|own| own.id != block)
 }

@@ -12,19 +12,20 @@ use crate::chain::{BlockId, Header};
 use crate::configuration::Configuration;
 use std::collections::BTreeMap;
 
-/// What one signer of a resume says about its peer.
+/// The state of its peer that one signer of a resume reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Report {
-    /// The highest block that its key has signed. `None` if there is none, or the signer file is lost.
+    /// The highest block that the peer's key has signed. `None` if there is none, or the signer file is lost.
     pub signed: Option<BlockId>,
-    /// The block of its newest quorum certificate, or the genesis. The caller has verified that certificate.
+    /// The block of the peer's newest quorum certificate, or the genesis. The caller has verified that
+    /// certificate.
     pub last_final: BlockId,
 }
 
 /// Why a resume cannot be signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ResumeError {
-    /// A reported block, or one of its ancestors, is not at hand.
+    /// A reported block, or one of its ancestors, is not available.
     #[error("block {}, {}, is not known here: fetch it, or leave out the actor that reports it", .0.height, .0.digest)]
     UnknownBlock(BlockId),
     /// The reports have no common ancestor, or there are none.
@@ -35,9 +36,9 @@ pub enum ResumeError {
     TooFewSigners {
         /// Height of the base.
         height: u64,
-        /// How many of its voters sign.
+        /// How many of the base's voters sign.
         signers: usize,
-        /// How many must.
+        /// How many of the base's voters must sign.
         required: usize,
     },
     /// The key has signed a higher block than its report names.
@@ -45,12 +46,12 @@ pub enum ResumeError {
     OutdatedReport,
 }
 
-/// How strongly a block and its descendants are reported. The stronger one compares as greater.
+/// The support that the reports give to a block and its descendants. Stronger support compares as greater.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
-    /// So many signers have signed them, and none shows a quorum certificate.
+    /// The number of signers that have signed one of the blocks. None of the blocks has a quorum certificate.
     Signed(usize),
-    /// One has a quorum certificate of this epoch.
+    /// One of the blocks has a quorum certificate of this epoch.
     Final(u64),
 }
 
@@ -66,15 +67,16 @@ impl Weight {
 /// A reported block, or an ancestor of one.
 #[derive(Default)]
 struct Node {
-    /// How many signers report it as their highest signed block.
+    /// How many signers report this block as their highest signed one.
     signed: usize,
     is_final: bool,
-    /// For each child: its weight, and where the walk ends if it goes there.
+    /// For each child block: its weight, and the base that results from following it.
     children: Vec<(Weight, Header)>,
 }
 
 impl Node {
-    /// The weight of this block, and where the walk ends if it comes here.
+    /// Returns the total weight of this block and its descendants, and the base that results from following
+    /// it.
     fn resolve(self, header: Header) -> (Weight, Header) {
         let own = match self.is_final {
             true => Weight::Final(header.group.epoch),
@@ -112,7 +114,8 @@ pub fn choose_base(
     Ok(base)
 }
 
-/// Resolves the blocks from the highest down to the last common one. It holds two for each report at most.
+/// Finds the base by resolving blocks from the highest down to the last common one. At most two blocks per
+/// report are held in memory.
 fn walk(
     reports: &BTreeMap<String, Report>,
     header: impl Fn(BlockId) -> Option<Header>,

@@ -2,10 +2,11 @@
 
 use crate::chain::{BlockId, Chain, Group};
 
-/// What a key has promised. It lies outside the ledger and the Raft log, so that it survives their loss.
+/// The durable record of what a signing key has signed and where its peer has voted. It lies outside the
+/// ledger and the Raft log, so that it survives their loss.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct SignerFile {
-    /// The highest block that the key may have signed. Every other one is an ancestor of it.
+    /// The highest block that the key may have signed. Every other signed block is an ancestor of it.
     pub signed: Option<BlockId>,
     /// The newest Raft group in which the peer may have voted.
     pub group: Option<Group>,
@@ -14,7 +15,8 @@ pub struct SignerFile {
 }
 
 impl SignerFile {
-    /// Whether the key may sign a block: its peer has executed that block, and the highest signed one too.
+    /// Returns whether the key may sign `block`: both it and the highest signed block must be on the peer's
+    /// chain.
     ///
     /// One signature for each height would not be enough, because a signature vouches for all ancestors.
     pub(crate) fn permits(&self, chain: &impl Chain, block: BlockId) -> bool {

@@ -10,12 +10,13 @@ use std::collections::BTreeMap;
 /// How far above the final block signatures are kept. Another peer's final block, and so its window, may be higher than this one's.
 const LOOKAHEAD: u64 = 2 * WINDOW;
 
-/// The signatures that a peer has heard. It keeps at most [`LOOKAHEAD`] of each voter of the present and the next configuration.
+/// The signatures that a peer has received. It keeps at most [`LOOKAHEAD`] for each voter of the present and
+/// the next configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Tally {
     /// The signed digests above the final block, by height and key.
     unfinal: BTreeMap<u64, BTreeMap<Key, Digest>>,
-    /// For each key, the highest block of the own chain that it has signed and that is not in `unfinal`.
+    /// For each key, the highest final height at which it has signed this peer's chain.
     reached: BTreeMap<Key, u64>,
 }
 
@@ -24,7 +25,8 @@ fn is_counted(tip: &Header, key: &Key) -> bool {
 }
 
 impl Tally {
-    /// Notes a signature. Of two for one height it keeps the one that fits the own chain, or else the first.
+    /// Records a signature. Of a key's two signatures for one height, it keeps the one on this peer's chain,
+    /// or else the first.
     pub(crate) fn add(&mut self, chain: &impl Chain, final_height: u64, key: Key, block: BlockId) {
         if !is_counted(&chain.tip(), &key) || block.height > final_height.saturating_add(LOOKAHEAD) {
             return;
@@ -50,7 +52,8 @@ impl Tally {
         }
     }
 
-    /// The highest unfinal block of the own chain that a quorum has signed.
+    /// Returns a certificate for the highest block of this peer's chain that a quorum has signed and that is
+    /// not final yet.
     pub(crate) fn certificate(&self, chain: &impl Chain) -> Option<QuorumCertificate> {
         self.unfinal.iter().rev().find_map(|(height, signatures)| {
             let header = chain.header(*height)?;
@@ -82,11 +85,12 @@ impl Tally {
         self.reached.retain(|key, _| is_counted(&certificate.header, key));
     }
 
-    /// The highest final height that every voter of the final block has signed, itself or by a descendant.
+    /// Returns the highest final height that every voter of `last_final` has signed, directly or through a
+    /// descendant.
     pub(crate) fn sealed_height(&self, chain: &impl Chain, last_final: &Header) -> Option<u64> {
         let keys = last_final.configuration.voters.values();
         let height = keys.map(|key| self.reached.get(key).copied()).min()??;
-        // Below a change of the voters, these keys are not all.
+        // Below a change of the configuration there may be other voters.
         (chain.header(height)?.group == last_final.group).then_some(height)
     }
 }

@@ -1,4 +1,5 @@
-//! The end of a block: what it has approved comes into force, or is prepared first.
+//! The last step of a block: the governance proposals that it has approved come into force, or begin their
+//! preparation.
 
 use crate::block_run::{BlockRun, code_of, context};
 use crate::error::ExecutionError;
@@ -16,18 +17,20 @@ use e2l_ledger::{
 use e2l_runtime::{Admitted, Outcome};
 use std::sync::Arc;
 
-/// A proposal whose policy is met, and the call that met it.
+/// A governance proposal that has enough approvals, and the call that cast the deciding one.
 pub(crate) struct Approved {
     pub(crate) proposal: Digest,
     pub(crate) caller: Provenance,
-    /// Of that call; `None` where it was executed in an earlier block.
+    /// The deciding call's argument; `None` if that call was in an earlier block.
     pub(crate) argument: Option<SharedArgument>,
 }
 
 impl BlockRun<'_> {
-    /// Puts in force what this block has approved, one proposal after the other, from the next height on; those whose
-    /// contracts prepare themselves begin that instead. Goes on with the preparation that is under way, and gives the actors
-    /// that are ready their votes. Returns the configuration, if it is another one then.
+    /// Puts this block's approved governance proposals in force from the next height on, in order. A proposal
+    /// whose contracts need a preparation is queued instead.
+    ///
+    /// Also advances the current preparation by one step, and makes the actors that are ready voters. Returns
+    /// the next configuration if it has changed.
     pub(crate) fn put_in_force(&mut self) -> Result<Option<InForce>, ExecutionError> {
         let mut changed: Option<InForce> = None;
         for approved in std::mem::take(&mut self.approved) {
@@ -57,7 +60,8 @@ impl BlockRun<'_> {
         Ok(changed)
     }
 
-    /// Executes the block of a resume. Its approvals are its transactions. Returns the configuration that it brings.
+    /// Executes a resume block, whose transactions are the administrators' approvals. Returns the next
+    /// configuration.
     pub(crate) fn resume(&mut self, proposal: &SignedProposal) -> Result<InForce, ExecutionError> {
         let (before, (_, next)) = (self.config, Resume::verify(proposal, self.config)?);
         for envelope in &proposal.envelopes {
@@ -77,7 +81,8 @@ impl BlockRun<'_> {
         Ok(next)
     }
 
-    /// Writes the configuration of the next height, and what follows from it.
+    /// Writes the next height's configuration and its consequences: revoked keys, quota resets, and closed
+    /// proposals.
     fn put_config(&mut self, next: &InForce) -> Result<(), ExecutionError> {
         let known = self.config.revocations.count;
         for (key, number) in next.revoked_since(known).iter().zip(known..) {
@@ -128,7 +133,8 @@ impl BlockRun<'_> {
         }
     }
 
-    /// Makes a proposal's changes in the configuration as it is now; returns what became of it.
+    /// Applies a governance proposal on top of the block's earlier changes in `changed`. Returns the
+    /// proposal's new status.
     pub(crate) fn activate(
         &mut self,
         approved: &Approved,
@@ -147,7 +153,7 @@ impl BlockRun<'_> {
         })
     }
 
-    /// Actors whose peers are ready vote, unless the same block has decided otherwise about them.
+    /// Makes voters of the actors whose peers are ready, unless this block has changed or removed the actor.
     fn give_votes(&mut self, changed: &mut Option<InForce>) {
         for ready in std::mem::take(&mut self.ready) {
             let mut next = changed.clone().unwrap_or_else(|| self.config.clone());
@@ -164,7 +170,8 @@ impl BlockRun<'_> {
         }
     }
 
-    /// The configuration with a proposal's changes, after the migrations of the contracts that it deploys.
+    /// Computes the configuration that results from a governance proposal, and runs the trials and migrations
+    /// of its contracts.
     fn next_config(
         &mut self,
         before: &InForce,
@@ -199,7 +206,8 @@ impl BlockRun<'_> {
         Ok(Ok(next))
     }
 
-    /// Runs a contract's migration, if it has one. What it writes is kept with the whole proposal's.
+    /// Runs a contract's migration, if it has one. Its writes are kept or dropped together with the whole
+    /// governance proposal's.
     fn migrate(
         &mut self,
         approved: &Approved,
@@ -229,7 +237,7 @@ impl BlockRun<'_> {
         Ok(refusal(outcome, "migration", definition))
     }
 
-    /// The component of an approved definition, ready to run.
+    /// Returns the compiled contract of an approved definition.
     pub(crate) fn component_of(
         &mut self,
         definition: &ChaincodeDefinition,
@@ -240,10 +248,12 @@ impl BlockRun<'_> {
     }
 }
 
-/// Why an open proposal must be closed when the configuration changes from `before` to `next`:
+/// Returns why an open governance proposal must be closed when the configuration changes from `before` to
+/// `next`:
 ///
 /// - Its proposer no longer votes. Former voters could otherwise fill the list of open proposals.
-/// - It was superseded and would fit again. For example, an actor leaves and later rejoins. An old proposal to remove it must not become valid again.
+/// - It was superseded and would fit again. For example, an actor leaves and later rejoins. An old proposal
+///   to remove it must not become valid again.
 fn why_obsolete(record: &ProposalRecord, before: &InForce, next: &InForce) -> Option<Refused> {
     if let Err(refused) = may_decide(&record.proposer, next) {
         return Some(refused);
@@ -254,7 +264,7 @@ fn why_obsolete(record: &ProposalRecord, before: &InForce, next: &InForce) -> Op
     fits_again.then(|| cannot_apply(CannotApply::Superseded(stale.change.to_string())))
 }
 
-/// What a contract's preparation or migration came to; refused unless it was accepted.
+/// Converts the outcome of a preparation or migration into a refusal, unless the contract accepted.
 pub(crate) fn refusal(outcome: Outcome, what: &str, definition: &ChaincodeDefinition) -> Result<(), Refused> {
     let why = |text: String| format!("the {what} of chaincode `{}`: {text}", definition.name);
     match outcome {

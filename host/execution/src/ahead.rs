@@ -1,5 +1,5 @@
-//! Compiles proposed components on a thread of its own while the actors vote. The result is the same whenever a component is compiled, so no
-//! block depends on how far this thread is.
+//! Compiles proposed contracts on a background thread while the actors vote. The result does not depend on
+//! when a contract is compiled, so no block depends on this thread's progress.
 
 use e2l_ledger::Digest;
 use e2l_runtime::{AdmissionError, Admitted, REQUIRED_STACK_BYTES, Runtime, StaticLimits};
@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 
-/// Most components that are kept. The oldest gives way, and is compiled when it is needed.
+/// Most components that are queued or kept. The oldest is evicted, and compiled on demand instead.
 const MOST: usize = 8;
 
 type Compiled = Result<Admitted, AdmissionError>;
@@ -22,7 +22,7 @@ struct Job {
     cancelled: Arc<AtomicBool>,
 }
 
-/// The claim on a job's result. Dropping it cancels the job's trial.
+/// The handle to a job's result. Dropping it cancels the job's trial compilation.
 struct Ticket {
     digest: Digest,
     compiled: Receiver<Compiled>,
@@ -35,7 +35,7 @@ impl Drop for Ticket {
     }
 }
 
-/// What is to be compiled, in turn.
+/// The jobs that wait for the compiler thread, in order.
 #[derive(Default)]
 struct Queue {
     state: Mutex<QueueState>,
@@ -48,17 +48,16 @@ struct QueueState {
     closed: bool,
 }
 
-/// See the module.
+/// The background compiler. Its thread starts with the first job.
 pub(crate) struct Ahead {
     runtime: Arc<Runtime>,
     queue: Arc<Queue>,
     has_thread: bool,
-    /// Oldest first.
+    /// The jobs whose results were not taken yet, oldest first.
     begun: VecDeque<Ticket>,
 }
 
 impl Ahead {
-    /// Compiles with this engine.
     pub(crate) fn new(runtime: Arc<Runtime>) -> Self {
         Self {
             runtime,
@@ -68,7 +67,7 @@ impl Ahead {
         }
     }
 
-    /// Begins to compile a component that was checked. Never waits.
+    /// Queues a component that has passed the static checks. Never blocks.
     pub(crate) fn begin(&mut self, digest: Digest, bytes: Vec<u8>) {
         if self.begun.iter().any(|ticket| ticket.digest == digest) || !self.thread() {
             return;
@@ -101,7 +100,7 @@ impl Ahead {
         if self.queue.withdraw(digest) {
             return None;
         }
-        // None came if this machine could not compile it then, or the compiler has crashed.
+        // No result arrives if this machine could not compile the component, or the compiler has crashed.
         ticket.compiled.recv().ok()
     }
 
@@ -137,7 +136,7 @@ impl Drop for Ahead {
 }
 
 impl Queue {
-    /// Takes out a job that nobody has begun; `false` if there is none.
+    /// Removes a job that has not started. Returns `false` if there is none.
     fn withdraw(&self, digest: &Digest) -> bool {
         let mut state = self.state.lock();
         let before = state.jobs.len();
@@ -149,7 +148,7 @@ impl Queue {
         while let Some(job) = self.next() {
             match runtime.admit_ahead(&job.bytes, &StaticLimits::of_accepted(), &job.cancelled) {
                 _ if job.cancelled.load(Ordering::Relaxed) => {}
-                // It may never be approved, and is compiled then if it is.
+                // The component may never be approved. If it is, it is compiled again then.
                 Err(error) if !error.is_verdict() => tracing::warn!(
                     digest = %job.digest, %error,
                     "a proposed component is not compiled ahead: do not approve it before you know why"
@@ -159,7 +158,7 @@ impl Queue {
         }
     }
 
-    /// Waits for a job; `None` when there will be none.
+    /// Waits for the next job. Returns `None` once the queue is closed.
     fn next(&self) -> Option<Job> {
         let mut state = self.state.lock();
         loop {

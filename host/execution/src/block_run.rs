@@ -1,4 +1,4 @@
-//! The execution of one block: every envelope is judged, every transaction run.
+//! Executes one block: validates each envelope and runs its transactions.
 
 use crate::activation::Approved;
 use crate::chaincodes::Chaincodes;
@@ -22,10 +22,11 @@ use e2l_store::{HEADER_RUN_LEVEL, LogNode};
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Most bytes of the reason why the governance refuses a call. It may quote a stored proposal, and a block of such results would fit into no message.
+/// Most bytes of the reason for a refused governance call. A reason may quote a stored proposal, and a block
+/// full of such results would fit into no message.
 const MAX_REASON: usize = 1024;
 
-/// One block in execution.
+/// The working state of the block that is being executed.
 pub(crate) struct BlockRun<'a> {
     pub(crate) chaincodes: &'a mut Chaincodes,
     signatures: &'a SignatureCache,
@@ -33,31 +34,32 @@ pub(crate) struct BlockRun<'a> {
     network: Digest,
     pub(crate) height: u64,
     pub(crate) time_nano: i64,
-    /// One instance per chaincode and block, under its name.
+    /// The block's session with each contract, by contract name.
     sessions: HashMap<Arc<str>, Session<CallHost>>,
-    /// Lent to the session that runs a call; always here in between. Boxed, because each call moves it several times.
+    /// The block's writes. `None` only while a session has borrowed it for a call. Boxed, because each call
+    /// moves it several times.
     pub(crate) overlay: Option<Box<Overlay>>,
     pub(crate) results: Vec<TransactionResult>,
     outputs: OutputShares,
     written: WriteShares,
-    /// Entries that the calls of the current envelope have written.
+    /// Number of writes by the current envelope's calls.
     writes: u64,
     /// The peer that has proposed the block.
     leader: Member,
-    /// Bytes of the proposal that came to nothing.
+    /// Bytes of refused envelopes and certificates in the block proposal, which are charged to the leader.
     refused_bytes: u64,
-    /// How often each actor's admins have called.
+    /// Number of calls in this block by each actor's admin and finance members.
     admin_calls: HashMap<String, usize>,
-    /// Proposals whose policy this block has met, in order.
+    /// The governance proposals that this block has approved, in order.
     pub(crate) approved: Vec<Approved>,
     /// What the migrations of this block have written together.
     pub(crate) migrated: Written,
-    /// Actors whose peers have said in this block that they are ready to vote.
+    /// Actors whose peers have declared in this block that they are ready to vote.
     pub(crate) ready: Vec<String>,
 }
 
 impl<'a> BlockRun<'a> {
-    /// Begins the block of a proposal that comes after `previous`.
+    /// Begins the block that follows `previous`.
     pub(crate) fn new(
         chaincodes: &'a mut Chaincodes,
         signatures: &'a SignatureCache,
@@ -93,7 +95,8 @@ impl<'a> BlockRun<'a> {
             .get_or_insert_with(|| unreachable!("a session gives the overlay back or the block fails"))
     }
 
-    /// Commits to the header below, and so to all below that: any two headers can be shown to be of one chain.
+    /// Appends the previous header to the state's Merkle log of headers, so that any two headers can be
+    /// proven to be on one chain.
     pub(crate) fn append_header(&mut self, previous: &Header) -> Result<(), ExecutionError> {
         let key = StateKey::headers();
         let mut head = match self.overlay().get(&key)? {
@@ -109,8 +112,8 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Puts certificates on the ledger that are not there yet. A certificate is left out if it is not trusted,
-    /// or if its actor has brought too many. Envelopes that it has signed are then refused.
+    /// Puts new certificates on the ledger. A certificate is left out if it is not trusted, or if its actor
+    /// has registered too many. Envelopes signed with it are then refused.
     pub(crate) fn register_certificates(&mut self, certificates: &[Vec<u8>]) -> Result<(), ExecutionError> {
         for der in certificates {
             if !self.register_certificate(der)? {
@@ -142,7 +145,7 @@ impl<'a> BlockRun<'a> {
         Ok(!matches!(member.role, Role::Client | Role::Auditor))
     }
 
-    /// Executes a leader's proposal. Returns the configuration of the next height, if that is another one.
+    /// Executes a leader's block proposal. Returns the next height's configuration if it has changed.
     pub(crate) fn proposal(
         &mut self,
         proposal: &SignedProposal,
@@ -159,13 +162,15 @@ impl<'a> BlockRun<'a> {
         self.put_in_force()
     }
 
-    /// Notes who holds the key that has signed the proposal. Its signature was checked before the block began.
+    /// Records the holder of the key that signed the block proposal. The signature was verified before
+    /// execution.
     fn note_leader(&mut self, certificate: &Digest) -> Result<(), ExecutionError> {
         self.certificate(certificate)?
             .map_or(Ok(()), |certificate| self.note_holder(&certificate))
     }
 
-    /// Notes who holds a key that has just signed. A certificate alone does not show that: an actor can issue one for anybody's public key.
+    /// Records who holds a key that has just signed. A certificate alone does not prove possession: an actor
+    /// can issue one for anybody's public key.
     fn note_holder(&mut self, certificate: &Certificate) -> Result<(), ExecutionError> {
         let key = StateKey::holder(&certificate.key_digest(), &certificate.member().actor);
         let digest = certificate.digest().0.to_vec();
@@ -191,7 +196,7 @@ impl<'a> BlockRun<'a> {
         Ok(der.and_then(|der| Certificate::parse(&der).ok()))
     }
 
-    /// Counts what the proposal has brought in vain against the quota of the peer that has proposed it.
+    /// Charges the block proposal's refused bytes to the quota of the peer that proposed it.
     fn charge_leader(&mut self) -> Result<(), ExecutionError> {
         if self.refused_bytes == 0 {
             return Ok(());
@@ -204,7 +209,7 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Judges an envelope, and runs its transactions if it is good.
+    /// Validates an envelope, and runs its transactions if it is valid.
     fn envelope(&mut self, envelope: &Arc<Envelope>, inspection: &Inspection) -> Result<(), ExecutionError> {
         if let Err(refused) = self.judge(envelope, inspection)? {
             self.refused_bytes = self.refused_bytes.saturating_add(refused_envelope(envelope));
@@ -236,8 +241,8 @@ impl<'a> BlockRun<'a> {
         self.count_use(envelope, first)
     }
 
-    /// Counts the calls of a batch that have failed in its sender's head: a collector learns from that, with proof, that
-    /// something of it was not taken. Its results begin at `first`.
+    /// Adds a batch's failed calls to the count in its sender's head, so that a collector can learn, with
+    /// proof, that some of its events were refused. `first` is the index of the batch's first result.
     fn note_failures(&mut self, sender: &Member, first: usize) -> Result<(), ExecutionError> {
         let failed = failures(self.results.get(first..).unwrap_or_default());
         if failed > 0 {
@@ -254,7 +259,8 @@ impl<'a> BlockRun<'a> {
         Ok(head.unwrap_or_default())
     }
 
-    /// Judges an envelope as a whole, and takes its place in the sender's sequence if it is good.
+    /// Validates an envelope's signature, order and quota. If it is valid, records it in the state so that it
+    /// cannot be replayed.
     fn judge(
         &mut self,
         envelope: &Envelope,
@@ -325,7 +331,8 @@ impl<'a> BlockRun<'a> {
         Ok(used.unwrap_or_default())
     }
 
-    /// Counts what an envelope has brought, used and written against the quota of its sender's actor. Its results begin at `first`.
+    /// Charges an envelope's bytes, fuel and writes to its sender's quota. `first` is the index of its first
+    /// result.
     fn count_use(&mut self, envelope: &Envelope, first: usize) -> Result<(), ExecutionError> {
         let (sender, quota) = (envelope.sender(), self.config.limits.actor_daily_bytes);
         let results = self.results.get(first..).unwrap_or_default();
@@ -401,7 +408,7 @@ impl<'a> BlockRun<'a> {
                 (code_of(kind), fuel, self.outputs.reason(actor, detail))
             }
             None => {
-                // The caller chooses the name, which can have megabytes.
+                // Truncate the name: the caller chooses it, and it can have megabytes.
                 let reason = format!("no chaincode `{:.64}` is active", call.chaincode);
                 (ValidationCode::ExpiredChaincode, 0, reason.into_bytes())
             }
@@ -416,7 +423,8 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Counts a call of an admin or of finance. Says whether this block executes it.
+    /// Counts a call by an admin or finance member. Returns `false` if its actor has exceeded this block's
+    /// limit.
     fn count_call(&mut self, sender: &Member) -> bool {
         if !matches!(sender.role, Role::Admin | Role::Finance) {
             return true;
@@ -426,7 +434,7 @@ impl<'a> BlockRun<'a> {
         *calls <= CALLS_PER_BLOCK
     }
 
-    /// A call that proposes or decides changes of the network.
+    /// Executes a call to the built-in governance contract.
     fn govern(
         &mut self,
         caller: &Provenance,
@@ -466,7 +474,7 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Notes what the end of the block has to do after a call; returns what the call's result says.
+    /// Queues a governance call's effects for the end of the block. Returns the call's output.
     fn note(&mut self, called: Called, caller: &Provenance, argument: SharedArgument) -> String {
         match called {
             Called::Decided { proposal, approved } => {
@@ -485,7 +493,7 @@ impl<'a> BlockRun<'a> {
         }
     }
 
-    /// Runs a call; `None` if no such chaincode is active.
+    /// Runs a contract call. Returns `None` if no contract of that name is active.
     fn run(
         &mut self,
         calls: &Calls,
@@ -531,7 +539,7 @@ impl<'a> BlockRun<'a> {
         Ok(Some(Outcome::Failed { kind, fuel, detail }))
     }
 
-    /// What the block writes, the caches for the next block, and its results.
+    /// Returns the block's writes, the caches for the next block, and the transactions' results.
     pub(crate) fn finish(self) -> Result<(Writes, Caches, Vec<TransactionResult>), ExecutionError> {
         let overlay = self.overlay;
         let overlay =
@@ -541,12 +549,12 @@ impl<'a> BlockRun<'a> {
     }
 }
 
-/// What the calls of one envelope have in common, and where the current one stands.
+/// A cursor over one envelope's calls, with the context that they share.
 struct Calls {
     envelope: Arc<Envelope>,
     context: CallContext,
     provenance: Provenance,
-    /// Number of the next call.
+    /// Index of the next call in the envelope.
     next: usize,
 }
 
@@ -567,7 +575,7 @@ impl Calls {
         }
     }
 
-    /// Goes on to the next call; returns its argument.
+    /// Advances to the next call, and returns its argument with the argument's digest.
     fn next(&mut self, id: Digest, index: u32, argument: Digest) -> (SharedArgument, Digest) {
         self.context.transaction_id.clear();
         self.context.transaction_id.extend_from_slice(id.as_bytes());
@@ -578,7 +586,7 @@ impl Calls {
     }
 }
 
-/// What a contract learns of whose call it runs.
+/// Builds the context that tells a contract who calls it, and in which block.
 pub(crate) fn context(caller: &Provenance) -> CallContext {
     let sender = &caller.sender;
     CallContext {

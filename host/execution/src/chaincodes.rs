@@ -1,4 +1,4 @@
-//! Contracts that are ready to run.
+//! Loads, compiles and caches contracts.
 
 use crate::ahead::Ahead;
 use crate::error::ExecutionError;
@@ -10,19 +10,20 @@ use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Where the bytes of components come from that the genesis names; those that were proposed are on the ledger.
+/// The source of the WebAssembly components that the genesis names. Components proposed later are on the
+/// ledger.
 pub trait Components: Send + Sync {
-    /// The component with this digest, `None` if it is not here. The caller checks the digest.
+    /// Returns the component with this digest, or `None` if it is missing. The caller verifies the digest.
     ///
     /// # Errors
-    /// It is here and cannot be read.
+    /// The component exists but cannot be read.
     fn component(&self, digest: &Digest) -> std::io::Result<Option<Vec<u8>>>;
 }
 
 /// Reads a value of the ledger's state.
 pub(crate) type ReadState<'a> = &'a dyn Fn(&StateKey) -> Result<Option<Vec<u8>>, StoreError>;
 
-/// Chaincodes that are ready to run, by digest of their component.
+/// The cache of compiled contracts, by the digest of their component.
 pub(crate) struct Chaincodes {
     pub(crate) runtime: Arc<Runtime>,
     components: Arc<dyn Components>,
@@ -41,7 +42,7 @@ impl Chaincodes {
         }
     }
 
-    /// Another handle on the same compiled components, for another thread.
+    /// Returns a handle to the same cache, for another thread.
     pub(crate) fn share(&self) -> Self {
         Self {
             admitted: Arc::clone(&self.admitted),
@@ -49,7 +50,7 @@ impl Chaincodes {
         }
     }
 
-    /// The active chaincode of that name; `None` if there is none.
+    /// Returns the active contract of that name, compiled; `None` if there is none.
     pub(crate) fn active(
         &mut self,
         name: &str,
@@ -62,7 +63,7 @@ impl Chaincodes {
         self.of(definition, state).map(Some)
     }
 
-    /// The component of a definition that is in force, or approved.
+    /// Returns the compiled contract of an active or approved definition, and compiles it if necessary.
     pub(crate) fn of(
         &mut self,
         definition: &ChaincodeDefinition,
@@ -88,7 +89,7 @@ impl Chaincodes {
         Ok(admitted)
     }
 
-    /// The bytes of a definition's component.
+    /// Loads a definition's component, and verifies that it has the digest that the actors signed.
     pub(crate) fn signed_bytes(
         &self,
         definition: &ChaincodeDefinition,
@@ -122,7 +123,7 @@ impl Chaincodes {
         bytes.ok_or_else(missing)
     }
 
-    /// Begins to compile a component that was checked.
+    /// Starts compiling, in the background, a component that has passed the static checks.
     pub(crate) fn compile_ahead(&mut self, digest: Digest, bytes: Vec<u8>) {
         if !self.admitted.lock().contains_key(&digest) {
             self.ahead.begin(digest, bytes);
@@ -136,7 +137,7 @@ impl Chaincodes {
         }
     }
 
-    /// Forgets what is neither active nor was asked for lately.
+    /// Evicts all inactive contracts once the cache holds more than 16.
     pub(crate) fn retain(&mut self, config: &NetworkConfig) {
         const KEPT: usize = 16;
         let mut admitted = self.admitted.lock();

@@ -1,4 +1,4 @@
-//! What stops a peer from executing. None of these is a transaction's outcome: the block is not executed.
+//! Errors that stop a peer from executing a block. None of them is a transaction's result.
 
 use e2l_ledger::{DecodeError, Digest};
 use e2l_runtime::{AdmissionError, HostError, RuntimeError};
@@ -7,63 +7,63 @@ use e2l_store::StoreError;
 /// Why a block could not be executed.
 #[derive(Debug, thiserror::Error)]
 pub enum ExecutionError {
-    /// A resume does not hold.
+    /// The resume block is invalid.
     #[error("the resume cannot be executed: {0}")]
     Resume(#[from] e2l_ledger::governance::InvalidResume),
     /// The store cannot be read.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The engine itself failed.
+    /// The execution engine itself failed.
     #[error("the WebAssembly engine failed: {0}")]
     Runtime(#[source] RuntimeError),
-    /// A record of the ledger's own state cannot be read.
+    /// A system record of the state cannot be decoded.
     #[error("a system record of the state is corrupt: {0}; restore this peer from the others' blocks")]
     SystemRecord(#[from] DecodeError),
-    /// The bytes of an active chaincode are not here.
+    /// The component file of an active contract is missing.
     #[error(
         "chaincode `{name}` with digest {digest} is active, and its component is not in the chaincode \
          directory: put the file {digest}.wasm there"
     )]
     MissingComponent {
-        /// Chaincode.
+        /// Name of the contract.
         name: String,
         /// Digest of the component.
         digest: Digest,
     },
-    /// The file's bytes are not what the actors signed.
+    /// A contract's component file differs from the one that the actors signed.
     #[error(
         "the component file of chaincode `{name}` has digest {found}, the actors signed {digest}: replace the file"
     )]
     WrongComponent {
-        /// Chaincode.
+        /// Name of the contract.
         name: String,
-        /// Digest that is active.
+        /// Digest that the configuration names.
         digest: Digest,
         /// Digest of the file.
         found: Digest,
     },
-    /// An active chaincode does not pass admission on this peer.
+    /// An active contract does not pass admission on this peer.
     #[error("chaincode `{name}` is active and is refused by this peer's engine: {source}")]
     Admission {
-        /// Chaincode.
+        /// Name of the contract.
         name: String,
-        /// Why.
+        /// Why admission failed.
         source: AdmissionError,
     },
-    /// This peer's engine is not the one the actors agreed on.
+    /// This peer's engine profile is not the one that the actors agreed on.
     #[error(
         "the network executes with {expected}, this peer has {found}: install the release that has that \
          engine profile"
     )]
     EngineProfile {
-        /// Agreed profile.
+        /// The engine profile in the configuration.
         expected: String,
-        /// This peer's.
+        /// This peer's engine profile.
         found: String,
     },
 }
 
-/// Gives the store's own error, where that is why the engine stopped.
+/// Unwraps a [`StoreError`] that a contract's state access has passed through the execution engine.
 impl From<RuntimeError> for ExecutionError {
     fn from(error: RuntimeError) -> Self {
         match error {
@@ -77,7 +77,7 @@ impl From<RuntimeError> for ExecutionError {
 }
 
 impl ExecutionError {
-    /// Whether the ledger on disk is not what was written.
+    /// Returns whether the error means that the ledger on disk is corrupt.
     pub fn is_damage(&self) -> bool {
         match self {
             Self::Store(error) => error.is_damage(),

@@ -1,4 +1,4 @@
-//! The executor: one per peer, fed one proposal after the other.
+//! Turns block proposals into blocks, one after the other.
 
 use crate::block_run::BlockRun;
 use crate::chaincodes::{Chaincodes, Components};
@@ -15,13 +15,13 @@ use e2l_runtime::Runtime;
 use e2l_store::{BlockWrite, View};
 use std::sync::Arc;
 
-/// What came of a proposal.
+/// The result of executing a block proposal.
 pub struct Execution {
-    /// The block.
+    /// The executed block, with its header and results.
     pub block: Block,
-    /// What it writes.
+    /// The block's changes to the state.
     pub writes: Writes,
-    /// How the calls of each of its envelopes are packed.
+    /// The compressed calls of each envelope, which the store reuses.
     pub packed: Vec<Arc<Vec<PackedCalls>>>,
     /// The configuration of the next height, if the block changes it.
     pub next_config: Option<InForce>,
@@ -41,7 +41,8 @@ impl Execution {
     }
 }
 
-/// Executes proposals. It holds only caches: compiled contracts, and parts of the newest state.
+/// Executes block proposals; a peer has one. It holds only caches: compiled contracts, and parts of the
+/// newest state.
 pub struct Executor {
     chaincodes: Chaincodes,
     signatures: Arc<SignatureCache>,
@@ -49,7 +50,7 @@ pub struct Executor {
 }
 
 impl Executor {
-    /// Begins with empty caches.
+    /// Creates an executor with empty caches.
     pub fn new(
         runtime: Arc<Runtime>,
         components: Arc<dyn Components>,
@@ -62,13 +63,13 @@ impl Executor {
         }
     }
 
-    /// A runner of queries that uses the contracts which this executor compiles, now and later.
+    /// Returns a query runner that shares this executor's compiled contracts.
     pub fn query_runner(&self) -> QueryRunner {
         QueryRunner::of(self.chaincodes.share())
     }
 
-    /// Compiles every active chaincode, and those that are being prepared, so that a peer that lacks one says so when it starts;
-    /// begins to compile what is proposed.
+    /// Compiles all active contracts and those in preparation, so that a missing one is reported when the
+    /// peer starts. Also starts compiling proposed contracts in the background.
     ///
     /// # Errors
     /// A component is missing, is not the signed one, or is refused.
@@ -98,8 +99,10 @@ impl Executor {
         Ok(())
     }
 
-    /// Executes a proposal that [`crate::check_proposal`] and [`crate::check_chain`] accepted, or a valid resume, on top of
-    /// `previous`, whose state is `base`. The caller must write the result before it executes the next.
+    /// Executes a block proposal on top of `previous`, whose state is `base`.
+    ///
+    /// The proposal must be a valid resume, or have passed [`crate::check_proposal`] and
+    /// [`crate::check_chain`]. The caller must store the result before it executes the next proposal.
     ///
     /// # Errors
     /// See [`ExecutionError`]; the executor must not be used after one.
@@ -167,12 +170,12 @@ impl Executor {
     }
 }
 
-/// What contracts learn of the labels that the actors have agreed on.
+/// Returns the agreed keys of the labels by which contracts index containers.
 pub(crate) fn label_keys(config: &NetworkConfig) -> Arc<[String]> {
     config.labels.iter().cloned().collect()
 }
 
-/// The contracts that a proposal deploys.
+/// Returns the contracts that a governance proposal deploys.
 fn definitions(view: &View, proposal: &Digest) -> Result<Vec<ChaincodeDefinition>, ExecutionError> {
     let Some(record) = view.get(&StateKey::proposal(proposal))? else {
         return Ok(Vec::new());

@@ -5,7 +5,7 @@ use crate::overlay::Overlay;
 use e2l_ledger::governance::{GovernanceProposal, authorities_digest};
 use e2l_ledger::{Member, NetworkConfig, PeerConfig, StateKey};
 
-/// The state's records of those who are in `before` and not in `next`.
+/// Returns the state records that mark the actors, peers and signing keys that `before` has and `next` lacks.
 pub(crate) fn records(before: &NetworkConfig, next: &NetworkConfig) -> Vec<(StateKey, Vec<u8>)> {
     let mut records = Vec::new();
     for actor in before
@@ -24,11 +24,14 @@ pub(crate) fn records(before: &NetworkConfig, next: &NetworkConfig) -> Vec<(Stat
     records
 }
 
-/// Why a proposal that leads from `before` to `next` may not use one of its names or signing keys.
+/// Returns why a governance proposal from `before` to `next` may not use one of its names or signing keys, if
+/// any.
 ///
-/// - An actor may return only with the authorities that it had. Otherwise somebody else could continue its histories.
+/// - An actor may return only with the authorities that it had. Otherwise somebody else could continue its
+///   histories.
 /// - A peer's name never returns. The former peer's certificate would be the new one's too.
-/// - A signing key never returns. A new peer does not know what the key has signed, so it could sign a second chain.
+/// - A signing key never returns. A new peer does not know what the key has signed, so it could sign a second
+///   chain.
 pub(crate) fn name_conflict(
     overlay: &Overlay,
     proposal: &GovernanceProposal,

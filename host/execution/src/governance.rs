@@ -1,4 +1,5 @@
-//! The chaincode that changes the network: executed by the peer itself, under the rules of [`e2l_ledger::governance`].
+//! The built-in governance contract. The peer executes it natively, under the rules of
+//! [`e2l_ledger::governance`].
 
 use crate::chaincodes::Chaincodes;
 use crate::error::ExecutionError;
@@ -17,42 +18,43 @@ use e2l_runtime::StaticLimits;
 use e2l_runtime::{AdmissionError, check_contract};
 use std::collections::BTreeSet;
 
-/// Most proposals that are open at a time, of all actors.
+/// Most governance proposals that may be open at a time.
 const MAX_OPEN: usize = 64;
-/// Most of them of one actor, so that none keeps the others from proposing.
+/// Most open governance proposals of one actor, so that no actor can keep the others from proposing.
 const MAX_OPEN_OF_ACTOR: usize = 8;
-/// Most bytes of the engines that a peer names. Each proposal of an engine reads them.
+/// Most bytes of a peer's list of supported engine profiles. Every proposal to change the engine profile
+/// reads these lists.
 const MAX_ENGINES_BYTES: usize = 4096;
 
-/// One call to the governance chaincode. It writes within the overlay's current call.
+/// One call to the governance contract. Its writes go to the overlay's current call.
 pub(crate) struct Governance<'a> {
     pub(crate) overlay: &'a mut Overlay,
     pub(crate) chaincodes: &'a mut Chaincodes,
-    /// Under which the block is executed.
+    /// The configuration under which the block is executed.
     pub(crate) config: &'a InForce,
     pub(crate) caller: &'a Provenance,
-    /// What the caller has signed.
+    /// The signed envelope that contains the call.
     pub(crate) envelope: &'a Envelope,
 }
 
-/// What a call came to.
+/// The effect of a successful governance call.
 pub(crate) enum Called {
-    /// A decision about a proposal.
+    /// A vote on a governance proposal was recorded.
     Decided {
         /// The proposal's id.
         proposal: Digest,
-        /// Whether its policy is met now: it is put in force at the end of the block.
+        /// Whether the proposal now has enough approvals. It then comes into force at the end of the block.
         approved: bool,
     },
-    /// This actor is to vote from the next height on.
+    /// This actor's peer has caught up, and the actor becomes a voter at the next height.
     Ready(String),
-    /// The peer of this actor has said which engines it could execute with.
+    /// This actor's peer has declared which engine profiles it can execute.
     CanExecute(String),
 }
 
 type Judged<T> = Result<Result<T, Refused>, ExecutionError>;
 
-/// Leaves a function that returns [`Judged`] with the refusal.
+/// Like `?` for [`Judged`]: returns early with the refusal.
 macro_rules! judge {
     ($judged:expr) => {
         match $judged {
@@ -99,7 +101,8 @@ impl Governance<'_> {
         }
     }
 
-    /// The peer of a staging actor has caught up. It names the configuration, so that a liar cannot use the request at a later staging.
+    /// Handles a staging actor's peer reporting that it has caught up. The request names the configuration,
+    /// so that a liar cannot replay it when the actor is staging again.
     fn ready(&self, config_root: &[u8]) -> Result<Called, Refused> {
         let sender = &self.caller.sender;
         if !self.config.is_staging_peer(sender) {
@@ -117,7 +120,8 @@ impl Governance<'_> {
         Ok(Called::Ready(sender.actor.clone()))
     }
 
-    /// The peer of an actor that votes names the engines of the other releases that are installed beside it. This replaces what it named before.
+    /// Records the engine profiles of the other releases installed beside a voting peer, replacing its
+    /// earlier declaration.
     fn can_execute(&mut self, argument: &[u8]) -> Judged<Called> {
         let sender = &self.caller.sender;
         if !self.config.is_voting_peer(sender) {
@@ -170,7 +174,8 @@ impl Governance<'_> {
         };
         let alone = self.may_decide_alone(&record.proposal)?;
         let verdict = judge!(record.vote(self.vote(true), self.config, alone));
-        // Only of what is taken down: it counts towards the actor's proposals.
+        // Compile only once the proposal is sure to be recorded: it then counts towards the actor's limit of
+        // open proposals.
         for (digest, bytes) in to_compile {
             self.chaincodes.compile_ahead(digest, bytes);
         }
@@ -212,7 +217,7 @@ impl Governance<'_> {
         }
         let alone = self.may_decide_alone(&record.proposal)?;
         let verdict = judge!(record.vote(self.vote(approves), self.config, alone));
-        // Nobody should approve what can no longer be made.
+        // Refuse to approve a proposal that can no longer be applied.
         if approves {
             judge!(self.check_approvable(&record.proposal)?);
         }
@@ -259,8 +264,8 @@ impl Governance<'_> {
         )
     }
 
-    /// Votes count whose certificates are trusted now: a vote does not outlive the revocation of its key. That a certificate has
-    /// expired since does not matter.
+    /// Drops the votes whose certificates are no longer trusted, such as those of revoked keys. A certificate
+    /// that has merely expired still counts.
     fn leave_out_void_votes(&self, record: &mut ProposalRecord) -> Result<(), ExecutionError> {
         for (actor, vote) in std::mem::take(&mut record.votes) {
             let certificate = self.certificate(&vote.certificate)?;
@@ -288,7 +293,7 @@ impl Governance<'_> {
         Ok(der.and_then(|der| Certificate::parse(&der).ok()))
     }
 
-    /// Writes a proposal's record after a decision.
+    /// Stores a governance proposal's record after a vote, and closes the proposal if it is decided.
     fn take_down(&mut self, id: Digest, mut record: ProposalRecord, verdict: Verdict) -> Judged<Called> {
         if verdict == Verdict::Rejected {
             let height = self.caller.height;
@@ -312,7 +317,8 @@ impl Governance<'_> {
         }))
     }
 
-    /// Whether the actor whose own peer a proposal is about may still decide on it alone.
+    /// Returns whether the proposal concerns only one actor's own peer, and that actor may still decide such
+    /// changes alone.
     fn may_decide_alone(&self, proposal: &GovernanceProposal) -> Result<bool, ExecutionError> {
         let Some(owner) = proposal.owner() else {
             return Ok(false);
@@ -350,7 +356,7 @@ impl Governance<'_> {
         Ok(())
     }
 
-    /// Whether one more proposal may be open.
+    /// Checks that one more governance proposal may be open.
     fn check_room(&self, index: &ProposalIndex) -> Result<(), Refused> {
         let open = index.open.values();
         let of_actor = open.filter(|open| open.actor == self.caller.sender.actor).count();
@@ -367,7 +373,8 @@ impl Governance<'_> {
         ))
     }
 
-    /// Checks the components that come with a proposal, keeps them, and returns them.
+    /// Validates and stores the components that come with a governance proposal. Returns them with their
+    /// digests.
     fn keep_components(
         &mut self,
         proposal: &GovernanceProposal,
@@ -395,7 +402,8 @@ impl Governance<'_> {
             }
             brought.push((digest, bytes));
         }
-        // The others are not read: a call is charged for its own bytes only. They are compiled when they come into force.
+        // Components already on the ledger are not read, because a call pays only for its own bytes. They are
+        // compiled when they come into force.
         for digest in &wanted {
             if self.overlay.has(&StateKey::component(digest))? {
                 continue;
@@ -423,7 +431,7 @@ impl Governance<'_> {
         Ok(bytes.map(|bytes| ProposalRecord::decode(&bytes)).transpose()?)
     }
 
-    /// Which proposals there are. Those that have expired are closed.
+    /// Loads the index of governance proposals, and closes those that have expired.
     fn index(&mut self) -> Result<ProposalIndex, ExecutionError> {
         let Some(bytes) = self.overlay.get(&StateKey::proposals())? else {
             return Ok(ProposalIndex::default());
@@ -457,8 +465,11 @@ impl Governance<'_> {
     }
 }
 
-/// What is in force with a proposal's changes. Two rules depend on the state. A new engine comes into force only if enough peers can execute
-/// with it. New actors and peers must not [reuse names or signing keys](name_conflict).
+/// Returns the configuration that results from a governance proposal, after checking the two rules that
+/// depend on the state.
+///
+/// A new engine profile comes into force only if enough peers can execute it. New actors and peers must not
+/// [reuse names or signing keys](name_conflict).
 pub(crate) fn apply(overlay: &Overlay, before: &InForce, proposal: &GovernanceProposal) -> Judged<InForce> {
     let next = judge!(proposal.apply(before).map_err(cannot_apply));
     if next.engine != before.engine {
@@ -470,8 +481,8 @@ pub(crate) fn apply(overlay: &Overlay, before: &InForce, proposal: &GovernancePr
     }
 }
 
-/// Whether a quorum of the voting peers has said that they could execute with an engine. The others would stop, and with too few peers left
-/// the actors could not even change it back.
+/// Checks that a quorum of the voting peers has declared support for an engine profile. The other peers would
+/// stop, and with too few left the actors could not even change it back.
 fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> Judged<()> {
     let (mut voters, mut able) = (0, Vec::new());
     for (actor, peer) in config.voters() {
@@ -498,7 +509,7 @@ fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> 
     )
 }
 
-/// What a peer has last declared with `can_execute`.
+/// Returns the engine profiles that a peer has last declared with `can_execute`.
 fn declared_engines(overlay: &Overlay, peer: &Member) -> Result<Engines, ExecutionError> {
     let bytes = overlay.get(&StateKey::engine(peer))?;
     Ok(Engines::stored(bytes.as_deref())?)

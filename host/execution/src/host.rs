@@ -1,4 +1,5 @@
-//! A call's view of the state: the chaincode's own key space, over the block's overlay.
+//! The limits of each kind of call, and a call's view of the state: its contract's key space in the block's
+//! overlay.
 
 use crate::key_space::KeySpace;
 use crate::overlay::{Overlay, SharedArgument, Value};
@@ -9,13 +10,13 @@ use e2l_runtime::{CallLimits, HostError, HostState, LogRecord};
 use e2l_store::StoreError;
 use std::sync::Arc;
 
-/// Fuel of a query, as a multiple of a transaction's: it runs on one peer, for one caller.
+/// Fuel of a query, as a multiple of a transaction's. It can be higher because only one peer runs a query.
 const QUERY_FUEL: u64 = 20;
 
 /// Most bytes that a query may return.
 const QUERY_OUTPUT_BYTES: usize = 4 << 20;
 
-/// Writes of a step of a preparation, and their bytes, as a multiple of a transaction's.
+/// Write limits of one preparation step, in number and bytes, as a multiple of a transaction's.
 const PREPARATION_WRITES: u32 = 4;
 
 /// The limits of a transaction's call.
@@ -33,7 +34,8 @@ pub(crate) fn migration_limits(limits: &Limits, earlier: Written) -> CallLimits 
     }
 }
 
-/// The limits of one step of a preparation. It writes at the end of a block what a few calls may write within it.
+/// The limits of one preparation step, which runs at the end of a block and may write as much as a few
+/// transactions.
 pub(crate) fn preparation_limits(limits: &Limits) -> CallLimits {
     let call = call_limits(limits);
     CallLimits {
@@ -59,7 +61,7 @@ fn size(limit: u64) -> usize {
     usize::try_from(limit).unwrap_or(usize::MAX)
 }
 
-/// The state of one call.
+/// The state access of one writing call, as the execution engine uses it.
 pub(crate) struct CallHost {
     overlay: Box<Overlay>,
     keys: KeySpace,
@@ -69,7 +71,7 @@ pub(crate) struct CallHost {
 }
 
 impl CallHost {
-    /// For a call whose argument has this digest.
+    /// Creates the state access for a call of the contract `chaincode`.
     pub(crate) fn new(
         overlay: Box<Overlay>,
         chaincode: Arc<str>,

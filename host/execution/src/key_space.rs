@@ -1,10 +1,10 @@
-//! A chaincode's own part of the state.
+//! A contract's own part of the state.
 
 use e2l_ledger::StateKey;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// The state keys of what one chaincode calls its keys and logs.
+/// Maps one contract's local key and log names to state keys.
 pub(crate) struct KeySpace {
     chaincode: Arc<str>,
 }
@@ -14,17 +14,17 @@ impl KeySpace {
         Self { chaincode }
     }
 
-    /// A key of the key-value state.
+    /// Returns the state key of one of the contract's values.
     pub(crate) fn key(&self, key: &[u8]) -> StateKey {
         StateKey::value(&self.chaincode, key)
     }
 
-    /// The head of a log.
+    /// Returns the state key of the head of one of the contract's logs.
     pub(crate) fn log(&self, log: &[u8]) -> StateKey {
         StateKey::log(&self.chaincode, log)
     }
 
-    /// All keys of the key-value state.
+    /// Returns the range of all the contract's values.
     pub(crate) fn all(&self) -> Range<StateKey> {
         self.key(&[])..StateKey::values_end(&self.chaincode)
     }
@@ -37,8 +37,8 @@ impl KeySpace {
         self.key(prefix.as_bytes())..self.key(end.as_bytes())
     }
 
-    /// The first key of a scan and the first after it; an empty `end` means all from `start` on. They may be in
-    /// the wrong order, as a contract may ask for that.
+    /// Returns the inclusive start and exclusive end of a scan. An empty `end` means no upper bound. The
+    /// start may be above the end, if the contract asks for that.
     pub(crate) fn range(&self, start: &[u8], end: &[u8]) -> (StateKey, StateKey) {
         let end = if end.is_empty() {
             StateKey::values_end(&self.chaincode)

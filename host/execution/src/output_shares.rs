@@ -11,19 +11,20 @@ const FREE: usize = 128;
 /// Bytes that the calls of all actors may return beyond [`FREE`], in one block.
 const SHARED: usize = 8 << 20;
 
-/// What each actor's calls have returned in this block.
+/// The output bytes that each actor's calls have used in this block.
 pub(crate) struct OutputShares(Shares);
 
 impl OutputShares {
-    /// For a new block of a network with this many actors.
+    /// Creates unused shares for a network with this many actors.
     pub(crate) fn new(actors: usize) -> Self {
         Self(Shares::new(SHARED / actors.max(1)))
     }
 
-    /// Counts the output of a call of this actor, if it fits.
+    /// Charges a call's output to its actor's share.
     ///
     /// # Errors
-    /// It does not fit, and nothing is counted. The text is for the call's result, and has at most [`FREE`] bytes.
+    /// The output does not fit, and nothing is charged. The text is for the call's result, and has at most
+    /// [`FREE`] bytes.
     pub(crate) fn take(&mut self, actor: &str, bytes: usize) -> Result<(), String> {
         self.0.take(actor, bytes.saturating_sub(FREE)).map_err(|left| {
             let left = FREE + left;
@@ -31,7 +32,8 @@ impl OutputShares {
         })
     }
 
-    /// The reason why a call was rejected or has failed. If it does not fit, it is cut to [`FREE`] bytes.
+    /// Charges the error text of a rejected or failed call to its actor's share, and returns it. A text that
+    /// does not fit is cut to [`FREE`] bytes.
     pub(crate) fn reason(&mut self, actor: &str, mut text: String) -> Vec<u8> {
         if self.take(actor, text.len()).is_err() {
             text.truncate(text.floor_char_boundary(FREE));

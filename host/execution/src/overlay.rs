@@ -1,4 +1,5 @@
-//! What a block writes, on top of the state below it, with a savepoint per call.
+//! Buffers a block's writes in memory, on top of the stored state. Each call's writes can be kept or dropped
+//! separately.
 
 mod savepoint;
 mod value;
@@ -22,7 +23,7 @@ use std::sync::Arc;
 /// Most bytes of a cached value, with its key.
 const MAX_CACHED: usize = 512;
 
-/// A value appended within the block, before the store knows it.
+/// A log entry that this block has appended, and that is not stored yet.
 struct Appended {
     provenance: Provenance,
     value: Value,
@@ -31,9 +32,9 @@ struct Appended {
 /// A log that the block has touched.
 struct BlockLog {
     key: StateKey,
-    /// Of the key.
+    /// Hash of `key`.
     hash: Digest,
-    /// Entries below the block.
+    /// Number of entries that the log had before this block.
     stored: u64,
     head: LogHead,
     entries: Vec<Appended>,
@@ -49,13 +50,13 @@ impl BlockLog {
     }
 }
 
-/// What one block hands on to the next. It only saves time: results are the same with empty caches.
+/// State caches that one block passes to the next. Results are the same with empty caches.
 pub struct Caches {
     /// Heads of logs as of the newest finished block, each with the hash of its key.
     heads: LruCache<StateKey, (Digest, LogHead)>,
     /// Small values as of the newest finished block.
     values: RefCell<LruCache<StateKey, Vec<u8>>>,
-    /// Follows every write, also those of the current call.
+    /// The index for scans. It reflects every write, including the current call's.
     keys: ScanIndex,
     /// Value digests of all configurations after the genesis's. `None` until a change needs them.
     configs: Option<HashSet<Digest>>,
@@ -72,16 +73,18 @@ impl Default for Caches {
     }
 }
 
-/// The state of a block in execution.
+/// The state as a block in execution sees it: the stored state, then the block's writes, then the current
+/// call's.
 pub struct Overlay {
     base: Arc<View>,
     caches: Caches,
-    /// What the actors have agreed on for the block: keys of the labels by which containers are to be found.
+    /// The agreed keys of the labels by which contracts index containers.
     pub label_keys: Arc<[String]>,
-    /// Roots over the earlier headers that the store is to keep.
+    /// New inner nodes of the Merkle log of headers, which the store must keep.
     pub header_nodes: Vec<LogNode>,
     written: BTreeMap<StateKey, Option<Vec<u8>>>,
-    /// Keys are long, and looked for at each append: the standard library's hasher would take a hundredth of an event's time.
+    /// Each log's index in `logs`. Keys are long and looked up at each append, so the standard hasher would
+    /// cost 1% of an event's time.
     places: HashMap<StateKey, usize, lru::DefaultHasher>,
     logs: Vec<BlockLog>,
     call: CallWrites,
@@ -105,7 +108,7 @@ struct PendingAppend {
     digest: Digest,
 }
 
-/// What a block writes in all.
+/// All changes of one block to the state.
 #[derive(Default)]
 pub struct Writes {
     /// New values of state keys, log heads among them; `None` removes.
@@ -117,7 +120,8 @@ pub struct Writes {
 }
 
 impl Overlay {
-    /// Nothing written yet. `caches` must be empty, or come from the block that made `base`.
+    /// Creates an overlay without writes. `caches` must be empty, or come from the block that produced
+    /// `base`.
     pub fn new(base: Arc<View>, caches: Caches, label_keys: Arc<[String]>) -> Self {
         Self {
             base,
@@ -133,7 +137,7 @@ impl Overlay {
         }
     }
 
-    /// A value, as the current call sees it.
+    /// Reads a value, as the current call sees it.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -214,13 +218,13 @@ impl Overlay {
         self.call.written.insert(key, value);
     }
 
-    /// Writes one of the ledger's own records, between calls.
+    /// Writes a system record directly to the block. Use it only between calls.
     pub fn put_system(&mut self, key: StateKey, value: Vec<u8>) {
         self.caches.keys.update(&key, true);
         self.written.insert(key, Some(value));
     }
 
-    /// Removes one of the ledger's own records, between calls.
+    /// Removes a record directly in the block. Use it only between calls.
     pub fn remove_system(&mut self, key: StateKey) {
         self.caches.keys.update(&key, false);
         self.written.insert(key, None);
@@ -245,7 +249,7 @@ impl Overlay {
         Ok(())
     }
 
-    /// Takes the dropped writes out of the scan index.
+    /// Corrects the scan index for the keys whose writes were dropped.
     fn index_dropped(&mut self) -> Result<(), StoreError> {
         for key in std::mem::take(&mut self.dropped) {
             let exists = self.has(&key)?;
@@ -263,7 +267,7 @@ impl Overlay {
         Ok(self.caches.keys.keys(range).take(limit).cloned().collect())
     }
 
-    /// As [`Self::keys`], with the values.
+    /// Returns the first `limit` keys of a range with their values, like [`Self::keys`].
     ///
     /// # Errors
     /// The store cannot be read.
@@ -291,12 +295,12 @@ impl Overlay {
         Ok(position)
     }
 
-    /// Index of a log that is being touched.
+    /// Returns a log's index in `logs`, and loads its head on first use.
     fn open_log(&mut self, key: StateKey) -> Result<usize, StoreError> {
         if let Some(place) = self.places.get(&key) {
             return Ok(*place);
         }
-        // The block's `put` marks it as used.
+        // `peek` suffices: `finish` updates the entry's recency.
         let (hash, head) = match self.caches.heads.peek(&key) {
             Some(known) => known.clone(),
             None => (key.hash(), self.base.log_head(&key)?),
@@ -369,7 +373,7 @@ impl Overlay {
         Ok(found)
     }
 
-    /// Values that the current call has written or removed, and entries that it has appended.
+    /// Counts the current call's writes: values written or removed, and entries appended.
     pub fn writes_of_call(&self) -> u64 {
         (self.call.written.len() + self.call.appends.len()) as u64
     }
@@ -418,10 +422,10 @@ impl Overlay {
         }
     }
 
-    /// Keeps what the current call has written and begins the next.
+    /// Commits the current call's writes to the block, and begins the next call.
     pub fn keep_call(&mut self, provenance: &Provenance) {
         self.written.extend(std::mem::take(&mut self.call.written));
-        // A value that goes to several logs is the same entry in each.
+        // A value appended to several logs has the same entry digest in each, so hash it once.
         let mut known: Option<(Digest, Digest)> = None;
         for PendingAppend { log, value, digest } in self.call.appends.drain(..) {
             let entry = match known {
@@ -442,7 +446,7 @@ impl Overlay {
         }
     }
 
-    /// What the block writes, and the caches for the next block.
+    /// Returns the block's writes with the new state root, and the caches for the next block.
     ///
     /// # Errors
     /// The store cannot be read.

@@ -1,6 +1,8 @@
-//! Preparations: approved contracts that export `prepare` are called once per block until they are done, while the versions
-//! before them go on. The queue is a value of the state, so every peer takes the same step in the same block, whether it
-//! was restarted in between or executes the block years later.
+//! Preparations: an approved contract that exports `prepare` is called once per block until it is done. Its
+//! previous version stays active meanwhile.
+//!
+//! The queue of preparations is part of the state. So every peer takes the same step in the same block, even
+//! after a restart or when it executes the block years later.
 
 use crate::activation::{Approved, refusal};
 use crate::block_run::{BlockRun, context};
@@ -22,11 +24,13 @@ use std::sync::Arc;
 type Judged<T> = Result<Result<T, Refused>, ExecutionError>;
 
 impl BlockRun<'_> {
-    /// Whether a proposal's contracts have to be prepared before it comes into force; refused where it cannot come into force.
+    /// Returns whether a governance proposal's contracts need a preparation, or a refusal if it cannot come
+    /// into force.
     pub(crate) fn must_prepare(&mut self, before: &InForce, proposal: &GovernanceProposal) -> Judged<bool> {
         let prepared = match self.prepared_by(proposal) {
             Ok(prepared) => prepared,
-            // The first time that it is compiled. Nothing else was left to be found out when it was proposed.
+            // Only compilation can still refuse the component: everything else was checked when it was
+            // proposed.
             Err(ExecutionError::Admission { name, source }) if source.is_verdict() => {
                 // The compiler's text may differ between peers, so it goes into the log only.
                 tracing::warn!(name, %source, "an approved component is refused");
@@ -42,7 +46,7 @@ impl BlockRun<'_> {
         Ok(may_prepare(before, proposal, &prepared).map(|()| true))
     }
 
-    /// The contracts of a proposal that prepare themselves, in its order.
+    /// Returns the governance proposal's contracts that export `prepare`, in its order.
     fn prepared_by(
         &mut self,
         proposal: &GovernanceProposal,
@@ -56,7 +60,7 @@ impl BlockRun<'_> {
         Ok(found)
     }
 
-    /// Puts an approved proposal at the end of the queue.
+    /// Appends an approved governance proposal to the queue of preparations.
     pub(crate) fn begin_preparation(
         &mut self,
         approved: &Approved,
@@ -96,7 +100,8 @@ impl BlockRun<'_> {
         }
     }
 
-    /// Takes one step of the first preparation, if there is one. What it puts in force is in `changed` then.
+    /// Advances the first queued preparation by one step. If its proposal comes into force, `changed` holds
+    /// the new configuration.
     pub(crate) fn go_on_preparing(&mut self, changed: &mut Option<InForce>) -> Result<(), ExecutionError> {
         let mut preparations = self.preparations()?;
         let Some(first) = preparations.queue.first_mut() else {
@@ -116,7 +121,7 @@ impl BlockRun<'_> {
         Ok(())
     }
 
-    /// One step; returns whether there is more to do.
+    /// Runs one step of a preparation. Returns whether it needs more steps.
     fn take_step(
         &mut self,
         preparation: &mut Preparation,
@@ -155,7 +160,8 @@ impl BlockRun<'_> {
         Ok(!matches!(record.outcome, ProposalStatus::Active { .. }))
     }
 
-    /// Clears or prepares; returns whether all contracts are prepared now.
+    /// Clears leftover keys, then calls each contract's `prepare`. Returns whether all contracts are prepared
+    /// now.
     fn prepare(
         &mut self,
         preparation: &mut Preparation,
@@ -172,12 +178,13 @@ impl BlockRun<'_> {
             if removed < KEYS_PER_CLEARING {
                 preparation.contract += 1;
             }
-            // Usually there is nothing to remove, and this block has still its step.
+            // A step that removed keys ends here. Usually there are none, and this block goes on to prepare.
             if removed > 0 {
                 return Ok(Ok(false));
             }
         }
-        // One that was done may have more to do since: all must be at the end of one block.
+        // Call finished contracts again: new transactions may have given them more work, and all must be done
+        // in the same block.
         for definition in prepared {
             let limit = self.config.limits.preparation_steps();
             if preparation.steps >= limit {
@@ -232,8 +239,9 @@ impl BlockRun<'_> {
         Ok(refused.map(|()| done))
     }
 
-    /// Removes what a failed preparation has written, the last contract's first. Keys under the name of a version that has
-    /// become active meanwhile are that version's.
+    /// Removes some of a failed preparation's keys, starting with the last contract. Returns whether more
+    /// remain. Keys under the prefix of a version that has become active meanwhile belong to that version,
+    /// and stay.
     fn undo(
         &mut self,
         preparation: &mut Preparation,
@@ -255,7 +263,7 @@ impl BlockRun<'_> {
         Ok(more)
     }
 
-    /// Removes keys that begin with a version's name, as many as one step may; returns how many.
+    /// Removes up to [`KEYS_PER_CLEARING`] keys under a version's prefix. Returns how many.
     fn clear(&mut self, definition: &ChaincodeDefinition) -> Result<usize, ExecutionError> {
         let keys = KeySpace::new(definition.name.as_str().into());
         let range = keys.below(&prepared_prefix(&definition.version));
@@ -267,7 +275,8 @@ impl BlockRun<'_> {
         Ok(removed)
     }
 
-    /// Whose call met the policy, as a step's context and a migration's name it: with this block's height and time.
+    /// Returns the caller that preparation steps and the migration see: the deciding approver, with this
+    /// block's height and time.
     fn approver(&self, preparation: &Preparation) -> Provenance {
         Provenance {
             transaction: preparation.transaction,
@@ -297,7 +306,7 @@ fn check_total(total: Written, limits: &Limits, definition: &ChaincodeDefinition
     Err(refuse(ValidationCode::WriteLimit, reason))
 }
 
-/// The contract that a preparation clears or undoes; `None` behind the last.
+/// Returns the contract that a preparation is clearing or undoing; `None` after the last.
 fn contract<'a>(
     preparation: &Preparation,
     prepared: &'a [ChaincodeDefinition],
@@ -310,7 +319,7 @@ fn is_active(config: &InForce, definition: &ChaincodeDefinition) -> bool {
     active.is_some_and(|active| active.version == definition.version)
 }
 
-/// Whether contracts may be prepared under a configuration, for a proposal that can come into force in it.
+/// Checks that the governance proposal applies to `config`, and that its contracts may be prepared there.
 fn may_prepare(
     config: &InForce,
     proposal: &GovernanceProposal,
@@ -319,7 +328,8 @@ fn may_prepare(
     proposal.apply(config).map_err(cannot_apply)?;
     let bad = |why: String| refuse(ValidationCode::BadConfiguration, why);
     if proposal.collector().is_some() {
-        // Its approval is proven by the block of the last vote: see `CollectorApproval`.
+        // The collector component's approval is proven by the block of the last vote, so it cannot be
+        // delayed: see `CollectorApproval`.
         return Err(bad(format!(
             "it changes chaincode `{COLLECTOR}`, which comes into force at once: deploy what prepares itself by another proposal"
         )));

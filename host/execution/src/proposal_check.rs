@@ -1,4 +1,5 @@
-//! Whether an ordered proposal becomes a block. Every peer decides by itself and decides alike.
+//! Decides whether an ordered block proposal becomes a block. The checks are deterministic, so all peers
+//! agree.
 
 use crate::signatures::SignatureCache;
 use e2l_ledger::{
@@ -7,18 +8,18 @@ use e2l_ledger::{
 };
 use e2l_store::{StoreError, View};
 
-/// Where the chain of proposals stands.
+/// The facts about the last block that the next block proposal is checked against.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChainTip {
     /// Height of the last block.
     pub height: u64,
-    /// Digest of its proposal; of the genesis at height 0.
+    /// Digest of the last block's proposal, or of the genesis at height 0.
     pub proposal: Digest,
-    /// Its time, nanoseconds since the Unix epoch.
+    /// Time of the last block, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// Whether the state after it says that a preparation is under way, whose steps need blocks: see [`is_preparing`].
+    /// Whether a preparation is under way, which permits empty blocks: see [`is_preparing`].
     pub preparing: bool,
-    /// What the leader of the next proposal has used of its quota, as the state after it says.
+    /// The quota that the next proposal's leader has used up to the last block.
     pub leader: QuotaUse,
 }
 
@@ -30,22 +31,22 @@ pub fn is_preparing(view: &View) -> Result<bool, StoreError> {
     Ok(view.get(&StateKey::preparations())?.is_some())
 }
 
-/// Why a proposal is void: it is ordered, but no block comes of it.
+/// Why a block proposal is void: Raft has ordered it, but it yields no block.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VoidProposal {
-    /// It brings certificates of its leader, and is not signed with the first of them.
+    /// The proposal contains certificates of its leader, and is not signed with the first of them.
     #[error("it is not signed with the first certificate of its leader that it brings")]
     OtherCertificate,
-    /// Network, roots or limits.
+    /// The proposal is for another network, its Merkle roots are wrong, or it exceeds a limit.
     #[error(transparent)]
     Content(#[from] ProposalError),
-    /// The leader's certificate is nowhere to be found.
+    /// The leader's certificate is neither on the ledger nor in the proposal.
     #[error("certificate {0} of the proposal's leader is not known")]
     UnknownCertificate(Digest),
     /// The leader's certificate is not acceptable.
     #[error("the leader's certificate: {0}")]
     Certificate(#[from] CertificateError),
-    /// Signed by someone who is not a voting peer, or not the one it names.
+    /// The signer is not a voting peer, or not the leader that the header names.
     #[error("the proposal names {named} as leader and is signed by {signer}: only a voting peer may propose")]
     NotLeader {
         /// Member in the header.
@@ -53,30 +54,30 @@ pub enum VoidProposal {
         /// Member of the certificate.
         signer: String,
     },
-    /// The signature does not hold.
+    /// The leader's signature is invalid.
     #[error("the leader's signature: {0}")]
     Signature(#[from] SignatureError),
-    /// It does not follow the last block.
+    /// The proposal does not follow the last block.
     #[error("it proposes height {found} on {previous}, the chain stands at height {height} on {tip}")]
     Chain {
         /// Height in the header.
         found: u64,
-        /// Digest it names as the proposal below.
+        /// Digest of the previous proposal, according to the header.
         previous: Digest,
         /// Height of the last block.
         height: u64,
         /// Digest of the last block's proposal.
         tip: Digest,
     },
-    /// Nothing to execute.
+    /// The proposal has no envelopes, and no preparation needs a block.
     #[error("it is empty, and no preparation is under way that needs a block")]
     Empty,
-    /// What its leader has had ordered in vain.
+    /// The named leader has used up its daily quota with envelopes and certificates that were refused.
     #[error(
         "its leader, {0}, has had so much ordered that was refused that it proposes nothing more today: see what its peer does"
     )]
     LeaderOverQuota(String),
-    /// Its time lies before that of the block below.
+    /// The proposal's time is before the last block's.
     #[error("its time {found} lies before that of the block below, {tip}")]
     Time {
         /// Time in the header.
@@ -86,10 +87,11 @@ pub enum VoidProposal {
     },
 }
 
-/// Checks content, leader and signature: all that can be judged without knowing the chain's tip.
+/// Checks a block proposal's content, leader and signature: everything that does not depend on the chain's
+/// tip.
 ///
 /// # Errors
-/// The first rule it breaks.
+/// The first rule that the proposal breaks.
 pub fn check_proposal(
     proposal: &SignedProposal,
     certificate: &Certificate,
@@ -119,11 +121,11 @@ pub fn check_proposal(
     }
 }
 
-/// Checks that a proposal follows the last block.
+/// Checks that a block proposal follows the last block.
 ///
 /// # Errors
-/// Another height, another proposal below, a time before the last block's, nothing in it without need, or a leader whose proposals were
-/// refused too often.
+/// Its height or previous proposal is wrong, its time is before the last block's, it is needlessly empty, or
+/// its leader is over quota.
 pub fn check_chain(
     proposal: &SignedProposal,
     tip: &ChainTip,

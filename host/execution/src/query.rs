@@ -14,13 +14,13 @@ use std::sync::{Arc, Weak};
 /// Why a query has no answer.
 #[derive(Debug, thiserror::Error)]
 pub enum QueryError {
-    /// No such chaincode.
+    /// No contract of that name is active.
     #[error("no chaincode `{0}` is active: `e2l chaincode list` shows those that are")]
     UnknownChaincode(String),
-    /// The contract refused.
+    /// The contract rejected the query.
     #[error("the contract refuses: {0}")]
     Rejected(String),
-    /// The contract failed.
+    /// The contract trapped or exceeded a limit.
     #[error("the contract failed: {0}")]
     Failed(String),
     /// The peer failed.
@@ -28,18 +28,19 @@ pub enum QueryError {
     Execution(#[from] ExecutionError),
 }
 
-/// What is asked.
+/// A call of a contract's query function.
 #[derive(Debug, Clone)]
 pub struct QueryCall {
-    /// Name of the chaincode.
+    /// Name of the contract.
     pub chaincode: String,
-    /// Its query function.
+    /// Name of the query function.
     pub function: String,
-    /// What the function is given.
+    /// The function's encoded argument.
     pub argument: Vec<u8>,
 }
 
-/// Runs queries; shared by threads. Needs the stack of [`e2l_runtime::REQUIRED_STACK_BYTES`].
+/// Runs queries, from any number of threads. Each thread needs a stack of
+/// [`e2l_runtime::REQUIRED_STACK_BYTES`].
 pub struct QueryRunner {
     runtime: Arc<Runtime>,
     chaincodes: Mutex<Chaincodes>,
@@ -58,10 +59,10 @@ impl QueryRunner {
         }
     }
 
-    /// The active chaincode of that name.
+    /// Returns the active contract of that name, compiled.
     ///
     /// # Errors
-    /// None is active, or its component is not usable here.
+    /// No such contract is active, or its component cannot be loaded or compiled.
     pub fn admitted(
         &self,
         name: &str,
@@ -73,10 +74,10 @@ impl QueryRunner {
         admitted.ok_or_else(|| QueryError::UnknownChaincode(name.to_owned()))
     }
 
-    /// The bytes of a definition's component, wherever they are kept.
+    /// Loads a definition's component from the ledger or from the [`Components`].
     ///
     /// # Errors
-    /// They are not here, or not the signed ones.
+    /// The component is missing, or does not have the signed digest.
     pub fn component(
         &self,
         definition: &ChaincodeDefinition,
@@ -86,8 +87,10 @@ impl QueryRunner {
         self.chaincodes.lock().signed_bytes(definition, &state)
     }
 
-    /// Calls a query function on the state `view`, whose height has `header`. Nothing that it answers is to be believed,
-    /// a refusal neither, before what it has read is checked.
+    /// Calls a query function on the state `view`, whose block has `header`.
+    ///
+    /// The caller must verify the returned [`Reads`] before it trusts the answer, even if that is a
+    /// rejection.
     pub fn query(
         &self,
         view: Arc<View>,
@@ -100,7 +103,8 @@ impl QueryRunner {
         self.query_while(Arc::downgrade(&asked), view, header, config, caller, call)
     }
 
-    /// The same for a caller who may go: the query ends at its next read when nobody holds `asked` any more.
+    /// Like [`Self::query`], but cancellable: the query ends at its next read once `asked` has no strong
+    /// references.
     pub fn query_while(
         &self,
         asked: Weak<()>,

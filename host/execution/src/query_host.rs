@@ -1,5 +1,5 @@
-//! The state as a query sees it. The store checks each value. Log entries and the completeness of scans are noted here, and checked
-//! before the answer leaves.
+//! A query's read-only view of the state. The store verifies each value as it is read. Log reads and scans
+//! are only recorded here; the peer verifies them before it sends the answer.
 
 use crate::key_space::KeySpace;
 use e2l_ledger::{Digest, LogEntry, LogHead, StateKey};
@@ -9,46 +9,47 @@ use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
-/// Most memory for the notes of what one query has read, bytes.
+/// Most memory for the record of one query's reads, in bytes.
 const MAX_NOTED: usize = 64 << 20;
-/// Memory of one note besides its key and digests, bytes.
+/// Estimated memory of one [`ReadRun`] besides its key and digests, in bytes.
 const NOTE: usize = 128;
 
-/// A run of a log's entries, as a query saw it.
+/// Consecutive entries of a log that a query has read.
 #[derive(Debug, Clone)]
 pub struct ReadRun {
     /// State key of the log's head.
     pub log: StateKey,
-    /// The head that was seen.
+    /// The log's head when it was read.
     pub head: LogHead,
     /// Position of the first entry.
     pub from: u64,
-    /// Position after the last: by the head, as many entries were to come.
+    /// Position after the last entry that the read should have returned, according to the head.
     pub end: u64,
-    /// Digests of the entries that came.
+    /// Digests of the entries that the read returned.
     pub entries: Vec<Digest>,
 }
 
-/// What a query has read that is not checked yet.
+/// The reads of one query that still have to be verified against the state root.
 #[derive(Debug, Clone, Default)]
 pub struct Reads {
-    /// Entries of logs.
+    /// The ranges of log entries that were read.
     pub runs: Vec<ReadRun>,
     /// Heights of the blocks that these entries refer to.
     pub heights: BTreeSet<u64>,
-    /// Whether it asked which keys there are: then none may be missing.
+    /// Whether the query scanned a range of keys. The peer must then verify that no key is missing from the
+    /// state.
     pub scanned: bool,
-    /// The log that it was reading when the store failed.
+    /// The log that the query was reading when the store failed.
     pub failed_log: Option<StateKey>,
-    /// Memory that all of this takes, estimated in bytes.
+    /// Estimated memory of this record, in bytes.
     bytes: usize,
 }
 
 impl Reads {
-    /// Whether the query may read more.
+    /// Checks that the record is within its memory limit.
     ///
     /// # Errors
-    /// It has read too much. The text is for its caller.
+    /// The query has read too much. The text is for the query's caller.
     pub(crate) fn check_size(&self) -> Result<(), String> {
         if self.bytes <= MAX_NOTED {
             return Ok(());
@@ -63,7 +64,7 @@ impl Reads {
         let digests = run.entries.len() + run.head.length.count_ones() as usize;
         self.bytes += NOTE + run.log.as_bytes().len() + digests * size_of::<Digest>();
         match self.runs.last_mut() {
-            // A contract reads a page in strides.
+            // Merge adjacent runs: the runtime reads a page of entries in several strides.
             Some(last) if last.end == run.from && last.log == run.log && last.head == run.head => {
                 last.end = run.end;
                 last.entries.extend(run.entries);
@@ -73,7 +74,7 @@ impl Reads {
     }
 }
 
-/// The state of one query: what is on the disk. It cannot be written to.
+/// The read-only state access of one query, which records its reads.
 pub(crate) struct QueryHost {
     view: Arc<View>,
     keys: KeySpace,
@@ -86,7 +87,7 @@ fn failed(error: StoreError) -> HostError {
     HostError(Box::new(error))
 }
 
-/// The engine refuses a query's writes before they come here.
+/// Fails a write. The runtime refuses a query's writes before they get here.
 fn read_only<T>() -> Result<T, HostError> {
     Err(HostError("a query cannot write".into()))
 }
@@ -188,7 +189,7 @@ impl HostState for QueryHost {
     fn reset(&mut self) {}
 }
 
-/// An entry as a contract reads it.
+/// Converts a stored log entry to the form that a contract reads.
 pub(crate) fn record(entry: LogEntry) -> LogRecord {
     LogRecord {
         position: entry.position,

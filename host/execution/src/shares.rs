@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 
-/// Every actor has a share of the same size, so one actor's calls do not use up another's.
+/// Per-actor byte budgets for one block. All have the same size, and one actor's calls do not use up
+/// another's.
 pub(crate) struct Shares {
     size: usize,
     used: HashMap<String, usize>,

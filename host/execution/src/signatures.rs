@@ -1,4 +1,5 @@
-//! Signatures that were found good are not checked twice: once at the door or on the wire, once at execution.
+//! Caches successful signature checks, so that a signature verified on admission or replication is not
+//! verified again at execution.
 
 use e2l_ledger::{Certificate, Digest, Domain, Signature, SignatureError};
 use lru::LruCache;
@@ -8,8 +9,8 @@ use std::num::NonZeroUsize;
 /// How many verified signatures are remembered: some minutes of batches at full load, 1 MB.
 const REMEMBERED: NonZeroUsize = NonZeroUsize::new(16_384).unwrap();
 
-/// Remembers which (statement, signature, certificate) were verified. Only successes are remembered, so a
-/// lost entry costs a verification and nothing else.
+/// An LRU cache of verified (digest, signature, certificate) triples. Only successes are cached, so an
+/// evicted entry merely costs another verification.
 pub struct SignatureCache {
     verified: Mutex<LruCache<Digest, ()>>,
 }
@@ -23,7 +24,7 @@ impl Default for SignatureCache {
 }
 
 impl SignatureCache {
-    /// Verifies a signature over `digest`, or remembers that it was.
+    /// Verifies a signature over `digest`, unless the cache already has it.
     ///
     /// # Errors
     /// See [`SignatureError`].

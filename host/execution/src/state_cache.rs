@@ -4,7 +4,7 @@ use e2l_ledger::StateKey;
 use lru::LruCache;
 use std::num::NonZeroUsize;
 
-/// Most entries: some hundred bytes each.
+/// Most entries of a state cache. Each takes some hundred bytes.
 const CAPACITY: NonZeroUsize = NonZeroUsize::MIN.saturating_add(8191);
 
 /// An empty cache. It allocates on demand, unlike `LruCache::new`.

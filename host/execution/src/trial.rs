@@ -1,6 +1,8 @@
-//! A change of limits is tried before it comes into force: each contract is called under them, with the largest event that a
-//! collector may send. A configuration in which contracts fail for want of fuel, memory or writes would keep every event off the
-//! ledger. What a call needs is the same on every peer, and so is the answer.
+//! Tries a new configuration before it comes into force: each contract is called under its limits with the
+//! largest event that a collector may send.
+//!
+//! A configuration in which contracts run out of fuel, memory or writes would keep every event off the
+//! ledger. A call's cost is deterministic, so all peers reach the same result.
 
 use crate::activation::Approved;
 use crate::block_run::{BlockRun, context};
@@ -20,13 +22,13 @@ use e2l_runtime::{CallLimits, Failure, Outcome};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What collectors call.
+/// The contract function that collectors call.
 const FUNCTION: &str = "createEvent";
 /// The actions that are tried. A contract may do more for some of them, as `eventdb-v2` does.
 const ACTIONS: [&str; 3] = ["create", "start", "die"];
-/// Attributes by which the events contract files a container, besides those that the actors have agreed on.
+/// Attributes by which the events contract indexes a container, besides the agreed labels.
 const FILED: [&str; 4] = ["name", "image", SWARM_SERVICE, STACK];
-/// Bytes of the lengths around an attribute's name and value.
+/// Bytes of the two length prefixes of an attribute's name and value.
 const AROUND: usize = 8;
 
 /// How much of its fuel and written bytes a trial must leave unused. Other events of the same length cost up to a quarter more than the trial's.
@@ -48,7 +50,7 @@ impl Margin {
         }
     }
 
-    /// Why a proposal fails whose contract lacks a limit in the trial with this margin.
+    /// Returns the refusal text for a contract that exceeded a limit in a trial with this margin.
     fn reason(self, name: &str, Lacking { limit, detail }: Lacking) -> String {
         match self {
             Self::None => format!(
@@ -61,9 +63,9 @@ impl Margin {
     }
 }
 
-/// A limit that was too low for a call.
+/// A limit that a trial call exceeded.
 struct Lacking {
-    /// Its name, for a message.
+    /// The limit's name, for the refusal text.
     limit: &'static str,
     /// How the call has failed.
     detail: String,
@@ -75,7 +77,7 @@ pub(crate) struct Trial<'a> {
     margin: Margin,
 }
 
-/// The trials of a change.
+/// The trials that a change of the configuration requires.
 #[derive(Default)]
 pub(crate) struct Trials<'a> {
     /// Contracts that can run on the present state.
@@ -85,8 +87,8 @@ pub(crate) struct Trials<'a> {
 }
 
 impl BlockRun<'_> {
-    /// Says which contracts of `next` must be tried. None has to do better than the contract of its name does under `before`,
-    /// so a limit that is too low already holds up no change.
+    /// Decides which contracts of `next` to try, and with which margin. No contract has to do better than its
+    /// predecessor does under `before`, so a limit that is already too low blocks no change.
     pub(crate) fn plan_trials<'a>(
         &mut self,
         approved: &Approved,
@@ -150,7 +152,7 @@ impl BlockRun<'_> {
         Ok(Ok(()))
     }
 
-    /// Which limit of a configuration is too low for a contract, if any. Nothing is written.
+    /// Tries a contract with each action, and returns the first limit that it exceeds. Nothing is written.
     fn lacks(
         &mut self,
         approved: &Approved,
@@ -185,7 +187,7 @@ impl BlockRun<'_> {
         overlay.set_savepoint();
         let labels = std::mem::replace(&mut overlay.label_keys, label_keys(config));
         let name: Arc<str> = definition.name.as_str().into();
-        // What it appends of its argument is not looked at.
+        // The trial's log entries are dropped, so their content does not matter.
         let whole = (SharedArgument::none(), Digest::ZERO);
         let host = CallHost::new(overlay, name, caller.clone(), whole);
         let (outcome, host) = session.invoke(host, &context(caller), FUNCTION, &event.encode())?;
@@ -197,7 +199,7 @@ impl BlockRun<'_> {
     }
 }
 
-/// The limit that a call has failed for, and how.
+/// Returns the limit that made a call fail, if one did.
 fn lacking(outcome: Outcome) -> Option<Lacking> {
     let Outcome::Failed { kind, detail, .. } = outcome else {
         return None;
@@ -213,9 +215,10 @@ fn lacking(outcome: Outcome) -> Option<Lacking> {
     Some(Lacking { limit, detail })
 }
 
-/// A collector with the longest name, of the actor whose call has decided.
+/// Returns the trial's sender: a collector of the deciding actor, with a name of the greatest length.
 ///
-/// No certificate has a name that starts with a hyphen. So that actor cannot record the trial's container in advance, which would make the trial cheaper.
+/// No certificate has a name that starts with a hyphen. So that actor cannot record the trial's container in
+/// advance, which would make the trial cheaper.
 fn collector_of(caller: &Provenance) -> Provenance {
     let sender = Member {
         actor: caller.sender.actor.clone(),
@@ -228,7 +231,8 @@ fn collector_of(caller: &Provenance) -> Provenance {
     }
 }
 
-/// The first event of a container, that is filed wherever one can be, and has as many attributes as find room.
+/// Builds the most expensive event: a new container's first, with every indexed attribute, padded with others
+/// to the size limit.
 fn largest_event(config: &NetworkConfig, caller: &Provenance, action: &str) -> Event {
     let filed = FILED.into_iter().chain(config.labels.iter().map(String::as_str));
     let filed = filed.map(|name| (name.to_owned(), "x".repeat(MAX_INDEXED)));

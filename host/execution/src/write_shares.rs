@@ -14,15 +14,14 @@ const SHARE: usize = 16 << 20;
 pub(crate) struct WriteShares(Shares);
 
 impl WriteShares {
-    /// For a new block.
     pub(crate) fn new() -> Self {
         Self(Shares::new(SHARE))
     }
 
-    /// Counts the bytes that a call of this actor has written, if they fit.
+    /// Charges the bytes that a call has written to its actor's share.
     ///
     /// # Errors
-    /// They do not fit, and nothing is counted. The text is for the call's result.
+    /// The bytes do not fit, and nothing is charged. The text is for the call's result.
     pub(crate) fn take(&mut self, actor: &str, bytes: usize, argument_bytes: usize) -> Result<(), String> {
         let beyond = bytes.saturating_sub(FREE + argument_bytes);
         self.0.take(actor, beyond).map_err(|_| {

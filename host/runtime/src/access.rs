@@ -1,9 +1,9 @@
 //! What a call may write.
 
-/// What a call may write; it may read everything that its contract has.
+/// A call's write permission. Every call may read all of its contract's state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// Nothing, as a query.
+    /// No writes: a query.
     Nothing,
     /// Keys and logs.
     Everything,
@@ -12,10 +12,10 @@ pub(crate) enum Access {
 }
 
 impl Access {
-    /// Whether a key may be written or removed.
+    /// Checks that a key may be written or removed.
     ///
     /// # Errors
-    /// Says why not.
+    /// The text for the call's result.
     pub fn put(&self, key: &[u8]) -> Result<(), String> {
         match self {
             Self::Nothing => Err(QUERY.to_owned()),
@@ -26,10 +26,10 @@ impl Access {
         }
     }
 
-    /// Whether a log may be appended to.
+    /// Checks that logs may be appended to.
     ///
     /// # Errors
-    /// Says why not.
+    /// The text for the call's result.
     pub fn append(&self) -> Result<(), String> {
         match self {
             Self::Nothing => Err(QUERY.to_owned()),

@@ -1,4 +1,4 @@
-//! What a component must be before it is compiled.
+//! The static checks that a component must pass before it is compiled.
 
 use crate::declarations::Declarations;
 use crate::limits::StaticLimits;
@@ -21,7 +21,7 @@ const ALLOWED: [&str; 4] = [
 /// Why a component is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum AdmissionError {
-    /// Too large.
+    /// The component has too many bytes.
     #[error("the component has {found} bytes, at most {limit} are allowed")]
     Size {
         /// Bytes found.
@@ -29,34 +29,34 @@ pub enum AdmissionError {
         /// Bytes allowed.
         limit: u64,
     },
-    /// Not a component.
+    /// The bytes are not a WebAssembly component.
     #[error("this is not a WebAssembly component: {0}; build it with `e2l chaincode build`")]
     NotAComponent(String),
-    /// Not valid, or uses a feature that is switched off.
+    /// The component fails validation, or uses a WebAssembly feature that is switched off.
     #[error("the component is not valid under the network's engine profile: {0}")]
     Invalid(String),
-    /// Imports something that the host does not offer.
+    /// The component imports an interface that the host does not offer.
     #[error(
         "the component imports `{0}`: a contract may import event2ledger:ledger/state, /logs and /network and nothing else"
     )]
     ForeignImport(String),
-    /// More of something than is allowed.
+    /// The component exceeds a static limit.
     #[error("the component has {found} {what}, at most {limit} are allowed")]
     Limit {
-        /// Kind of thing.
+        /// What was counted, in the plural.
         what: &'static str,
         /// Number found.
         found: u64,
         /// Number allowed.
         limit: u64,
     },
-    /// The compiler refuses.
+    /// The compiler rejects the component, and would on every peer.
     #[error("the component cannot be compiled: {0}")]
     Compile(String),
-    /// This machine cannot compile it now.
+    /// This machine failed to compile the component, for example for lack of memory. Other peers may succeed.
     #[error("this machine cannot compile the component now: {0}")]
     Host(String),
-    /// It does not export what a contract exports.
+    /// The component's imports or exports do not match any contract world.
     #[error(
         "the component is not a contract: {0}; its world must be contract, \
          migrating-contract or preparing-contract of event2ledger:ledger@1.0.0"
@@ -65,12 +65,14 @@ pub enum AdmissionError {
 }
 
 impl AdmissionError {
-    /// Whether every peer with this engine comes to it; else the machine is at fault.
+    /// Returns whether the error is deterministic, so that every peer with this engine profile gets it.
+    /// Otherwise this machine is at fault.
     pub fn is_verdict(&self) -> bool {
         !matches!(self, Self::Host(_))
     }
 
-    /// The reason of [`check_contract`] as the ledger records it. A library's text is left out, because it can differ between processes.
+    /// Returns the text that the ledger records for an error of [`check_contract`]. A library's text is left
+    /// out, because it can differ between processes.
     pub fn for_the_ledger(&self) -> String {
         let what = match self {
             Self::Size { .. } | Self::ForeignImport(_) | Self::Limit { .. } | Self::World(_) => {
@@ -84,7 +86,7 @@ impl AdmissionError {
     }
 }
 
-/// Counts of a component so far.
+/// Running totals over the sections read so far.
 #[derive(Default)]
 struct Counts {
     modules: u64,
@@ -100,20 +102,22 @@ struct Counts {
     weight: u64,
 }
 
-/// Checks all that can be known of a component without compiling it: some milliseconds, where compiling takes tens to
-/// hundreds. What passes is a contract, and is compiled unless the compiler meets a bound of its own.
+/// Checks, without compiling, that a component is a contract within the limits.
+///
+/// This takes some milliseconds, whereas compiling takes tens to hundreds. A component that passes will
+/// compile, unless it hits one of the compiler's own limits.
 ///
 /// # Errors
-/// The first thing that is not allowed.
+/// The first violation that is found.
 pub fn check_contract(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> {
     check(bytes, limits)?;
     world::check(bytes)
 }
 
-/// Checks a component's bytes against the limits, whatever it exports, without compiling them.
+/// Checks a component against the limits without compiling it. Its exports are not checked.
 ///
 /// # Errors
-/// The first thing that is not allowed.
+/// The first violation that is found.
 pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> {
     let found = bytes.len() as u64;
     if found > limits.component_bytes {
@@ -126,7 +130,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
     let mut counts = Counts::default();
     let mut wiring = Wiring::default();
     let mut declarations = Declarations::default();
-    // 0 outside core modules: the component's own imports are those at depth 0.
+    // Nesting depth: 0 in the component's own sections, 1 inside a core module.
     let mut depth = 0u32;
     for payload in Parser::new(0).parse_all(bytes) {
         let payload = payload.map_err(|error| AdmissionError::NotAComponent(error.message().to_owned()))?;
@@ -138,7 +142,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
             Payload::Version { encoding, .. } if depth == 0 && *encoding != Encoding::Component => {
                 return Err(AdmissionError::NotAComponent("it is a core module".to_owned()));
             }
-            // Instances of components within components multiply at every level when they are compiled.
+            // Nested components can multiply their instances at every level during compilation.
             Payload::ComponentSection { .. } => limit("nested components", 1, 0)?,
             Payload::ModuleSection { .. } => {
                 depth += 1;
@@ -149,7 +153,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
             Payload::ComponentImportSection(section) if depth == 0 => {
                 for import in section.clone() {
                     let import = import.map_err(invalid)?;
-                    // A world's `use` imports the name of a type: nothing that could be called.
+                    // A world's `use` imports only a type, which cannot be called.
                     let is_type = matches!(import.ty, ComponentTypeRef::Type(TypeBounds::Eq(_)));
                     if !is_type && !ALLOWED.contains(&import.name.name) {
                         return Err(AdmissionError::ForeignImport(import.name.name.to_owned()));
@@ -171,7 +175,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
     Ok(())
 }
 
-/// Checks what one function asks of the compiler, alone and together with the functions before it.
+/// Checks one function's estimated compilation cost, alone and added to that of the earlier functions.
 fn count_work(work: &Work, counts: &mut Counts, limits: &StaticLimits) -> Result<(), AdmissionError> {
     limit(
         "operands on the stack of one function",
@@ -194,7 +198,8 @@ fn count_work(work: &Work, counts: &mut Counts, limits: &StaticLimits) -> Result
     limit("weighted instructions", counts.weight, limits.weight)
 }
 
-/// A contract lowers its imports first, and lifts its exports afterwards. The validator reports malformed entries.
+/// Counts the functions that are lowered after one was lifted. A normal contract lowers all imports before it
+/// lifts its exports. Malformed entries are left to the validator.
 fn count_lowerings(
     section: &ComponentCanonicalSectionReader<'_>,
     counts: &mut Counts,
@@ -294,7 +299,8 @@ pub(crate) fn invalid(error: wasmparser::BinaryReaderError) -> AdmissionError {
     AdmissionError::Invalid(error.message().to_owned())
 }
 
-/// The features of the engine profile. Not those of `MVP`, which lets types pass that need a garbage collector.
+/// Returns the WebAssembly features of the engine profile. They are listed one by one, because wasmparser's
+/// `MVP` set admits types that need a garbage collector.
 pub(crate) fn features() -> WasmFeatures {
     WasmFeatures::MUTABLE_GLOBAL
         | WasmFeatures::SATURATING_FLOAT_TO_INT

@@ -11,7 +11,7 @@ use std::fmt;
 use wasmtime::Engine;
 use wasmtime::component::Component;
 
-/// What `describe` may use: it only says names.
+/// The limits of a `describe` call. They are small because it only returns names.
 const DESCRIBE: CallLimits = CallLimits {
     fuel: 10_000_000,
     memory_bytes: 16 << 20,
@@ -31,7 +31,7 @@ pub struct Admitted {
 
 impl Admitted {
     pub(crate) fn new(engine: Engine, component: Component) -> Result<Self, AdmissionError> {
-        // Links it once, so that a wrong world shows here and not at the first call.
+        // Link once now, so that a wrong world is reported here and not at the first call.
         let linked = Linked::<NoState>::new(&engine, &component).map_err(AdmissionError::World)?;
         let (migrates, prepares) = (linked.migrating.is_some(), linked.preparing.is_some());
         Ok(Self {
@@ -42,26 +42,28 @@ impl Admitted {
         })
     }
 
-    /// Size of its compiled code and data in memory, bytes.
+    /// Returns the bytes of memory that the compiled code and data take.
     pub(crate) fn compiled_bytes(&self) -> usize {
         let image = self.component.image_range();
         image.end.addr() - image.start.addr()
     }
 
-    /// Whether it exports `migrate`, so that [`Session::migrate`] can be called when it becomes active.
+    /// Returns whether the contract exports `migrate`, which [`Session::migrate`] calls when it becomes
+    /// active.
     pub fn migrates(&self) -> bool {
         self.migrates
     }
 
-    /// Whether it exports `prepare`, so that [`Session::prepare`] is called until it is done before it becomes active.
+    /// Returns whether the contract exports `prepare`, which [`Session::prepare`] calls repeatedly before it
+    /// becomes active.
     pub fn prepares(&self) -> bool {
         self.prepares
     }
 
-    /// What the contract says of itself.
+    /// Calls the contract's `describe`, which returns its name, version and functions.
     ///
     /// # Errors
-    /// It fails, or says too much.
+    /// The call fails, or returns more than 64 KiB.
     pub fn describe(&self) -> Result<Description, RuntimeError> {
         let mut session = Session::<NoState>::new(self, DESCRIBE)?;
         session.describe().map(Description::from)
@@ -71,24 +73,24 @@ impl Admitted {
 /// Name, version and functions of a contract.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Description {
-    /// Name.
+    /// The name that the contract gives itself.
     pub name: String,
-    /// Version.
+    /// The version that the contract gives itself.
     pub version: String,
-    /// Functions.
+    /// The functions that the contract offers.
     pub functions: Vec<FunctionDescription>,
 }
 
 /// A function of a contract.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FunctionDescription {
-    /// Name.
+    /// The name by which the function is called.
     pub name: String,
-    /// Whether it changes the ledger.
+    /// Whether the function changes the ledger.
     pub kind: FunctionKind,
-    /// How its argument is encoded.
+    /// How the function's argument is encoded.
     pub argument: ArgumentEncoding,
-    /// One sentence.
+    /// A one-sentence description of the function.
     pub summary: String,
 }
 
@@ -104,7 +106,7 @@ pub enum FunctionKind {
 /// How a function's argument is encoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ArgumentEncoding {
-    /// There is none.
+    /// The function takes no argument.
     None,
     /// JSON.
     Json,

@@ -1,43 +1,43 @@
-//! What a component declares, for people who compare two.
+//! Summarises a component's imports, exports and sizes, so that people can compare two versions.
 
 use crate::admission::AdmissionError;
 use std::collections::BTreeSet;
 use wasmparser::{BinaryReaderError, ComponentTypeRef, MemoryType, Parser, Payload, TableType, TypeRef};
 
-/// Bytes of a page, where a memory does not name another size.
+/// Default size of a WebAssembly memory page, in bytes.
 const PAGE_BYTES: u64 = 64 << 10;
 
-/// What a component declares. Read from its bytes, which need not have passed admission.
+/// A summary of what a component declares. The component need not have passed admission.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Anatomy {
-    /// Interfaces that the component imports; those that hold types only too.
+    /// Interfaces that the component imports, including those with only types.
     pub imports: BTreeSet<String>,
-    /// What the component exports: `describe`, `invoke`, `query`, and whatever else it has.
+    /// Names of all exports, such as `describe`, `invoke` and `query`.
     pub exports: BTreeSet<String>,
-    /// Functions of the host that its modules call, such as `event2ledger:ledger/state@1.0.0#put`.
+    /// Host functions that the core modules import, such as `event2ledger:ledger/state@1.0.0#put`.
     pub host_functions: BTreeSet<String>,
-    /// Memories of its modules.
+    /// Sizes of the core modules' memories, in bytes.
     pub memories: Vec<Bounds>,
-    /// Tables of its modules.
+    /// Sizes of the core modules' tables, in elements.
     pub tables: Vec<Bounds>,
-    /// Functions of its modules, those that they import left out.
+    /// Number of functions that the core modules define, excluding imports.
     pub functions: u64,
 }
 
-/// How large something is when it begins, and how large it may grow: bytes of a memory, elements of a table.
+/// The initial and maximum size of a memory, in bytes, or of a table, in elements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
-    /// In the beginning.
+    /// The initial size.
     pub initial: u64,
-    /// At most; `None`: up to the limits of the network.
+    /// The declared maximum. With `None`, only the network's limits apply.
     pub maximum: Option<u64>,
 }
 
 impl Anatomy {
-    /// Reads a component.
+    /// Parses a component and summarises it.
     ///
     /// # Errors
-    /// The bytes are no WebAssembly.
+    /// The bytes are not WebAssembly.
     pub fn of(component: &[u8]) -> Result<Self, AdmissionError> {
         let mut anatomy = Self {
             imports: BTreeSet::new(),
@@ -74,7 +74,7 @@ impl Anatomy {
             Payload::ImportSection(section) => {
                 for import in section.clone().into_imports() {
                     let import = import?;
-                    // What modules of one component pass each other has no interface's name.
+                    // Imports between the modules of one component have no interface name, and so no colon.
                     if matches!(import.ty, TypeRef::Func(_)) && import.module.contains(':') {
                         self.host_functions
                             .insert(format!("{}#{}", import.module, import.name));

@@ -14,7 +14,7 @@ wasmtime::component::bindgen!({
     imports: { default: trappable },
 });
 
-/// The world with `migrate`; its imports and types are those of the other.
+/// Bindings for the world with `migrate`. It shares the imports and types of `contract`.
 pub mod migrating {
     wasmtime::component::bindgen!({
         path: "../../wit",
@@ -23,7 +23,7 @@ pub mod migrating {
     });
 }
 
-/// The world with `prepare`; its imports and types are those of the first.
+/// Bindings for the world with `prepare`. It shares the imports and types of `contract`.
 pub mod preparing {
     wasmtime::component::bindgen!({
         path: "../../wit",

@@ -1,4 +1,4 @@
-//! An engine that finds compiled code in a directory.
+//! Execution engines that cache compiled code in a directory.
 
 use crate::error::RuntimeError;
 use crate::profile::config;
@@ -6,8 +6,8 @@ use crate::runtime::Runtime;
 use std::path::Path;
 use wasmtime::{Cache, CacheConfig, Engine};
 
-/// Native stack that compiled code may use here, bytes: what runs it are ordinary threads, and no other machine has to
-/// come to the same end.
+/// Native stack that compiled code may use in a [`CachedRuntime`], in bytes. It must fit ordinary threads,
+/// and need not match any peer's.
 const STACK: usize = 512 << 10;
 
 impl Runtime {
@@ -36,21 +36,22 @@ fn failed(error: wasmtime::Error) -> RuntimeError {
     RuntimeError::Engine(format!("{error:#}"))
 }
 
-/// A [`Runtime`] for programs that are no peers: code that was compiled once, by this program or another, is found in a
-/// directory. That code is native and trusted: the directory must be this program's alone
+/// A [`Runtime`] with an on-disk cache of compiled code, for programs other than peers.
+///
+/// The cached code is native and trusted, so only this program may write to the directory
 /// (docs/decisions/0016-collector-component.md).
 #[derive(Clone)]
 pub struct CachedRuntime {
-    /// The engine.
+    /// The execution engine that uses the cache.
     pub runtime: Runtime,
     cache: Cache,
 }
 
 impl CachedRuntime {
-    /// Sets the engine up. The directory is made when something is compiled.
+    /// Sets up the execution engine. The directory is created at the first compilation.
     ///
     /// # Errors
-    /// This machine cannot run it, or the directory's path is not absolute.
+    /// This machine cannot run the engine, or the directory's path is not absolute.
     pub fn new(directory: &Path) -> Result<Self, RuntimeError> {
         let cache = cache_in(directory)?;
         let mut config = config().map_err(failed)?;
@@ -65,7 +66,7 @@ impl CachedRuntime {
         })
     }
 
-    /// Components that were compiled, because their code was not found.
+    /// Returns how many components were compiled because they were not in the cache.
     pub fn compiled(&self) -> usize {
         self.cache.cache_misses()
     }

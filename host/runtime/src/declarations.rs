@@ -4,9 +4,11 @@
 use crate::admission::{AdmissionError, invalid, limit};
 use wasmparser::{DataKind, Payload};
 
-/// Most types, exports, data segments and custom sections of all modules, each. One takes the compiler up to 30 KB.
+/// Limit on each of these totals over all modules: types, exports, data segments, custom sections. Each item
+/// costs the compiler up to 30 KB of memory.
 const MAX_COUNT: u64 = 2_000;
-/// Most bytes of all element sections, and of all global sections. One byte takes the compiler up to 3 KB.
+/// Limit on the total bytes of element sections, and on those of global sections. Each byte costs the
+/// compiler up to 3 KB of memory.
 const MAX_SECTION_BYTES: u64 = 16 << 10;
 /// Most bytes of the constant expression that places a data segment.
 const MAX_OFFSET_BYTES: u64 = 16;

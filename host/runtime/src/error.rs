@@ -1,4 +1,4 @@
-//! What stops a peer, as opposed to what a contract may do to itself.
+//! Errors of the host, which stop a peer. A contract's own failure is an [`Outcome`](crate::Outcome) instead.
 
 use crate::host_state::HostError;
 
@@ -8,19 +8,19 @@ pub enum RuntimeError {
     /// The engine cannot be set up on this machine.
     #[error("the WebAssembly engine cannot be set up: {0}")]
     Engine(String),
-    /// The state below cannot be read or written.
+    /// The underlying state cannot be read or written.
     #[error("a contract's state cannot be accessed: {0}")]
     Host(#[from] HostError),
     /// A component that was admitted cannot be instantiated.
     #[error("an admitted component cannot be instantiated: {0}")]
     Instantiate(String),
-    /// A component cannot say what it is.
+    /// The contract's `describe` function failed.
     #[error("the component's `describe` failed: {0}")]
     Describe(String),
-    /// A component that has no migration was asked to migrate.
+    /// A migration was requested of a contract that exports no `migrate`.
     #[error("the contract exports no `migrate`: only one whose `Admitted::migrates` says so may be asked")]
     NoMigration,
-    /// A component that prepares nothing was asked to.
+    /// A preparation was requested of a contract that exports no `prepare`.
     #[error("the contract exports no `prepare`: only one whose `Admitted::prepares` says so may be asked")]
     NoPreparation,
 }

@@ -1,4 +1,4 @@
-//! The host side of a call: every access is counted before it is made.
+//! The host functions that contracts import. Each access is charged and checked against the call's limits.
 
 use crate::access::Access;
 use crate::bindings::event2ledger::ledger::types::{KeyValue, LogEntry};
@@ -12,7 +12,7 @@ use wasmtime::{Error, Result};
 /// Longest key, bytes.
 const MAX_KEY: usize = 1024;
 
-/// A call ends here, because of the contract.
+/// The error that aborts a call through the contract's fault. It becomes the call's outcome.
 #[derive(Debug, thiserror::Error)]
 #[error("{detail}")]
 pub(crate) struct Stop {
@@ -20,7 +20,7 @@ pub(crate) struct Stop {
     pub detail: String,
 }
 
-/// A call ends here, because of the host.
+/// The error that aborts a call through the host's fault. The call then has no outcome.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 pub(crate) struct Broken(pub HostError);
@@ -36,7 +36,7 @@ fn host<T>(result: Result<T, HostError>) -> Result<T> {
     result.map_err(|error| Error::new(Broken(error)))
 }
 
-/// What an instance's store holds.
+/// The host's data in an instance's wasmtime store: the current call's state, limits and counters.
 pub(crate) struct HostData<S> {
     pub state: Option<S>,
     pub argument_len: usize,
@@ -67,7 +67,7 @@ impl<S: HostState> HostData<S> {
         }
     }
 
-    /// Makes ready for a call.
+    /// Installs a call's state and permission, and resets the per-call counters.
     pub fn begin(&mut self, state: S, argument_len: usize, access: Access) {
         self.state = Some(state);
         self.argument_len = argument_len;
@@ -84,7 +84,7 @@ impl<S: HostState> HostData<S> {
         }
     }
 
-    /// Counts a host call that copies this many bytes.
+    /// Charges fuel for a host call that copies this many bytes.
     fn charge(&mut self, bytes: usize) -> Result<()> {
         self.host_fuel += FUEL_PER_HOST_CALL + FUEL_PER_BYTE * bytes as u64;
         if self.host_fuel > self.limits.fuel {
@@ -173,7 +173,7 @@ impl<S: HostState> state::Host for HostData<S> {
         self.key(&end)?;
         let (mut found, mut bytes) = (Vec::new(), 0);
         let mut next = start;
-        // In strides, each paid for before the next is read, so that a scan cannot outrun its fuel.
+        // Read in strides and charge each before the next, so that a scan cannot outrun its fuel.
         while (found.len() as u64) < u64::from(limit) {
             let wanted = STRIDE.min(limit as usize - found.len());
             let pairs = host(self.state()?.scan(&next, &end, wanted))?;

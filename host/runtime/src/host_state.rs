@@ -1,6 +1,6 @@
-//! The state a call works on: what the peer gives to the contract.
+//! The interface through which a contract call accesses its state.
 
-/// The state below cannot be accessed. Never a contract's outcome: the block is not executed.
+/// A failure to access the underlying state. It never becomes a call's outcome: the block is not executed.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 pub struct HostError(#[from] pub Box<dyn std::error::Error + Send + Sync>);
@@ -10,15 +10,15 @@ pub use crate::bindings::event2ledger::ledger::types::CallContext;
 /// An entry of a log, as the contract reads it.
 #[derive(Debug, Clone)]
 pub struct LogRecord {
-    /// Position, counted from 0.
+    /// Position in the log, counted from 0.
     pub position: u64,
-    /// 32 bytes.
+    /// Id of the transaction that appended the entry; 32 bytes.
     pub transaction_id: Vec<u8>,
-    /// CommonName of the sender.
+    /// Common name in the sender's certificate.
     pub sender: String,
-    /// Its actor.
+    /// The sender's actor.
     pub actor: String,
-    /// Its role.
+    /// The sender's role.
     pub role: String,
     /// Height of the block.
     pub height: u64,
@@ -26,7 +26,7 @@ pub struct LogRecord {
     pub index: u32,
     /// Time of the block, nanoseconds since the Unix epoch.
     pub block_time_nano: i64,
-    /// What was appended.
+    /// The appended bytes.
     pub value: Vec<u8>,
 }
 
@@ -35,10 +35,10 @@ pub type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
 
 /// The contract's own key space, with the writes of the block so far and of the current call.
 pub trait HostState: Send + 'static {
-    /// A value.
+    /// Reads a value.
     ///
     /// # Errors
-    /// The state below cannot be read; likewise for all other methods.
+    /// The underlying state cannot be read. The same holds for all other methods.
     fn get(&mut self, key: &[u8]) -> Result<Option<Vec<u8>>, HostError>;
 
     /// Writes a value.
@@ -62,7 +62,7 @@ pub trait HostState: Send + 'static {
     /// Entries of a log from `start`, at most `limit`.
     fn log_read(&mut self, log: &[u8], start: u64, limit: usize) -> Result<Vec<LogRecord>, HostError>;
 
-    /// Keys of the labels by which containers are to be found, as the actors have agreed, ascending.
+    /// Returns the agreed keys of the labels by which containers are indexed, in ascending order.
     fn label_keys(&mut self) -> Vec<String>;
 
     /// Drops what the current call has written.

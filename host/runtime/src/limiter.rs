@@ -1,5 +1,5 @@
-//! How much memory a contract gets. Over its limit the call ends: what a contract does when an allocation is
-//! refused is its own affair, but a refusal must not depend on the machine.
+//! Limits a contract's memories and tables. Growth beyond the limit ends the call, and whether growth
+//! succeeds never depends on the machine.
 
 use crate::host::{Broken, HostData, stop};
 use crate::host_state::{HostError, HostState};
@@ -8,8 +8,8 @@ use wasmtime::{Error, ResourceLimiter, Result};
 
 /// Most elements of all tables of an instance.
 const MAX_TABLE_ELEMENTS: usize = 100_000;
-/// What the engine says of growth that no memory of its type can have, the only one that it refuses without
-/// asking here first.
+/// wasmtime's error text for growth beyond the memory type's range. It is the only growth that wasmtime
+/// refuses without asking the limiter first.
 const BEYOND_TYPE: &str = "memory growth exceeds memory type's limits";
 
 impl<S: HostState> HostData<S> {
@@ -32,8 +32,8 @@ impl<S: HostState> ResourceLimiter for HostData<S> {
         Ok(true)
     }
 
-    /// Growth that was allowed failed, so this machine is short of memory. The contract must not see that:
-    /// other peers have it.
+    /// Ends the call with a host error if permitted growth fails, because this machine is short of memory.
+    /// The contract must not observe that, since it succeeds on other peers.
     fn memory_grow_failed(&mut self, error: Error) -> Result<()> {
         if error.to_string() == BEYOND_TYPE {
             return self.out_of_memory();

@@ -1,16 +1,18 @@
 //! Bounds on components and calls.
 
-/// Bounds on a component, checked before it is compiled: compilation is where a bomb hurts. They are part of what peers agree on:
-/// docs/spec/README.md has them, and their reasons are in docs/decisions/0012-compilation-limits.md.
+/// Upper bounds on a component, checked before compilation to keep out inputs that exhaust the compiler.
+///
+/// All peers must use the same values. docs/spec/README.md lists them, and
+/// docs/decisions/0012-compilation-limits.md gives the reasons.
 #[derive(Debug, Clone)]
 pub struct StaticLimits {
     /// Bytes of the component.
     pub component_bytes: u64,
-    /// Core modules.
+    /// Number of core modules.
     pub modules: u32,
     /// Instances of core modules: each has memories and tables of its own.
     pub instances: u32,
-    /// Functions of all modules.
+    /// Number of functions in all modules.
     pub functions: u32,
     /// Bytes of one function's body.
     pub function_bytes: u32,
@@ -18,11 +20,13 @@ pub struct StaticLimits {
     pub locals: u32,
     /// Operands on the stack of one function at a time.
     pub operands: u32,
-    /// Work for the compiler in one function: a number that grows with its branches, locals and operands.
+    /// Estimated compilation work for one function, in units of about 100 ns. It grows with the function's
+    /// branches, locals and operands.
     pub function_work: u64,
-    /// The same, of all functions.
+    /// Estimated compilation work for all functions together, in the units of `function_work`.
     pub work: u64,
-    /// Weight of the instructions of all functions. It bounds time, and the size of the compiled code.
+    /// Sum of the weights of all instructions. It bounds the compilation time and the size of the compiled
+    /// code.
     pub weight: u64,
     /// Bytes of all functions' bodies.
     pub code_bytes: u64,
@@ -71,8 +75,9 @@ impl Default for StaticLimits {
 }
 
 impl StaticLimits {
-    /// For a component that is on the ledger. The limits that an engine profile may tighten do not apply: an active contract would
-    /// otherwise stop the ledger at a change of the engine.
+    /// Returns the limits for a component that is already on the ledger. Those that an engine profile may
+    /// tighten are lifted: an active contract would otherwise stop the ledger when the engine profile
+    /// changes.
     pub fn of_accepted() -> Self {
         Self {
             set_globals: u32::MAX,
@@ -87,20 +92,21 @@ impl StaticLimits {
 /// Bounds on one call.
 #[derive(Debug, Clone, Copy)]
 pub struct CallLimits {
-    /// Fuel: about one per instruction, and what host calls cost.
+    /// Most fuel: about one unit per instruction, plus the cost of host calls.
     pub fuel: u64,
     /// Linear memory of the contract, all its memories together, bytes.
     pub memory_bytes: usize,
     /// Bytes the call may return.
     pub output_bytes: usize,
-    /// Writes: puts, deletes, appends.
+    /// Most writes: puts, deletes and appends together.
     pub writes: u32,
     /// Bytes of keys and values written.
     pub write_bytes: usize,
 }
 
 impl CallLimits {
-    /// The bounds of a transaction's call with this fuel. The others are part of the engine profile.
+    /// Returns the limits of a transaction's call with this fuel. All other limits are fixed by the engine
+    /// profile.
     pub const fn of_transaction(fuel: u64) -> Self {
         Self {
             fuel,

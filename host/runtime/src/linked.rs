@@ -1,4 +1,4 @@
-//! A component joined with the functions of the host.
+//! Links a component with the host functions.
 
 use crate::bindings::migrating::MigratingContractPre;
 use crate::bindings::preparing::PreparingContractPre;
@@ -8,18 +8,18 @@ use crate::host_state::HostState;
 use wasmtime::Engine;
 use wasmtime::component::{Component, HasSelf, Linker};
 
-/// What an entry point's instances are made from.
+/// A linked component, ready to be instantiated in each world that it implements.
 pub(crate) struct Linked<S: HostState> {
     pub contract: ContractPre<HostData<S>>,
-    /// With `migrate`, where the component exports it.
+    /// Present if the component exports `migrate`.
     pub migrating: Option<MigratingContractPre<HostData<S>>>,
-    /// With `prepare`, where the component exports it.
+    /// Present if the component exports `prepare`.
     pub preparing: Option<PreparingContractPre<HostData<S>>>,
 }
 
 impl<S: HostState> Linked<S> {
-    /// Joins them; says what is wrong where the component does not have the exports of a contract, or has a `migrate` or
-    /// `prepare` that is another function than a contract's.
+    /// Links a component. Fails with wasmtime's message if an export of a contract is missing, or if
+    /// `migrate` or `prepare` has the wrong type.
     pub fn new(engine: &Engine, component: &Component) -> Result<Self, String> {
         let text = |error: wasmtime::Error| format!("{error:#}");
         let mut linker = Linker::new(engine);

@@ -5,7 +5,7 @@
 
 use wasmparser::Operator;
 
-/// Upper bounds for one function.
+/// Upper bounds on the block parameters (phis) that the compiler creates for one function.
 #[derive(Default)]
 pub(crate) struct Merges {
     /// Block parameters of all merge points.
@@ -26,7 +26,7 @@ pub(crate) struct Merges {
 #[derive(Default)]
 struct Block {
     is_loop: bool,
-    /// Jumps to its merge point, besides the one that falls into it.
+    /// Number of jumps to the block's merge point, not counting the fall-through.
     jumps: u64,
     /// Operands that each jump carries.
     operands: u64,
@@ -36,8 +36,8 @@ struct Block {
 }
 
 impl Merges {
-    /// Counts a valid instruction that takes and gives so many operands. For an instruction that opens a block, these are
-    /// the block's parameters and results.
+    /// Counts a validated instruction with its numbers of input and output operands. For an instruction that
+    /// opens a block, these are the block's parameters and results.
     pub fn note(&mut self, operator: &Operator<'_>, (takes, gives): (u64, u64)) -> wasmparser::Result<()> {
         let mut top_is_computed = false;
         match operator {

@@ -2,7 +2,7 @@
 
 use crate::host_state::{HostError, HostState, LogRecord};
 
-/// Nothing: for calls that may not touch state, such as `describe`.
+/// An empty state that ignores writes, for calls that need none, such as `describe`.
 pub struct NoState;
 
 impl HostState for NoState {

@@ -1,31 +1,31 @@
 //! How a call ends.
 
-/// The end of a call, the same on every peer.
+/// The result of a contract call. It is deterministic: every peer gets the same.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// The contract did it.
+    /// The call succeeded, and its writes are kept.
     Accepted {
-        /// What it returned.
+        /// The bytes that the contract returned.
         output: Vec<u8>,
         /// See [`Outcome::fuel`].
         fuel: u64,
     },
     /// The contract refused; its writes are dropped.
     Rejected {
-        /// Whether it breaks a rule or repeats what another has reported.
+        /// Whether the call breaks a rule, or repeats what another sender has reported.
         kind: RejectionKind,
-        /// Why.
+        /// The contract's reason.
         message: String,
         /// See [`Outcome::fuel`].
         fuel: u64,
     },
     /// The contract failed; its writes are dropped.
     Failed {
-        /// How.
+        /// The kind of failure.
         kind: Failure,
         /// See [`Outcome::fuel`].
         fuel: u64,
-        /// One sentence.
+        /// A one-sentence description of the failure.
         detail: String,
     },
 }
@@ -51,31 +51,31 @@ impl Outcome {
 pub enum RejectionKind {
     /// The call breaks a rule of the contract.
     Refused,
-    /// What the call reports is on the ledger already, in another's words.
+    /// Another sender has already put what the call reports on the ledger.
     Witness,
 }
 
 /// How a contract failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Failure {
-    /// It trapped: a panic, a division by zero, an access out of bounds.
+    /// The contract trapped: a panic, a division by zero, an access out of bounds.
     Trapped,
-    /// It used up its fuel.
+    /// The call used up its fuel.
     OutOfFuel,
-    /// It asked for more memory than it may have.
+    /// The contract asked for more memory than its limit.
     OutOfMemory,
-    /// It nested its calls too deeply.
+    /// The contract nested its function calls too deeply.
     StackOverflow,
-    /// It returned more than it may.
+    /// The call's output exceeds its limit.
     OutputTooLarge,
-    /// It wrote more than it may.
+    /// The call's writes exceed their limit, in number or in bytes.
     WriteLimit,
-    /// It used the host against the rules.
+    /// The contract made a forbidden host call, such as a write in a query.
     IllegalAccess,
 }
 
 impl Failure {
-    /// One or a few words.
+    /// Returns a short name for messages.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Trapped => "trapped",

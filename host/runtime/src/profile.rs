@@ -1,4 +1,4 @@
-//! The engine's settings. Everything that can change a result is here, and in the profile's digest.
+//! The engine profile: every setting of the execution engine that can change a result, and their digest.
 
 use crate::limits::CallLimits;
 use wasmtime::{Config, OptLevel, Strategy};
@@ -18,10 +18,9 @@ pub const REQUIRED_STACK_BYTES: usize = MAX_WASM_STACK + (8 << 20);
 /// Version of the rules for admitting components and executing blocks. Raise it with every change that can alter a result or the state.
 const ADMISSION: u32 = 1;
 
-/// Fuel per byte that a host call copies, and per host call: a byte copied and hashed costs about as much as
-/// an instruction, a call some hundreds.
+/// Fuel per byte that a host call copies. Copying and hashing a byte costs about as much as one instruction.
 pub(crate) const FUEL_PER_BYTE: u64 = 1;
-/// See [`FUEL_PER_BYTE`].
+/// Fuel per host call, which costs as much as some hundred instructions.
 pub(crate) const FUEL_PER_HOST_CALL: u64 = 500;
 
 /// Fuel per `scan`, for the database's iterator.
@@ -33,9 +32,10 @@ pub(crate) const FUEL_PER_REPETITION: u64 = 500_000;
 /// and clear it. Rust's contracts start with about 1 MiB.
 pub(crate) const FREE_MEMORY_BYTES: usize = 2 << 20;
 
-/// Code is compiled for the plainest processor of the architecture: frames, and with them the depth at which a
-/// recursion ends, must not depend on what this machine's processor can do besides. `None` where wasmtime has no
-/// name for that; peers there must have the same processor.
+/// The compilation target: the baseline processor of the architecture. Stack frame sizes, and so the depth at
+/// which recursion overflows, must not depend on this machine's processor features.
+///
+/// `None` on other platforms, where all peers must have the same processor.
 const TARGET: Option<&str> = if cfg!(all(
     target_os = "linux",
     target_env = "gnu",
@@ -52,7 +52,7 @@ const TARGET: Option<&str> = if cfg!(all(
     None
 };
 
-/// What executes chaincode. The actors agree on it, and it is part of the network's configuration.
+/// The engine profile. The actors agree on it, and it is part of the network's configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EngineDescription {
     /// Name and version of the engine.
@@ -63,7 +63,7 @@ pub struct EngineDescription {
     pub configuration_digest: [u8; 32],
 }
 
-/// Settings that [`config`] makes, in words; a change there must change this text.
+/// Describes the settings of [`config`] for the profile's digest. Any change there must change this text.
 fn settings() -> String {
     let CallLimits {
         memory_bytes,
@@ -82,7 +82,7 @@ fn settings() -> String {
     )
 }
 
-/// The profile of this binary.
+/// Returns the engine profile of this binary.
 pub fn engine_profile() -> EngineDescription {
     let hasher = blake3::Hasher::new_derive_key("event2ledger v1 engine configuration");
     let digest = hasher.clone().update(settings().as_bytes()).finalize();
@@ -93,7 +93,7 @@ pub fn engine_profile() -> EngineDescription {
     }
 }
 
-/// The engine's configuration.
+/// Builds wasmtime's configuration.
 pub(crate) fn config() -> Result<Config, wasmtime::Error> {
     let mut config = Config::new();
     if let Some(target) = TARGET {
@@ -105,7 +105,7 @@ pub(crate) fn config() -> Result<Config, wasmtime::Error> {
         .cranelift_nan_canonicalization(true)
         .consume_fuel(true)
         .max_wasm_stack(MAX_WASM_STACK)
-        // Never used, and checked all the same: it must not be smaller.
+        // Async stacks are never used, but wasmtime requires this size to be at least `max_wasm_stack`.
         .async_stack_size(REQUIRED_STACK_BYTES)
         // Backtraces would carry native addresses into error texts.
         .wasm_backtrace_max_frames(None)

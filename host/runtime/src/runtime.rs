@@ -1,4 +1,4 @@
-//! The engine.
+//! The execution engine, which compiles components and opens sessions.
 
 use crate::admission::{AdmissionError, check};
 use crate::admitted::Admitted;
@@ -19,10 +19,10 @@ pub struct Runtime {
 }
 
 impl Runtime {
-    /// Sets the engine up.
+    /// Sets up the execution engine with the [engine profile](crate::engine_profile).
     ///
     /// # Errors
-    /// This machine cannot run it.
+    /// This machine cannot run the engine.
     pub fn new() -> Result<Self, RuntimeError> {
         let engine = config().and_then(|config| Engine::new(&config));
         let engine = engine.map_err(|error| RuntimeError::Engine(format!("{error:#}")))?;
@@ -33,11 +33,11 @@ impl Runtime {
         Self { engine }
     }
 
-    /// Checks a component and compiles it. Compilation takes up to a second for `eventdb`; its result lives in
-    /// memory (docs/decisions/0004-compiled-code-in-memory.md).
+    /// Checks a component against the limits and compiles it. Compilation takes up to a second for `eventdb`.
+    /// The result is kept only in memory (docs/decisions/0004-compiled-code-in-memory.md).
     ///
     /// # Errors
-    /// Why it is refused.
+    /// The component is refused, or this machine cannot compile it.
     pub fn admit(&self, component: &[u8], limits: &StaticLimits) -> Result<Admitted, AdmissionError> {
         check(component, limits)?;
         let compiled = Component::from_binary(&self.engine, component);
@@ -45,11 +45,11 @@ impl Runtime {
         Admitted::new(self.engine.clone(), compiled)
     }
 
-    /// Admits a component that nobody has approved yet: another process compiles it first, if the program has
-    /// [`crate::serve_trials`].
+    /// Like [`Self::admit`], for a component that nobody has approved yet. If the program calls
+    /// [`crate::serve_trials`], a resource-limited child process compiles it first.
     ///
     /// # Errors
-    /// As [`Self::admit`]; what that process cannot do is the machine's fault and no verdict.
+    /// As [`Self::admit`]. A failure of the child process is an [`AdmissionError::Host`].
     pub fn admit_on_trial(
         &self,
         component: &[u8],
@@ -59,11 +59,12 @@ impl Runtime {
         self.admit(component, limits)
     }
 
-    /// As [`Self::admit_on_trial`], for a peer that keeps the result until the actors have voted. Compiling may take 256 MiB, and the result
-    /// 16 MiB. Setting `cancelled` ends the trial.
+    /// Like [`Self::admit_on_trial`], for a peer that keeps the result until the actors have voted. Compiling
+    /// may take 256 MiB, and the result 16 MiB. Setting `cancelled` ends the trial.
     ///
     /// # Errors
-    /// As [`Self::admit`]. A component that takes more is an error but no verdict: once it is approved, [`Self::admit`] compiles it.
+    /// As [`Self::admit`]. A component that takes more is an [`AdmissionError::Host`]: once it is approved,
+    /// [`Self::admit`] compiles it.
     pub fn admit_ahead(
         &self,
         component: &[u8],
@@ -81,10 +82,10 @@ impl Runtime {
         }
     }
 
-    /// Begins a block's calls to one chaincode.
+    /// Opens a session for a block's calls to one contract.
     ///
     /// # Errors
-    /// The engine fails.
+    /// The contract cannot be linked.
     pub fn session<S: HostState>(
         &self,
         admitted: &Admitted,

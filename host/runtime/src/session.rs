@@ -1,4 +1,4 @@
-//! A block's calls to one chaincode.
+//! Runs a block's calls to one contract.
 
 use crate::access::Access;
 use crate::admitted::Admitted;
@@ -12,7 +12,7 @@ use crate::outcome::{Failure, Outcome, RejectionKind};
 use crate::profile::{FREE_MEMORY_BYTES, FUEL_PER_BYTE, FUEL_PER_REPETITION};
 use wasmtime::{Engine, Error, Store, Trap};
 
-/// One instance and what belongs to it; `C` are its exports.
+/// A running instance with its wasmtime store. `C` is the type of its exports.
 struct Live<S: HostState, C = Contract> {
     store: Store<HostData<S>>,
     contract: C,
@@ -20,17 +20,18 @@ struct Live<S: HostState, C = Contract> {
     paid_memory: usize,
 }
 
-/// Runs calls, one after the other.
+/// Runs calls to one contract, one after the other.
 ///
-/// Consecutive calls of one actor share an instance, because an instance costs more than a call. Another actor's call gets a
-/// fresh one, and so does the call after a failure. If a call is not accepted in a shared instance, it runs once more in a fresh
-/// one, and that outcome counts. So what an earlier call has left in memory rejects no transaction.
+/// Consecutive calls of one actor share an instance, because an instance costs more than a call. Another
+/// actor's call gets a fresh one, and so does the call after a failure. If a call is not accepted in a shared
+/// instance, it runs once more in a fresh one, and that outcome counts. So memory left by an earlier call
+/// never gets a transaction rejected.
 ///
 /// A call is charged:
 /// - for both runs and the fresh instance, if it runs twice;
 /// - the whole fuel limit for a run that fails;
-/// - for any other run, its fuel and the instance's memory beyond 2 MiB that no earlier call has paid for. The memory does not
-///   count towards the limit.
+/// - for any other run, its fuel and the instance's memory beyond 2 MiB that no earlier call has paid for.
+///   The memory does not count towards the limit.
 pub struct Session<S: HostState> {
     engine: Engine,
     linked: Linked<S>,
@@ -46,13 +47,13 @@ enum Kind {
     Query,
 }
 
-/// An instance, or why the contract has none.
+/// A new instance, or the contract's failure that prevented its instantiation.
 type Started<S, C> = Result<Live<S, C>, (Failure, String)>;
 
 /// What a contract's function returns.
 type Answer = Result<Vec<u8>, types::Rejection>;
 
-/// What a call came to, inside.
+/// How a contract function ended, before the fuel and output limits are applied.
 enum Ended {
     Done(Answer),
     Stopped(Failure, String),
@@ -70,7 +71,8 @@ impl<S: HostState> Session<S> {
         })
     }
 
-    /// Executes a transaction's call. Gives the state back, with the call's writes only if it was accepted.
+    /// Executes a transaction's call. Returns the outcome and `state`, which keeps the call's writes only if
+    /// it was accepted.
     ///
     /// # Errors
     /// The engine or the state failed; the session must not be used after that.
@@ -84,7 +86,7 @@ impl<S: HostState> Session<S> {
         self.call(Kind::Invoke, state, context, function, argument)
     }
 
-    /// Calls a query function. Writes end it.
+    /// Calls a query function. Any write fails it with [`Failure::IllegalAccess`].
     ///
     /// # Errors
     /// As for [`Session::invoke`].
@@ -98,14 +100,15 @@ impl<S: HostState> Session<S> {
         self.call(Kind::Query, state, context, function, argument)
     }
 
-    /// The next call runs in a fresh instance: it finds nothing of what the calls before have left in memory.
+    /// Discards the instance, so that the next call sees nothing that earlier calls have left in memory.
     pub fn begin_anew(&mut self) {
         self.live = None;
     }
 
-    /// Runs the migration of a contract that takes the place of version `from`, empty if there was none; under this
-    /// session's limits, in an instance of its own, so that no call finds what it left in memory. Gives the state back,
-    /// with the migration's writes only if it was accepted.
+    /// Runs the contract's migration from version `from`, which is empty if there was none.
+    ///
+    /// The migration gets this session's limits and an instance of its own, so that no later call sees its
+    /// memory. The returned `state` keeps its writes only if it was accepted.
     ///
     /// # Errors
     /// The contract has no migration, see [`Admitted::migrates`]; else as for [`Session::invoke`].
@@ -118,8 +121,8 @@ impl<S: HostState> Session<S> {
         self.migrate_with(Access::Everything, state, context, from)
     }
 
-    /// The same after a preparation: there is no transaction whose entries in logs could be read back, so that it may write
-    /// keys only.
+    /// Like [`Session::migrate`], but forbids appending to logs. Used after a preparation, when there is no
+    /// transaction that log entries could belong to.
     ///
     /// # Errors
     /// As for [`Session::migrate`].
@@ -150,9 +153,11 @@ impl<S: HostState> Session<S> {
         Ok(settled(ended))
     }
 
-    /// Runs one step of the preparation of a contract that is to take the place of version `from`, empty if there is none:
-    /// as [`Session::migrate`], but it may write only keys that begin with `prefix`, and no logs. Says besides whether the
-    /// contract is prepared now.
+    /// Runs one preparation step of a contract that will replace version `from`, which is empty if there is
+    /// none.
+    ///
+    /// Like [`Session::migrate`], but the step may write only keys that begin with `prefix`, and no logs. The
+    /// returned flag says whether the preparation is complete.
     ///
     /// # Errors
     /// The contract prepares nothing, see [`Admitted::prepares`]; else as for [`Session::invoke`].
@@ -186,7 +191,8 @@ impl<S: HostState> Session<S> {
         let mut live = self
             .instantiate(|store| self.linked.contract.instantiate(store))?
             .map_err(|(_, detail)| RuntimeError::Describe(detail))?;
-        // A list may name the same bytes many times, so what it comes to on this side is bounded as well.
+        // A list may reference the same bytes many times, so also bound the bytes that are copied to the
+        // host.
         live.store.set_hostcall_fuel(self.limits.output_bytes);
         let fuel = live.store.set_fuel(self.limits.fuel);
         fuel.and_then(|()| live.contract.call_describe(&mut live.store))
@@ -218,7 +224,7 @@ impl<S: HostState> Session<S> {
         Ok((second.plus_fuel(first.fuel() + FUEL_PER_REPETITION), state))
     }
 
-    /// One attempt in the living instance, or in a fresh one where there is none.
+    /// Runs a call once, in the current instance or else in a fresh one.
     fn attempt(
         &mut self,
         kind: Kind,
@@ -233,7 +239,7 @@ impl<S: HostState> Session<S> {
                 Err((kind, detail)) => return Ok((failed(kind, detail, &self.limits), state)),
             }
         }
-        // In its place: it is large to move at every call.
+        // Borrow the instance: it is too large to move at every call.
         let Some(live) = &mut self.live else {
             return Err(RuntimeError::Engine("the instance is gone".to_owned()));
         };
@@ -252,7 +258,7 @@ impl<S: HostState> Session<S> {
         Ok((outcome, state))
     }
 
-    /// A fresh instance; the inner error is the contract's own fault.
+    /// Creates a fresh instance. The inner error is the contract's fault, the outer one the host's.
     fn instantiate<C>(
         &self,
         start: impl FnOnce(&mut Store<HostData<S>>) -> wasmtime::Result<C>,
@@ -275,7 +281,8 @@ impl<S: HostState> Session<S> {
 }
 
 impl<S: HostState, C> Live<S, C> {
-    /// Runs one call, whose argument has `argument_len` bytes. What it wrote is still in the state.
+    /// Runs one call, whose argument has `argument_len` bytes. Its writes stay in the returned state,
+    /// whatever the outcome.
     fn perform(
         &mut self,
         state: S,
@@ -286,7 +293,7 @@ impl<S: HostState, C> Live<S, C> {
         let limits = self.store.data().limits;
         // The engine's count stops at zero. With one unit more than the limit, a call that has overrun it can be recognised.
         let given = limits.fuel.saturating_add(1);
-        // Set after instantiation, so that how memory is set up costs nothing.
+        // Refuel after instantiation, so that the way memory is initialised does not affect the cost.
         self.store.set_fuel(given).map_err(engine)?;
         self.store.data_mut().begin(state, argument_len, access);
         let ended = ended(call(&mut self.store, &self.contract))?;
@@ -307,7 +314,7 @@ impl<S: HostState, C> Live<S, C> {
     }
 }
 
-/// Leaves writes behind only if the call was accepted.
+/// Drops the call's writes unless it was accepted.
 fn settled<S: HostState>((outcome, mut state): (Outcome, S)) -> (Outcome, S) {
     if !matches!(outcome, Outcome::Accepted { .. }) {
         state.reset();
@@ -324,7 +331,7 @@ fn failed(kind: Failure, detail: String, limits: &CallLimits) -> Outcome {
     }
 }
 
-/// Applies the limits that are on the call as a whole.
+/// Applies the limits on total fuel and output size to a finished call.
 fn judge(ended: Ended, fuel: u64, limits: &CallLimits) -> Outcome {
     match ended {
         Ended::Stopped(kind, detail) => failed(kind, detail, limits),
@@ -351,7 +358,7 @@ fn judge(ended: Ended, fuel: u64, limits: &CallLimits) -> Outcome {
     }
 }
 
-/// How a call ended; an error if that is not the contract's doing.
+/// Classifies the result of a contract function. Fails if the host, not the contract, is at fault.
 fn ended(called: wasmtime::Result<Answer>) -> Result<Ended, RuntimeError> {
     match called {
         Ok(answer) => Ok(Ended::Done(answer)),
@@ -371,7 +378,8 @@ fn ended(called: wasmtime::Result<Answer>) -> Result<Ended, RuntimeError> {
     }
 }
 
-/// How the contract failed; `None` if the error is of another kind.
+/// Returns the contract's failure that a wasmtime error stands for; `None` if it is neither a trap nor a
+/// [`Stop`].
 fn failure(error: &Error) -> Option<(Failure, String)> {
     if let Some(stop) = error.downcast_ref::<Stop>() {
         return Some((stop.kind, stop.detail.clone()));

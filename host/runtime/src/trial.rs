@@ -1,5 +1,6 @@
-//! Compiling on trial: another process of this program compiles first what nobody has approved yet, and ends. What it takes of
-//! memory and time is bounded by the kernel, and its end harms nobody. Nothing that it makes is used: compiled code is trusted.
+//! Trial compilation: a child process compiles an unapproved component first, under the kernel's limits on
+//! memory and processor time. If the component exhausts the compiler, only the child dies. The child's output
+//! is discarded, because compiled code has to be trusted.
 #![expect(
     clippy::disallowed_types,
     reason = "whether a trial succeeds is no part of any result"
@@ -18,26 +19,26 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
-/// First argument of a process that compiles on trial; its bounds follow.
+/// First command-line argument of a trial process. Its limits follow.
 const ARGUMENT: &str = "--compile-on-trial";
 
 /// How often a running trial checks whether it was cancelled.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Whether this program can be started as such a process.
+/// Whether this program has called [`serve_trials`], and so can be started as a trial process.
 static SERVES: AtomicBool = AtomicBool::new(false);
 
-/// What a process may take to compile one component.
+/// The resource limits of a child process that compiles one component.
 #[derive(Debug, Clone, Copy)]
 pub struct Trial {
-    /// Memory that it can write to, bytes.
+    /// Most writable memory, in bytes (`RLIMIT_DATA`).
     pub memory_bytes: u64,
     /// Processor time, seconds.
     pub cpu_seconds: u64,
 }
 
 impl Default for Trial {
-    /// Some times what the largest component needs that passes [`crate::check_component`].
+    /// Allows several times what the most expensive component that passes [`crate::check_component`] needs.
     fn default() -> Self {
         Self {
             memory_bytes: 1 << 30,
@@ -53,11 +54,11 @@ impl Trial {
         cpu_seconds: 30,
     };
 
-    /// Has another process compile a component. The trial also succeeds if that process refuses the component. In a program that
-    /// does not begin with [`serve_trials`], this does nothing.
+    /// Compiles a component in a child process. The trial also succeeds if that process refuses the
+    /// component. In a program that has not called [`serve_trials`], this does nothing.
     ///
     /// # Errors
-    /// It cannot be compiled on this machine, or not within these bounds.
+    /// The child process cannot be run, or exceeds these limits.
     pub fn compile(&self, component: &[u8]) -> Result<(), AdmissionError> {
         self.compile_unless(component, &AtomicBool::new(false))
     }
@@ -72,7 +73,7 @@ impl Trial {
         }
         let failed = |why: String| AdmissionError::Host(format!("a process was to try it first, and {why}"));
         let cannot = |error: std::io::Error| failed(format!("could not be run: {error}"));
-        // This very program, also when another one stands under its name by now.
+        // /proc/self/exe is this very binary, even if its file has been replaced since.
         let mut child = Command::new("/proc/self/exe")
             .args([
                 ARGUMENT,
@@ -85,7 +86,7 @@ impl Trial {
             .stderr(Stdio::piped())
             .spawn()
             .map_err(cannot)?;
-        // A process that ends before it has read everything says why by how it ends.
+        // If the child exits before reading everything, its exit status says why.
         let _ = child.stdin.take().map(|mut input| input.write_all(component));
         let errors = errors_until_end(&mut child, cancelled);
         if errors.is_err() {
@@ -97,16 +98,16 @@ impl Trial {
         }
         let errors = errors.map_err(cannot)?;
         let errors = String::from_utf8_lossy(&errors);
-        // The kernel kills a process without a word when its processor time is used up.
+        // The kernel kills the child without any message when its processor time is used up.
         let hint = format!("it may take {} s of processor time", self.cpu_seconds);
         let why = errors.lines().find(|line| !line.is_empty()).unwrap_or(&hint);
         Err(failed(format!("ended with {status}: {why}")))
     }
 
-    /// Bounds this process.
+    /// Applies these limits to the current process, and disables core dumps.
     ///
     /// # Errors
-    /// The kernel refuses.
+    /// `setrlimit` fails.
     pub fn bound_this_process(&self) -> std::io::Result<()> {
         for (resource, bound) in [
             (Resource::RLIMIT_DATA, self.memory_bytes),

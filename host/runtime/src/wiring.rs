@@ -18,9 +18,9 @@ const MAX_BYTES: u64 = 16 << 10;
 /// Most types. It also bounds how deeply they can refer to each other.
 const MAX_TYPES: u64 = 256;
 
-/// Most parts of one type when all that it refers to is written out.
+/// Most parts of one type when all its references are expanded.
 const MAX_PARTS: u64 = 1000;
-/// Most bytes of the names in such a type. wasmparser compares them all at each use.
+/// Most bytes of names in one expanded type. wasmparser compares them all at each use.
 const MAX_NAME_BYTES: u64 = 4096;
 /// Most imports, exports and lifted or lowered functions. Each is a use of a type. A contract that uses every interface has about 30.
 const MAX_USES: u64 = 96;
@@ -32,13 +32,13 @@ const INSTANCE: u8 = 0x42;
 const DECLARES_CORE_TYPE: u8 = 0;
 const DECLARES_TYPE: u8 = 1;
 
-/// Counts so far.
+/// Running totals over the component's own sections.
 #[derive(Default)]
 pub(crate) struct Wiring {
     bytes: u64,
     types: u64,
     uses: u64,
-    /// Types whose size is checked.
+    /// Number of types whose expanded size has been checked.
     measured: u32,
 }
 

@@ -1,9 +1,9 @@
-//! What a function asks of the compiler, counted before it is compiled: the same number on every machine.
+//! Estimates the cost of compiling a function, deterministically and without compiling it.
 //!
-//! Where control can come from several places the compiler decides for every value which one holds there. So its time and
-//! memory grow with a function's branches times its values, and with the square of its branches: kilobytes can take hours.
-//! Locals that change between branches cost more still: see [`crate::merges`]. Other instructions have a weight, because some
-//! cost far more than others.
+//! Wherever control flow merges, the compiler decides for every value which definition reaches there. So its
+//! time and memory grow with a function's branches times its values, and with the square of its branches:
+//! kilobytes can take hours. Locals that change between branches cost more still: see [`super::merges`].
+//! Other instructions have a weight, because some cost far more than others.
 
 use crate::admission::{AdmissionError, features, invalid, limit};
 use crate::merges::Merges;
@@ -17,41 +17,44 @@ const BRANCH: u64 = 256;
 const VALUE: u64 = 16;
 /// The optimiser keeps results to use them again, or moves them out of loops. So this much weight counts as one more value.
 const WEIGHT_PER_VALUE: u64 = 16;
-/// One round of the search for constant block parameters looks at so many values in a unit.
+/// Values that one round of the search for constant block parameters visits per unit of work.
 const VALUES_PER_UNIT: u64 = 4;
-/// The register allocator can scan all arguments of jumps once for each value. It scans so many in a unit.
+/// Jump arguments that the register allocator scans per unit of work. It can scan all of them once for each
+/// value.
 const ARGUMENTS_PER_UNIT: u64 = 64;
-/// Branches that the compiler makes of an instruction that uses a table: its elements are made when they are first used.
+/// Branches that the compiler generates for a table instruction, because table elements are initialised
+/// lazily.
 const OF_TABLE: u64 = 8;
-/// Branches that the compiler makes of an instruction that grows, fills or copies memory: it checks the fuel first.
+/// Branches that the compiler generates for an instruction that grows, fills or copies memory, to check the
+/// fuel first.
 const OF_BULK_MEMORY: u64 = 2;
 
 /// Most parameters of a block. The validator checks them for each byte of a `br_table` that names a loop.
 const MAX_BLOCK_PARAMETERS: u64 = 4;
 
-/// Counts of one function.
+/// The counts from which one function's compilation cost is estimated.
 #[derive(Default)]
 pub(crate) struct Work {
     /// Places from or to which control can jump. Each loop counts once more for itself and for each loop around it.
     branches: u64,
     /// Most operands on the stack at a time.
     pub operands: u64,
-    /// Arguments of all its calls.
+    /// Total number of arguments in the function's calls.
     arguments: u64,
-    /// Sum of the [weights](weight) of its instructions.
+    /// Sum of the [weights](weight) of the function's instructions.
     pub weight: u64,
     /// Parameters and locals.
     locals: u64,
     merges: Merges,
-    /// Indexes of the globals that it sets.
+    /// Indexes of the globals that the function sets.
     pub set_globals: BTreeSet<u32>,
 }
 
 impl Work {
-    /// Validates a function and counts.
+    /// Validates a function and counts its instructions.
     ///
     /// # Errors
-    /// It is not valid, or validating it would take too long for its size.
+    /// The function is invalid, or validating it would take too long for its size.
     pub fn of<T: WasmModuleResources>(
         function: &mut FuncValidator<T>,
         body: &FunctionBody<'_>,
@@ -98,7 +101,7 @@ impl Work {
         }
     }
 
-    /// The function's work.
+    /// Returns the estimated compilation cost, in units of about 100 ns.
     pub fn total(&self) -> u64 {
         let values = self.locals + self.operands + self.weight / WEIGHT_PER_VALUE;
         let of_branches = self
@@ -149,7 +152,8 @@ fn arity(operator: &Operator<'_>, module: &impl ModuleArity) -> (u64, u64) {
         Operator::Block { blockty } | Operator::If { blockty } | Operator::Loop { blockty } => {
             module.block_type_arity(*blockty)
         }
-        // Its block is closed by now, and the validator panics if it is asked about the block of a function that has ended.
+        // The block is already closed, and the validator panics if asked about the block of a function that
+        // has ended.
         Operator::End => None,
         other => other.operator_arity(module),
     };

@@ -1,4 +1,5 @@
-//! Whether a component is a contract, without compiling it: a peer judges what is proposed while events wait.
+//! Checks a component's imports and exports against the contract worlds. It does not compile, because a peer
+//! checks proposed components while events wait.
 
 use crate::admission::{AdmissionError, features, invalid};
 use std::sync::LazyLock;
@@ -17,18 +18,20 @@ static WIT: LazyLock<Result<Vec<u8>, String>> = LazyLock::new(|| {
     encoded().map_err(|error| format!("{error:#}"))
 });
 
-/// The worlds, each with what it has besides the first's, which every contract must have.
+/// The contract worlds, each with the export that it adds to `contract`.
 const WORLDS: [(&str, Option<&str>); 3] = [
     ("contract", None),
     ("migrating-contract", Some("migrate")),
     ("preparing-contract", Some("prepare")),
 ];
 
-/// Checks that a component imports and exports what a contract does, each of the right type. What else it exports, and how it
-/// calls the types that it uses, is of no consequence; the names of parameters belong to a function's type. It must have passed [`crate::check_component`].
+/// Checks that a component has a contract's imports and exports, with the right types. It must have passed
+/// [`crate::check_component`].
+///
+/// Extra exports and the names of types are ignored. Parameter names are part of a function's type.
 ///
 /// # Errors
-/// It does not.
+/// [`AdmissionError::World`] names the first mismatch.
 pub(crate) fn check(component: &[u8]) -> Result<(), AdmissionError> {
     let wit = WIT.as_ref().map_err(|why| AdmissionError::World(why.clone()))?;
     // Types are compared within one validator only.
@@ -55,7 +58,7 @@ pub(crate) fn check(component: &[u8]) -> Result<(), AdmissionError> {
     Ok(())
 }
 
-/// The types of a component. The bodies of its functions are not validated again.
+/// Returns a component's type information, without validating its function bodies again.
 fn types(validator: &mut Validator, component: &[u8]) -> Result<Types, AdmissionError> {
     validator.reset();
     let (mut parser, mut last) = (Parser::new(0), None);
@@ -68,7 +71,7 @@ fn types(validator: &mut Validator, component: &[u8]) -> Result<Types, Admission
     last.ok_or_else(|| AdmissionError::NotAComponent("it has no end".to_owned()))
 }
 
-/// The type of the components of a world.
+/// Looks up a world's component type in the encoded WIT package.
 fn world<'a>(types: TypesRef<'a>, name: &str) -> Option<&'a ComponentType> {
     let ComponentEntityType::Type {
         referenced: ComponentAnyTypeId::Component(named),
@@ -104,7 +107,8 @@ fn check_export(
     }
 }
 
-/// Whether it names a type of values, which is compared where a function uses it.
+/// Returns whether an import or export only names a value type. Such a type is compared where a function uses
+/// it.
 fn is_plain_type(ty: &ComponentEntityType) -> bool {
     matches!(
         ty,
@@ -115,7 +119,7 @@ fn is_plain_type(ty: &ComponentEntityType) -> bool {
     )
 }
 
-/// Everything that a component may call is a function of an instance that the host has.
+/// Checks that the host offers every function that the component imports, with a matching type.
 fn check_imports(
     component: &[u8],
     (offered, world): (TypesRef<'_>, &ComponentType),
@@ -162,7 +166,7 @@ fn imports(component: &[u8]) -> Result<Vec<ComponentImport<'_>>, BinaryReaderErr
     Ok(imports)
 }
 
-/// Whether what is there can take the place of what is wanted.
+/// Returns whether the item `there` is a subtype of the item `wanted`.
 fn fits(
     (there, its_types): (&ComponentItem, TypesRef<'_>),
     (wanted, types): (&ComponentItem, TypesRef<'_>),

@@ -1,5 +1,5 @@
-//! What a new ledger takes over from one that was set aside: what convicts others, and what happened here.
-//! None of it comes back with the blocks.
+//! Copies evidence and incidents from a damaged ledger that was set aside into its replacement. Unlike
+//! blocks, they cannot be fetched from other peers.
 
 use crate::columns::META;
 use crate::error::StoreError;
@@ -11,12 +11,15 @@ use rocksdb::{DB, DBRecoveryMode, Options, WriteBatch};
 use std::path::Path;
 
 impl LedgerStore {
-    /// Takes over every piece of evidence and every incident whose checksum holds, and returns how many. `from` is a ledger that nobody
-    /// has open; it is not written to. What is here already stays. Durable on return.
+    /// Copies all intact evidence and incidents from the ledger in `from`, and returns how many. Durable on
+    /// return.
+    ///
+    /// No process may have `from` open; it is only read. Existing records are not overwritten, and damaged
+    /// ones are skipped.
     ///
     /// # Errors
-    /// A write that failed, now or before; `from` cannot be read now, for want of files, memory or rights. What its
-    /// damage has destroyed is left out.
+    /// This or an earlier write failed. Or `from` cannot be read for lack of file descriptors, memory or
+    /// permissions.
     pub fn carry_over(&self, from: &Path) -> Result<usize, StoreError> {
         let Some(old) = Remains::open(from)? else {
             return Ok(0);
@@ -37,27 +40,27 @@ impl LedgerStore {
     }
 }
 
-/// What can be read of a damaged ledger's own records, whatever else cannot.
+/// A damaged ledger, opened read-only to salvage its `meta` column.
 struct Remains<'a> {
     db: DB,
     dir: &'a Path,
 }
 
 impl<'a> Remains<'a> {
-    /// `None` if nothing can be read.
+    /// Opens the ledger as leniently as possible. Returns `None` if nothing can be read.
     fn open(dir: &'a Path) -> Result<Option<Self>, StoreError> {
         let mut options = Options::default();
         options.set_paranoid_checks(false);
         options.set_wal_recovery_mode(DBRecoveryMode::SkipAnyCorruptedRecord);
-        // As it was written. Without it RocksDB would note in the ledger that it keeps no account of write-ahead logs any
-        // more; it has nothing to note that in when it only reads, and crashes if there is more than one log.
+        // Use the setting that the ledger was written with. Otherwise RocksDB tries to record that it no
+        // longer tracks write-ahead logs, and in read-only mode that crashes if there is more than one log.
         options.set_track_and_verify_wals_in_manifest(true);
         let read_only = |options: &Options| DB::open_cf_for_read_only(options, dir, [META], false);
         let opened = read_only(&options).or_else(|error| {
             if Reason::of_database(&error, dir).may_pass() {
                 return Err(error);
             }
-            // A write-ahead log or the file `CURRENT` is gone, perhaps: what had become table files is read without them.
+            // A write-ahead log or the file `CURRENT` may be missing, so read only the table files.
             read_only(&options.get_options_from_string("best_efforts_recovery=true;create_if_missing=true")?)
         });
         match opened {
@@ -93,8 +96,8 @@ impl<'a> Remains<'a> {
     }
 }
 
-/// An error that may pass ends the peer's start: when the new ledger is whole nobody looks here again. Any other leaves
-/// out what cannot be read.
+/// Fails on a transient error, which aborts the peer's start: this is the only chance to salvage the records.
+/// Any other error is only logged.
 fn unless_lost(error: &rocksdb::Error, dir: &Path) -> Result<(), StoreError> {
     let why = Reason::of_database(error, dir);
     if why.may_pass() {
@@ -103,6 +106,6 @@ fn unless_lost(error: &rocksdb::Error, dir: &Path) -> Result<(), StoreError> {
             why,
         });
     }
-    tracing::warn!(dir = %dir.display(), %why, "not all can be read of a ledger that was set aside");
+    tracing::warn!(dir = %dir.display(), %why, "some evidence and incidents may be lost: the ledger that was set aside is partly unreadable");
     Ok(())
 }

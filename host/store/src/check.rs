@@ -1,5 +1,5 @@
-//! Checks of what no root covers and everything relies on: where transactions and batches stand, and what a log's
-//! entries refer to. What does not hold is written anew from what does.
+//! Checks and rebuilds the records that no Merkle root covers: the indexes of transactions and batches, and
+//! the references that log entries are stored as.
 
 use crate::columns::{LOGS, TX_INDEX, half, log_key, log_node_key, log_prefix, parse_transaction_key};
 use crate::error::StoreError;
@@ -17,13 +17,15 @@ use rocksdb::WriteBatch;
 
 /// Log entries read at a time.
 const STRIDE: usize = 1024;
-/// Bytes of arguments and values that one answer of another peer can make this peer read.
+/// Most bytes of arguments and values that this peer reads to resolve one response of another peer.
 const REFERRED_BYTES: usize = 64 << 20;
 
 impl View {
-    /// Appends to `head` the entries that another peer's references stand for. Returns false if one of them stands for none.
+    /// Resolves log references from another peer, and appends their entries to `head`. Returns false if a
+    /// reference is invalid.
     ///
-    /// A reference of 13 bytes can name megabytes. So this stops early after 64 MiB, and the length of `head` says where.
+    /// A reference of 13 bytes can name megabytes. So this stops early after 64 MiB, and the length of `head`
+    /// says where.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -41,7 +43,8 @@ impl View {
         Ok(true)
     }
 
-    /// Decodes a reference, and computes the digest of its entry. `None` if it stands for no entry.
+    /// Decodes a log reference, and computes the digest of its entry. Returns `None` if the reference is
+    /// invalid.
     fn follow_reference(
         &self,
         position: u64,
@@ -58,7 +61,8 @@ impl View {
         }
     }
 
-    /// Compares the indexes with a sound block, and describes the first difference. `None` if there is none.
+    /// Compares the indexes with a verified block, and describes the first difference. `None` if there is
+    /// none.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -69,7 +73,7 @@ impl View {
             for (result, index) in outcome.results.iter().zip(first..) {
                 let place = self.read(TX_INDEX, &half(&result.id))?;
                 let place = place.as_deref().and_then(parse_transaction_key);
-                // Of several refusals of one envelope the first keeps its place.
+                // If an envelope was refused several times, the index points to the first refusal.
                 let holds = if outcome.refused {
                     place.is_some_and(|place| place <= (height, index))
                 } else {
@@ -108,7 +112,7 @@ impl View {
             .then(|| format!("the index of senders differs from the block in {pages} of its pages")))
     }
 
-    /// State keys of logs after `after`, at most `limit`, in the order of their bytes.
+    /// Returns the state keys of up to `limit` logs that sort after `after`, in byte order.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -122,21 +126,22 @@ impl View {
         Ok(found.into_iter().map(|(key, _)| key).collect())
     }
 
-    /// Reads a whole log and compares it with its head.
+    /// Reads a whole log and verifies it against its head.
     ///
     /// # Errors
-    /// An entry is missing, refers to something else, or cannot be read.
+    /// An entry is missing, altered or unreadable.
     pub fn check_log(&self, log: &StateKey) -> Result<(), StoreError> {
         let mut found = LogHead::default();
         while !self.check_log_further(log, &mut found)? {}
         Ok(())
     }
 
-    /// Reads the next entries of a log after those in `found`: 1,024 or 1 MiB at most. Says whether the end was reached, and the
-    /// whole is what the head commits to. The log may have grown since `found` was begun.
+    /// Verifies a log incrementally: appends its next entries, at most 1,024 or 1 MiB, to `found`.
+    ///
+    /// Returns true once `found` has reached the log's head and equals it. The log may grow between calls.
     ///
     /// # Errors
-    /// An entry is missing, refers to something else, or cannot be read.
+    /// An entry is missing, altered or unreadable.
     pub fn check_log_further(&self, log: &StateKey, found: &mut LogHead) -> Result<bool, StoreError> {
         let head = self.log_head(log)?;
         let damaged = |why| {
@@ -151,7 +156,7 @@ impl View {
         }
         for node in nodes {
             if self.log_node(log, node.level, node.index)? != Some(node.root) {
-                return damaged("a root over its entries is missing or another");
+                return damaged("one of its subtree roots is missing or wrong");
             }
         }
         if found.length < head.length {
@@ -163,7 +168,8 @@ impl View {
         damaged("its entries are not those that the state commits to")
     }
 
-    /// What the entries of a log refer to, from position `from` on, at most `limit`; for another peer to check.
+    /// Returns the encoded references of up to `limit` log entries from position `from` on, with which
+    /// another peer can repair its log.
     ///
     /// # Errors
     /// A record is missing, corrupt or cannot be read.
@@ -185,17 +191,17 @@ impl View {
 }
 
 impl LedgerStore {
-    /// Writes the index entries of a sound block anew; durable on return.
+    /// Rebuilds the index entries of a verified block. Durable on return.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn rewrite_indexes(&self, block: &Block) -> Result<(), StoreError> {
         let height = block.header.height;
         let skeleton = Skeleton::of(block).map_err(|why| StoreError::BadBlock { height, why })?;
         let _one_at_a_time = self.lock_writing();
         let database = self.database();
         let mut batch = WriteBatch::default();
-        // A place that another transaction has taken must not count as a known one.
+        // Delete entries that point beyond this block, or a refused envelope would count as already indexed.
         for result in &block.results {
             let key = half(&result.id);
             let column = database.column(TX_INDEX)?;
@@ -220,11 +226,13 @@ impl LedgerStore {
         Ok(())
     }
 
-    /// Writes what the first entries of a log refer to anew, if they are what `view` commits to; says whether
-    /// they are. Durable on return. What the log got since `view` is not touched.
+    /// Rebuilds a log's stored entries from `references`, up to its length in `view`. Durable on return.
+    ///
+    /// Returns false, and writes nothing, unless the references match the log's head in `view`. Later entries
+    /// are not touched.
     ///
     /// # Errors
-    /// A write that failed, now or before; the database cannot be read.
+    /// This or an earlier write failed, or the database cannot be read.
     pub fn rewrite_log(
         &self,
         view: &View,
@@ -255,7 +263,7 @@ impl LedgerStore {
         let _one_at_a_time = self.lock_writing();
         let (prefix, column) = (log_prefix(log), database.column(LOGS)?);
         let mut batch = WriteBatch::default();
-        // A record under a wrong position must not stay between the right ones.
+        // Clear the range first, so that no record with a wrong position survives.
         batch.delete_range_cf(column, log_key(&prefix, 0), log_key(&prefix, head.length));
         let mut record = Vec::new();
         for (first, height, items) in runs {

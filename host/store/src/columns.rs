@@ -2,26 +2,29 @@
 
 use e2l_ledger::{Digest, Member, StateKey};
 
-/// Height → sealed header.
+/// Height → checksummed header.
 pub(crate) const HEADERS: &str = "headers";
-/// Height → sealed [`Skeleton`](crate::records::Skeleton): a block without header, calls and results.
-/// Height, index of the first → sealed [`OriginPage`](crate::origins::OriginPage), if the skeleton is large.
+/// Height → checksummed `Skeleton`: a block without its header, calls and results.
+///
+/// If the skeleton is large, also (height, first index) → checksummed `OriginPage`.
 pub(crate) const BLOCKS: &str = "blocks";
-/// Height, index of the first → sealed calls and results of neighbouring transactions.
+/// (Height, first index) → checksummed calls and results of consecutive transactions.
 pub(crate) const TRANSACTIONS: &str = "transactions";
-/// State key → value. Not sealed: the state root covers it.
+/// State key → value. It needs no checksum, because the state root covers it.
 pub(crate) const STATE: &str = "state";
-/// Path → [`MapPage`](e2l_ledger::MapPage) of the state's Merkle map. Not sealed: the page above it holds its hash.
+/// Path → [`MapPage`](e2l_ledger::MapPage) of the state's Merkle map. It needs no checksum, because the
+/// parent page holds its hash.
 pub(crate) const MAP: &str = "map";
-/// Log, position of the first → where the entries stand that one block appended.
+/// (Log, first position) → references to the entries that one block appended. Also holds the logs' subtree
+/// roots.
 pub(crate) const LOGS: &str = "logs";
-/// Start of a transaction id → height, index.
+/// First half of a transaction id → (height, index).
 pub(crate) const TX_INDEX: &str = "tx_index";
-/// Sender, incarnation, sequence → where the batch stands.
+/// (Sender, incarnation, sequence) → the batch's checksummed position in the ledger.
 pub(crate) const BATCHES: &str = "batches";
-/// Height, kind, actor, statement → sealed signed vote.
+/// (Height, actor, vote digest) → checksummed endorsement.
 pub(crate) const VOTES: &str = "votes";
-/// Names → sealed records of the store itself.
+/// Name → checksummed record of the store itself, such as the tip or an incident.
 pub(crate) const META: &str = "meta";
 
 /// Key of a transaction: its height and index.
@@ -32,7 +35,7 @@ pub(crate) fn transaction_key(height: u64, index: u32) -> [u8; 12] {
     key
 }
 
-/// Reads [`transaction_key`].
+/// Parses a [`transaction_key`] into height and index.
 pub(crate) fn parse_transaction_key(key: &[u8]) -> Option<(u64, u32)> {
     let (height, index) = key.split_first_chunk::<8>()?;
     Some((
@@ -41,7 +44,7 @@ pub(crate) fn parse_transaction_key(key: &[u8]) -> Option<(u64, u32)> {
     ))
 }
 
-/// What a log's entries share as the start of their keys.
+/// Returns the key prefix that all records of a log share.
 pub(crate) fn log_prefix(log: &StateKey) -> [u8; 16] {
     half(&log.hash())
 }
@@ -54,7 +57,8 @@ pub(crate) fn log_key(prefix: &[u8; 16], position: u64) -> [u8; 24] {
     key
 }
 
-/// Key of a root over entries of a log: behind those of all its entries, whose positions are far below.
+/// Returns the key of one of a log's subtree roots. These keys sort after all entries, whose positions are
+/// far lower.
 pub(crate) fn log_node_key(prefix: &[u8; 16], level: u32, index: u64) -> [u8; 24] {
     log_key(prefix, FIRST_NODE | u64::from(level) << 56 | index)
 }
@@ -70,14 +74,15 @@ pub(crate) fn log_position(key: &[u8]) -> Option<u64> {
 /// Bytes of a transaction's id that are its key in the index.
 pub(crate) const INDEXED_BYTES: usize = 16;
 
-/// Key of a transaction id: half of it is unique enough, and the whole id is compared on reading.
+/// Returns the first 16 bytes of a digest, for use in keys. They are unique enough, and a transaction's whole
+/// id is compared on reading.
 pub(crate) fn half(id: &Digest) -> [u8; INDEXED_BYTES] {
     let mut key = [0; INDEXED_BYTES];
     key.copy_from_slice(&id.0[..INDEXED_BYTES]);
     key
 }
 
-/// Key of a batch. Lengths stand before the texts, so that no two senders' keys run together.
+/// Returns a batch's key. Each text has a length prefix, so that two senders' keys cannot collide.
 pub(crate) fn batch_key(sender: &Member, incarnation: u64, sequence: u64) -> Vec<u8> {
     let mut key = Vec::with_capacity(160);
     for text in [sender.actor.as_str(), sender.role.as_str(), sender.name.as_str()] {

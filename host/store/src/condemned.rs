@@ -1,5 +1,7 @@
-//! A note beside a database that nothing of it is to be used again. It is a file of its own, because a database whose
-//! files are damaged may take no more writes; it goes with the directory when that is set aside.
+//! The marker file that *condemns* a database: it must be replaced, and never be opened again.
+//!
+//! It is a separate file because a damaged database may accept no more writes. It moves with the directory
+//! when that is set aside.
 
 use crate::error::StoreError;
 use crate::reason::Reason;
@@ -8,10 +10,10 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
 const NOTE: &str = "condemned";
-/// Names the list of the database's files.
+/// RocksDB's file that names the current manifest, which lists all other files.
 const CURRENT: &str = "CURRENT";
 
-/// Notes why the database in `dir` must be replaced; durable on return.
+/// Writes the marker file into `dir`, with the reason. Durable on return.
 pub(crate) fn condemn(dir: &Path, why: &str) -> Result<(), StoreError> {
     let write = || {
         let mut file = File::create(dir.join(NOTE))?;
@@ -21,30 +23,30 @@ pub(crate) fn condemn(dir: &Path, why: &str) -> Result<(), StoreError> {
     };
     write().map_err(|error| StoreError::Open {
         dir: dir.to_owned(),
-        why: Reason::of_file(&error, dir).during("that it is damaged cannot be noted"),
+        why: Reason::of_file(&error, dir).during("cannot mark the database as damaged"),
     })
 }
 
-/// Why the database in `dir` must be set aside and not be opened, if it must.
+/// Returns why the database in `dir` must be set aside instead of opened; `None` if it may be opened.
 ///
 /// # Errors
-/// The directory cannot be looked at, which says nothing about the database.
+/// The directory cannot be read. That does not mean that the database is damaged.
 pub fn condemned(dir: &Path) -> Result<Option<String>, StoreError> {
     let look = || match std::fs::read(dir.join(NOTE)) {
         Ok(why) => Ok(Some(String::from_utf8_lossy(&why).into_owned())),
         Err(error) if error.kind() == ErrorKind::NotFound => {
             let lost = !dir.join(CURRENT).try_exists()? && has_data(dir)?;
-            Ok(lost.then(|| "its data is here, and the file that names it (CURRENT) is not".to_owned()))
+            Ok(lost.then(|| "its data files exist, but the file CURRENT is missing".to_owned()))
         }
         Err(error) => Err(error),
     };
     look().map_err(|error| unseen(dir, &error))
 }
 
-/// Whether there is a database in `dir`.
+/// Returns whether `dir` contains a RocksDB database.
 ///
 /// # Errors
-/// The directory cannot be looked at.
+/// The directory cannot be read.
 pub fn is_database(dir: &Path) -> Result<bool, StoreError> {
     dir.join(CURRENT)
         .try_exists()
@@ -58,7 +60,8 @@ fn unseen(dir: &Path, error: &io::Error) -> StoreError {
     }
 }
 
-/// RocksDB takes a directory without the file `CURRENT` for a new one, and removes what is in it.
+/// Returns whether `dir` has RocksDB data files. Without the file `CURRENT`, RocksDB would treat the
+/// directory as new and delete them.
 fn has_data(dir: &Path) -> io::Result<bool> {
     let entries = match std::fs::read_dir(dir) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),

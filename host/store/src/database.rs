@@ -1,4 +1,4 @@
-//! One RocksDB database: how it is opened, read, written and synced, and when it stops writing.
+//! A RocksDB database with durable settings, which refuses all writes after the first failed one.
 
 use crate::condemned::condemn;
 use crate::error::StoreError;
@@ -31,18 +31,18 @@ pub(crate) struct Database {
     _open: OpenDatabase,
 }
 
-/// Settings of every column that the bindings have no function for.
+/// Settings for every column family that the Rust bindings have no setter for.
 ///
-/// A file at the last level is not written anew, and compressed again, only because the snapshots of its time are gone
-/// (`bottommost_file_compaction_delay`, in seconds: never). There always are some, so that was every file; little in it was
-/// overwritten, and goes when it is merged with another.
+/// `bottommost_file_compaction_delay` (seconds; in effect never) stops RocksDB from rewriting a last-level
+/// file just because its snapshots were released. Snapshots always exist here, so every file would be
+/// rewritten, for little gain.
 ///
-/// A new key is looked for from the last one on (`memtable_insert_with_hint_prefix_extractor`, with a prefix that all keys
-/// share): a block's keys come sorted, and neighbours cost a fraction of a descent from the top.
+/// `memtable_insert_with_hint_prefix_extractor`, with an empty prefix, starts each memtable insert at the
+/// previous key. A block's keys arrive sorted, so that is far cheaper than a search from the top.
 const COLUMN_SETTINGS: &str = "bottommost_file_compaction_delay=1000000000;\
                                memtable_insert_with_hint_prefix_extractor=rocksdb.FixedPrefix.0";
 
-/// Settings that both databases need for their promises.
+/// Returns the durability settings that the ledger and the Raft log share.
 pub(crate) fn durable_options() -> Options {
     let mut options = Options::default();
     options.create_if_missing(true);
@@ -60,13 +60,13 @@ pub(crate) fn durable_options() -> Options {
     options.set_max_log_file_size(4 << 20);
     options.set_stats_dump_period_sec(0);
     options.set_stats_persist_period_sec(0);
-    // It has some kilobytes, and took 4 MB of the disk.
+    // The manifest has a few kilobytes, but RocksDB preallocates 4 MB for it by default.
     options.set_manifest_preallocation_size(64 << 10);
     options
 }
 
-/// Settings of the column that every database of RocksDB has, and nothing is written to. A new write-ahead log takes as
-/// much of the disk in advance as the largest column may have in memory, which by default are the 64 MB of this one.
+/// Returns the settings of RocksDB's mandatory default column family, which stays empty. Each write-ahead log
+/// is preallocated to the largest column's write buffer, and this column's default would be 64 MB.
 fn unused_column() -> Options {
     let mut options = Options::default();
     options.set_write_buffer_size(64 << 10);
@@ -135,13 +135,14 @@ impl Database {
         }
     }
 
-    /// A record as it is, to be kept aside; `None` if there is none, or files are so damaged that it cannot be read.
+    /// Reads a raw record for quarantine. Returns `None` if it is absent, or lost to damage.
     pub(crate) fn remains(&self, column: &'static str, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let found = self.db.get_cf(self.column(column)?, key);
         or_lost(found.map_err(|error| self.read_error(column, error)))
     }
 
-    /// Ends a walk over records that are to be kept aside: what damaged files do not show is left out.
+    /// Checks the status of an iterator over records for quarantine. Damage is tolerated: those records are
+    /// skipped.
     pub(crate) fn end_of_remains(
         &self,
         column: &'static str,
@@ -151,7 +152,8 @@ impl Database {
         or_lost(ended.map_err(|error| self.read_error(column, error))).map(|_| ())
     }
 
-    /// As [`Self::corrupt`], for the state or its map. Only a restore repairs those, so the ledger is condemned, whoever was reading.
+    /// Like [`Self::corrupt`], for the state or its Merkle map. Only a restore repairs those, so this also
+    /// condemns the ledger.
     pub(crate) fn condemn_state(
         &self,
         column: &'static str,
@@ -162,7 +164,7 @@ impl Database {
         if self.state_damage.set(error.to_string()).is_ok()
             && let Err(error) = condemn(&self.dir, &error.to_string())
         {
-            tracing::error!(%error, "that the ledger must be restored cannot be noted");
+            tracing::error!(%error, "cannot mark the ledger for a restore");
         }
         error
     }
@@ -186,7 +188,7 @@ impl Database {
         }
     }
 
-    /// The newest content of a sealed record with a readable key.
+    /// Reads the record with a text key, verifies its checksum, and returns its content.
     pub(crate) fn get_named(&self, column: &'static str, key: &str) -> Result<Option<Vec<u8>>, StoreError> {
         let record = self
             .db
@@ -199,7 +201,7 @@ impl Database {
         })
     }
 
-    /// Adds a sealed record with a readable key to a batch.
+    /// Adds a checksummed record with a text key to a write batch.
     pub(crate) fn put_named(
         &self,
         batch: &mut WriteBatch,
@@ -218,7 +220,7 @@ impl Database {
         self.write(batch, false)
     }
 
-    /// Refuses when an earlier write or sync failed.
+    /// Fails if an earlier write or sync has failed.
     pub(crate) fn check_writable(&self) -> Result<(), StoreError> {
         match &*self.poison.read() {
             None => Ok(()),
@@ -260,11 +262,11 @@ impl Database {
     fn poison(&self, what: &str, error: &rocksdb::Error) -> StoreError {
         let why = Reason::of_database(error, &self.dir).during(what);
         tracing::error!(dir = %self.dir.display(), %why, "the database takes no more writes");
-        // It would fail again after a restart: files that are damaged are no accident of this run.
+        // Damaged files would fail again after a restart, so condemn the database.
         if why.proves_damage()
             && let Err(error) = condemn(&self.dir, &why.to_string())
         {
-            tracing::error!(%error, "that it is damaged cannot be noted");
+            tracing::error!(%error, "cannot mark the database as damaged");
         }
         // After a failed fsync the kernel may have dropped the dirty pages: a retry that succeeds would
         // prove nothing. So the first failure is final.
@@ -280,7 +282,7 @@ impl Database {
     }
 }
 
-/// What damage has destroyed is as good as nothing; any other error is one.
+/// Treats a record that is lost to damage as absent, and passes other errors on.
 fn or_lost<T>(found: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreError> {
     match found {
         Err(error) if error.is_damage() => Ok(None),

@@ -1,11 +1,11 @@
-//! What can go wrong with the disk.
+//! The error type of all storage operations.
 
 use crate::columns::{MAP, STATE};
 use crate::reason::Reason;
 use e2l_ledger::Digest;
 use std::path::PathBuf;
 
-/// Why the store did not do what was asked.
+/// Why a storage operation failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum StoreError {
     /// The database does not open.
@@ -13,10 +13,10 @@ pub enum StoreError {
     Open {
         /// Directory of the database.
         dir: PathBuf,
-        /// What RocksDB or the system says.
+        /// The cause, from RocksDB or the operating system.
         why: Reason,
     },
-    /// Its records have a form that this release does not read.
+    /// The database has a format version that this release cannot read.
     #[error(
         "the database in {dir} has format {format}, written by event2ledger {release}, and event2ledger {this} reads format {own}: use \
          that release or a newer one; if none has ever run here somebody has altered it: see docs/how-to/recovery.md",
@@ -25,11 +25,11 @@ pub enum StoreError {
     Format {
         /// Directory of the database.
         dir: PathBuf,
-        /// The form that it has.
+        /// The database's format version.
         format: u32,
-        /// Who has written it.
+        /// Version of the release that created the database.
         release: String,
-        /// The form that this release reads.
+        /// The format version that this release reads.
         own: u32,
     },
     /// A read failed.
@@ -39,10 +39,10 @@ pub enum StoreError {
         dir: PathBuf,
         /// Column family.
         column: &'static str,
-        /// What RocksDB says.
+        /// The cause, from RocksDB.
         why: Reason,
     },
-    /// A write or sync failed, now or before: nothing is written any more until the process is restarted.
+    /// This or an earlier write or sync failed. All writes are refused until the process restarts.
     #[error(
         "writing to {dir} has stopped for good because {why}; what was acknowledged before is safe; {advice}; then \
          restart the peer",
@@ -54,16 +54,16 @@ pub enum StoreError {
         /// The first failure.
         why: Reason,
     },
-    /// What is on the disk is not what was written.
+    /// A record on disk is missing, or differs from what was written.
     #[error("{column} record `{record}` in {dir} is corrupt: {why}; {remedy}")]
     Corrupt {
         /// Directory of the database.
         dir: PathBuf,
         /// Column family.
         column: &'static str,
-        /// Which record: an index, a height, a name.
+        /// Identifies the record by its index, height or name.
         record: String,
-        /// What does not fit.
+        /// What is wrong with the record.
         why: String,
         /// What to do next.
         remedy: &'static str,
@@ -71,12 +71,12 @@ pub enum StoreError {
     /// Raft entries must be appended without gaps or overlaps.
     #[error("Raft entry {given} cannot be appended: the next index of the log is {expected}")]
     NotContiguous {
-        /// Index that would fit.
+        /// The next index of the log.
         expected: u64,
         /// Index that was given.
         given: u64,
     },
-    /// Entries that were purged are applied for good and cannot be taken back.
+    /// The Raft log cannot be truncated at an index that is already purged.
     #[error(
         "the Raft log cannot be truncated from index {index}: entries up to {purged} are applied and purged"
     )]
@@ -102,12 +102,12 @@ pub enum StoreError {
         /// Digest of the given genesis.
         given: Digest,
     },
-    /// A block that cannot be the next one; nothing was written. A defect of the caller.
+    /// The caller passed a block that is inconsistent or not the next one. Nothing was written.
     #[error("block {height} cannot be written: {why}")]
     BadBlock {
-        /// Its height.
+        /// Height of the block.
         height: u64,
-        /// What does not fit.
+        /// What is wrong with the block.
         why: String,
     },
     /// The signer file cannot be read, trusted or written.
@@ -121,8 +121,8 @@ pub enum StoreError {
 }
 
 impl StoreError {
-    /// Whether what is on the disk is proven not to be what was written, so that trying again is of no use. Any other
-    /// error may pass, and leaves the files as they are.
+    /// Returns whether the error proves that data on disk is damaged, so that retrying is useless. Any other
+    /// error may be transient, and leaves the files as they are.
     pub fn is_damage(&self) -> bool {
         match self {
             Self::Corrupt { .. } => true,
@@ -137,12 +137,12 @@ impl StoreError {
             && self.is_damage()
     }
 
-    /// The height whose records are damaged or unreadable, where the error is about one.
+    /// Returns the height of the block whose records are corrupt, if the error concerns one block.
     pub fn damaged_height(&self) -> Option<u64> {
         let Self::Corrupt { column, record, .. } = self else {
             return None;
         };
-        // These columns' records are named so by this crate: `height 5`, `height 5 index 3`, or `5`.
+        // This crate names these columns' records `height 5`, `height 5 index 3`, or `5`.
         if !matches!(*column, "headers" | "blocks" | "transactions" | "votes") {
             return None;
         }
@@ -150,7 +150,7 @@ impl StoreError {
         number.split(' ').next()?.parse().ok()
     }
 
-    /// A value of the state that is not what the ledger puts there.
+    /// Builds the error for a state value that is malformed.
     pub fn corrupt_state(key: &e2l_ledger::StateKey, why: String) -> Self {
         Self::Corrupt {
             dir: PathBuf::new(),
@@ -161,7 +161,7 @@ impl StoreError {
         }
     }
 
-    /// A block that must be here, because one above it is, cannot be found.
+    /// Builds the error for a block that is missing although later blocks exist.
     pub fn missing_block(height: u64) -> Self {
         Self::Corrupt {
             dir: PathBuf::new(),

@@ -1,19 +1,19 @@
-//! Which form the records of a database have. It is looked at before any of them is read: what another release has written is no
-//! damage, and its files stay as they are.
+//! The format version of a database. It is checked before any other record is read, so that another release's
+//! database is not mistaken for a damaged one, and is left untouched.
 
 use crate::database::Database;
 use crate::error::StoreError;
 use rocksdb::WriteBatch;
 
-/// The form that this release writes.
+/// The format version that this release reads and writes.
 pub(crate) const FORMAT: u32 = 1;
-/// Column and record that say it, in every database.
+/// The column family and key of the version record, in both databases.
 const COLUMN: &str = "meta";
 const RECORD: &str = "format";
-/// This release.
+/// Version of this release, which is stored beside the format version.
 const RELEASE: &str = env!("CARGO_PKG_VERSION");
 
-/// Checks that a database has the form that this release reads; notes it in one that is empty.
+/// Checks a database's format version, or writes it if the database is empty.
 ///
 /// # Errors
 /// [`StoreError::Format`]; the record cannot be read or written.
@@ -35,8 +35,8 @@ pub(crate) fn check(database: &Database) -> Result<(), StoreError> {
     let mut records = database.db().raw_iterator_cf(database.column(COLUMN)?);
     records.seek_to_first();
     if records.valid() {
-        // It is written before all others.
-        return Err(database.corrupt(COLUMN, RECORD, "it is missing, and others are there"));
+        // The version record is written before all others.
+        return Err(database.corrupt(COLUMN, RECORD, "it is missing, although other records exist"));
     }
     let ended = records.status();
     ended.map_err(|error| database.read_error(COLUMN, error))?;

@@ -1,5 +1,5 @@
-//! Someone with write access to a ledger's files, for tests: edits records behind the peer's back, and knows how
-//! their checksums are made.
+//! Plays an attacker with write access to a ledger's files, for tests. It edits raw records, and can forge
+//! their checksums.
 
 use crate::columns::{
     BATCHES, BLOCKS, HEADERS, LOGS, MAP, META, STATE, TRANSACTIONS, TX_INDEX, VOTES, parse_transaction_key,
@@ -44,16 +44,16 @@ impl Intruder {
         META,
     ];
 
-    /// Columns whose records are sealed with a checksum and belong to one block each.
+    /// The checksummed columns whose records each belong to one block.
     pub const BLOCK_COLUMNS: [&'static str; 3] = [HEADERS, BLOCKS, TRANSACTIONS];
 
-    /// Columns whose records are sealed with a checksum.
+    /// The columns whose records have a checksum.
     pub const SEALED_COLUMNS: [&'static str; 6] = [HEADERS, BLOCKS, TRANSACTIONS, BATCHES, VOTES, META];
 
-    /// Opens the files of a ledger.
+    /// Opens the ledger in `dir` for raw editing.
     ///
     /// # Errors
-    /// They are not a database, or a peer has it open.
+    /// `dir` holds no database, or a peer has it open.
     pub fn open(dir: &Path) -> Result<Self, StoreError> {
         let error = |why: rocksdb::Error| StoreError::Open {
             dir: dir.to_owned(),
@@ -96,10 +96,10 @@ impl Intruder {
         Ok(records)
     }
 
-    /// Writes a record as it is.
+    /// Writes a record without updating its checksum.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// There is no such column, or the write fails.
     pub fn put(&self, record: &RawRecord) -> Result<(), StoreError> {
         let handle = self.db.cf_handle(&record.column);
         let handle = handle.ok_or_else(|| self.failed("no such column"))?;
@@ -107,7 +107,7 @@ impl Intruder {
         written.map_err(|error| self.failed(error))
     }
 
-    /// Removes a column with all its records, as one who deletes files does.
+    /// Removes a column with all its records, as if its files had been deleted.
     ///
     /// # Errors
     /// There is no such column, or it cannot be removed.
@@ -116,10 +116,10 @@ impl Intruder {
         dropped.map_err(|error| self.failed(error))
     }
 
-    /// Writes a record with a checksum that holds.
+    /// Writes a record with a freshly computed, valid checksum.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The column has no checksums, or the write fails.
     pub fn put_with_checksum(&self, record: &RawRecord) -> Result<(), StoreError> {
         if !Self::SEALED_COLUMNS.contains(&record.column.as_str()) {
             return Err(self.failed("its records have no checksum"));
@@ -131,14 +131,15 @@ impl Intruder {
         })
     }
 
-    /// Changes bytes of a stored transaction's argument, in a record that looks untouched.
+    /// Replaces `from` by `to` in a stored transaction's argument, and gives the record a valid checksum.
     ///
     /// # Errors
     /// There is no such transaction, its argument does not hold `from`, or the record cannot be written.
     pub fn falsify(&self, (height, index): (u64, u32), from: &[u8], to: &[u8]) -> Result<(), StoreError> {
         let key = transaction_key(height, index);
         let records = self.records(TRANSACTIONS)?.into_iter();
-        // The last record that begins at the transaction or before it; its neighbours share it.
+        // Consecutive transactions share a record, so find the last one that starts at or before this
+        // transaction.
         let record = records
             .take_while(|record| record.key.as_slice() <= &key[..])
             .last();
@@ -158,7 +159,7 @@ impl Intruder {
     /// Removes a record.
     ///
     /// # Errors
-    /// It cannot be removed.
+    /// There is no such column, or the write fails.
     pub fn delete(&self, record: &RawRecord) -> Result<(), StoreError> {
         let handle = self.db.cf_handle(&record.column);
         let handle = handle.ok_or_else(|| self.failed("no such column"))?;

@@ -1,5 +1,5 @@
-//! Records about what happened to a peer: incidents, evidence, damaged records kept aside. One
-//! that is damaged itself hides no other: it is named, and can be set aside too.
+//! A peer's local records: incidents, evidence, and quarantined copies of damaged records. If one of these is
+//! damaged itself, it is reported by name and does not hide the others.
 
 use crate::columns::META;
 use crate::error::StoreError;
@@ -7,35 +7,36 @@ use crate::ledger_store::LedgerStore;
 use crate::seal::{seal, unseal};
 use rocksdb::WriteBatch;
 
-/// Names of incidents.
+/// Key prefix of incidents.
 pub(crate) const INCIDENT: &str = "incident/";
-/// Names of evidence.
+/// Key prefix of evidence.
 pub(crate) const EVIDENCE: &str = "evidence/";
-/// Names of quarantined records.
+/// Key prefix of quarantined records.
 pub(crate) const QUARANTINE: &str = "quarantine/";
-/// All of them.
+/// The key prefixes of all local records.
 const KINDS: [&str; 3] = [EVIDENCE, INCIDENT, QUARANTINE];
 
-/// Records of one kind.
+/// A listing of incidents or of evidence.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Kept {
-    /// Names and contents, in the order of their names.
+    /// Names and contents of the intact records, ordered by name.
     pub readable: Vec<(String, Vec<u8>)>,
-    /// Full names of those whose checksum does not hold, for
+    /// Full names of the records with a wrong checksum, for
     /// [`set_record_aside`](LedgerStore::set_record_aside).
     pub damaged: Vec<String>,
 }
 
 impl LedgerStore {
-    /// Keeps the record of an incident under a name; durable on return. The same name again replaces it.
+    /// Stores an incident, replacing any of the same name. Durable on return.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn save_incident(&self, name: &str, record: &[u8]) -> Result<(), StoreError> {
         self.save_kept(INCIDENT, name, record)
     }
 
-    /// The last incidents before one of this name (of all with `None`), at most `limit`, in the order of their names.
+    /// Returns the last `limit` incidents whose names sort before `before`, or the last of all with `None`.
+    /// They are ordered by name.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -53,10 +54,10 @@ impl LedgerStore {
         Ok(self.incidents_before(None, usize::MAX)?.readable)
     }
 
-    /// Keeps evidence (canonical bytes) under a name; durable on return. The same name again replaces it.
+    /// Stores evidence in its canonical encoding, replacing any of the same name. Durable on return.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn save_evidence(&self, name: &str, evidence: &[u8]) -> Result<(), StoreError> {
         self.save_kept(EVIDENCE, name, evidence)
     }
@@ -79,17 +80,17 @@ impl LedgerStore {
         Ok(self.kept_evidence()?.readable)
     }
 
-    /// Full name of the record that [`evidence`](Self::evidence) calls so.
+    /// Returns the full record name for a name that [`evidence`](Self::evidence) lists.
     pub fn evidence_record(name: &str) -> String {
         format!("{EVIDENCE}{name}")
     }
 
-    /// Full name of the record that [`incidents`](Self::incidents) calls so.
+    /// Returns the full record name for a name that [`incidents`](Self::incidents) lists.
     pub fn incident_record(name: &str) -> String {
         format!("{INCIDENT}{name}")
     }
 
-    /// Full names of records about what happened whose checksum does not hold, of all kinds.
+    /// Returns the full names of all incidents, evidence and quarantined records that have a wrong checksum.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -114,11 +115,11 @@ impl LedgerStore {
         Ok(damaged)
     }
 
-    /// Moves a damaged record of one of these kinds into quarantine, as it is; says whether it was there. Durable on
-    /// return. `case` names the copy.
+    /// Moves a damaged incident, piece of evidence or quarantined record into quarantine, under the label
+    /// `case`. Returns whether it existed. Durable on return.
     ///
     /// # Errors
-    /// The database cannot be read now; a write that failed, now or before.
+    /// The database cannot be read now, or this or an earlier write failed.
     pub fn set_record_aside(&self, name: &str, case: &str) -> Result<bool, StoreError> {
         let database = self.database();
         let found = database.remains(META, name.as_bytes())?;
@@ -147,7 +148,8 @@ impl LedgerStore {
         database.write(batch, true)
     }
 
-    /// The newest first.
+    /// Lists up to `limit` records with the key prefix `kind` that sort before `before`, in descending order
+    /// of name.
     pub(crate) fn newest_kept(
         &self,
         kind: &str,
@@ -156,7 +158,7 @@ impl LedgerStore {
     ) -> Result<Kept, StoreError> {
         let database = self.database();
         let mut iterator = database.db().raw_iterator_cf(database.column(META)?);
-        // Names are ASCII: nothing of this kind sorts at or above.
+        // Names are ASCII, so 0x7f sorts above all of them.
         let end = before.map_or_else(|| format!("{kind}\u{7f}"), |before| format!("{kind}{before}"));
         iterator.seek_for_prev(&end);
         let mut kept = Kept::default();

@@ -1,4 +1,4 @@
-//! The ledger of a peer: blocks, state, indexes, votes.
+//! Opens a peer's ledger, appends blocks to it, and publishes a new view after each.
 
 use crate::columns::{BLOCKS, HEADERS, META, STATE};
 use crate::database::Database;
@@ -27,18 +27,18 @@ const FINAL: &str = "final height";
 const SEALED: &str = "sealed height";
 const RESTORING: &str = "restoring";
 
-/// The newest block.
+/// A summary of the ledger's newest block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tip {
-    /// Its height; 0 after the genesis.
+    /// Height of the block; 0 for the genesis.
     pub height: u64,
-    /// Its header.
+    /// The block's header.
     pub header: Header,
-    /// Digest of its header: what the next header names.
+    /// Digest of the header, which the next header must name.
     pub header_digest: Digest,
-    /// Digest of its proposal, of the genesis at height 0: what the next proposal names.
+    /// Digest of the block proposal, or of the genesis at height 0, which the next block proposal must name.
     pub proposal_digest: Digest,
-    /// Sums over all blocks up to it.
+    /// Sums over all blocks up to this one.
     pub totals: Totals,
 }
 
@@ -66,7 +66,7 @@ pub struct LedgerStore(Arc<Inner>);
 struct Inner {
     database: Arc<Database>,
     genesis: RwLock<Option<Genesis>>,
-    /// The newest block with the view taken right after it.
+    /// The view taken right after the newest block was written.
     view: RwLock<View>,
     tip: RwLock<Option<Arc<Tip>>>,
     skeletons: Arc<SkeletonCache>,
@@ -79,11 +79,12 @@ struct Inner {
 }
 
 impl LedgerStore {
-    /// Opens or creates the ledger in its own directory. The newest block must assemble and hash to the
-    /// recorded digest.
+    /// Opens or creates the ledger in its own directory, and verifies the newest block against its recorded
+    /// digest.
     ///
     /// # Errors
-    /// Does not open on corruption, naming record and remedy.
+    /// The database cannot be opened, has another format, or is corrupt. The error names the record and the
+    /// remedy.
     pub fn open(dir: &Path, options: &StoreOptions) -> Result<Self, StoreError> {
         let database = Arc::new(Database::open(dir, &options.database(), options.columns())?);
         let skeletons = Arc::new(SkeletonCache::new(options.skeleton_cache_bytes));
@@ -123,11 +124,11 @@ impl LedgerStore {
         })
     }
 
-    /// Writes the genesis, its state and the header of block 0 into an empty ledger; durable on return. In
-    /// any other it only compares.
+    /// Writes the genesis, its state and the header of block 0 into an empty ledger. Durable on return. If
+    /// the ledger already has a genesis, this only compares the two.
     ///
     /// # Errors
-    /// The ledger is another network's; a write that failed, now or before.
+    /// The ledger belongs to another network, or this or an earlier write failed.
     pub fn initialize(&self, genesis: &Genesis) -> Result<(), StoreError> {
         let inner = &self.0;
         let _one_at_a_time = inner.writing.lock();
@@ -182,15 +183,15 @@ impl LedgerStore {
         tip.ok_or_else(|| StoreError::NotInitialized(self.0.database.dir().to_owned()))
     }
 
-    /// What the database takes now.
+    /// Returns the database's current use of memory and disk.
     ///
     /// # Errors
-    /// The database cannot say.
+    /// RocksDB cannot report it.
     pub fn sizes(&self) -> Result<StoreSizes, StoreError> {
         StoreSizes::of(&self.0.database)
     }
 
-    /// Writes all new records to files and merges those, as the database does by itself over time.
+    /// Flushes and compacts all column families now, which RocksDB otherwise does over time.
     ///
     /// # Errors
     /// A column is missing.
@@ -221,15 +222,16 @@ impl LedgerStore {
         self.current().map(|tip| (*tip).clone())
     }
 
-    /// The ledger right after the newest block.
+    /// Returns a snapshot of the ledger as of its newest block.
     pub fn view(&self) -> View {
         self.0.view.read().clone()
     }
 
-    /// Writes a block with everything that belongs to it: all of it or nothing, durable on return.
+    /// Writes a block with its state changes and indexes, atomically. Durable on return.
     ///
     /// # Errors
-    /// The block is not the next one or is not consistent; a write that failed, now or before. Nothing is written then.
+    /// The block is inconsistent or not the next one, or this or an earlier write failed. Nothing is written
+    /// then.
     pub fn write_block(&self, write: BlockWrite<'_>) -> Result<(), StoreError> {
         let inner = &self.0;
         let _one_at_a_time = inner.writing.lock();
@@ -265,17 +267,20 @@ impl LedgerStore {
         self.0.skeletons.forget(height);
     }
 
-    /// Keeps votes; not synced. Different statements of one actor about one height are all kept: they are
-    /// evidence. The caller checks signatures, and bounds how many statements an actor may leave here.
+    /// Stores endorsements, without a sync.
+    ///
+    /// Conflicting endorsements of one actor for one height are all kept, because they are evidence. The
+    /// caller verifies the signatures, and limits how many an actor may store.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn save_votes(&self, votes: &[ActorVote]) -> Result<(), StoreError> {
         let inner = &self.0;
         inner.newest_votes.write(&inner.database, votes)
     }
 
-    /// The votes about a height, sorted by length and bytes of the actor's name.
+    /// Returns the endorsements stored for a height, sorted by the length and then the bytes of the actor's
+    /// name.
     ///
     /// # Errors
     /// A vote is corrupt or cannot be read.
@@ -283,12 +288,13 @@ impl LedgerStore {
         votes_at(&self.0.database, height)
     }
 
-    /// The newest vote of every actor.
+    /// Returns each actor's highest stored endorsement.
     pub fn newest_votes(&self) -> Vec<ActorVote> {
         self.0.newest_votes.all()
     }
 
-    /// Height of the newest vote that is kept of an actor; votes are kept in any order.
+    /// Returns the height of an actor's highest stored endorsement, regardless of the order in which they
+    /// were saved.
     pub fn newest_vote_height(&self, actor: &str) -> Option<u64> {
         self.0.newest_votes.height(actor)
     }
@@ -304,10 +310,11 @@ impl LedgerStore {
             .map(|why| String::from_utf8_lossy(&why).into_owned()))
     }
 
-    /// Notes that the ledger must be restored before it is used, and why; `None` when it is. Durable on return.
+    /// Records why the ledger must be restored before it is used, or with `None` that the restore is
+    /// complete. Durable on return.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn set_restoring(&self, why: Option<&str>) -> Result<(), StoreError> {
         let database = &self.0.database;
         let mut batch = WriteBatch::default();
@@ -315,11 +322,11 @@ impl LedgerStore {
         database.write(batch, true)
     }
 
-    /// Notes that this ledger's files are damaged and nothing of them is to be used again: when the peer starts, it
-    /// sets them aside ([`condemned`](crate::condemned)). Durable on return.
+    /// Marks the ledger as damaged beyond repair, so that the peer sets it aside at its next start
+    /// ([`condemned`](fn@crate::condemned)). Durable on return.
     ///
     /// # Errors
-    /// The note cannot be written.
+    /// The marker file cannot be written.
     pub fn condemn(&self, why: &str) -> Result<(), StoreError> {
         crate::condemned::condemn(self.0.database.dir(), why)
     }
@@ -329,28 +336,28 @@ impl LedgerStore {
         self.0.database.state_damage()
     }
 
-    /// The final height as last saved; a crash may lose the newest ones. 0 at first.
+    /// Returns the final height as last saved, at first 0. After a crash it may be outdated.
     pub fn final_height(&self) -> u64 {
         *self.0.final_height.read()
     }
 
-    /// Saves the final height; not synced, since votes prove it again.
+    /// Saves the final height. The write is not synced, because the endorsements can prove it again.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn save_final_height(&self, height: u64) -> Result<(), StoreError> {
         self.save_height(FINAL, &self.0.final_height, height)
     }
 
-    /// Makes the votes and heights durable that were saved so far.
+    /// Makes all endorsements and heights saved so far durable.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This sync or an earlier write failed.
     pub fn sync(&self) -> Result<(), StoreError> {
         self.0.database.sync()
     }
 
-    /// The sealed height as last saved; a crash may lose the newest ones. 0 at first.
+    /// Returns the sealed height as last saved, at first 0. After a crash it may be outdated.
     pub fn sealed_height(&self) -> u64 {
         *self.0.sealed_height.read()
     }
@@ -358,7 +365,7 @@ impl LedgerStore {
     /// Saves the sealed height. The write is not synced.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn save_sealed_height(&self, height: u64) -> Result<(), StoreError> {
         self.save_height(SEALED, &self.0.sealed_height, height)
     }
@@ -401,7 +408,7 @@ fn load_tip(database: &Database, genesis: Option<&Genesis>) -> Result<Option<Arc
     Ok(Some(Arc::new(Tip::of(header, digest, totals))))
 }
 
-/// The newest block must be whole, and the chain must start at the genesis.
+/// Checks that the newest block is intact, and that block 0 is the genesis.
 fn check_tip(view: &View, genesis: Option<&Genesis>) -> Result<(), StoreError> {
     let (Some(tip), Some(genesis)) = (view.tip(), genesis) else {
         return Ok(());

@@ -1,4 +1,5 @@
-//! Roots over runs of a log's entries: without them the proof of one page would read the whole log.
+//! Stored Merkle roots of a log's subtrees. Without them, proving one page of entries would read the whole
+//! log.
 
 use crate::columns::{LOGS, log_node_key, log_prefix};
 use crate::error::StoreError;
@@ -7,25 +8,27 @@ use e2l_ledger::proof::perfect_root;
 use e2l_ledger::{Digest, Domain, LogEntry, StateKey};
 use std::ops::Range;
 
-/// Every so many levels a root is kept: a byte per entry, and at most 2^5 reads for a root in between.
+/// Roots are stored at every fifth level. That costs a byte per entry, and at most 2^5 reads for a root of
+/// another level.
 const STEP: u32 = 5;
 
-/// Of the log of headers, only the roots of this level are kept: one for 1,024 blocks.
+/// The only level at which the log of headers stores subtree roots: one per 1,024 blocks.
 pub const HEADER_RUN_LEVEL: u32 = 10;
 
-/// Root over a perfect subtree of a log.
+/// The Merkle root of a perfect subtree of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogNode {
-    /// It has 2^level entries.
+    /// Level of the subtree, which has 2^level entries.
     pub level: u32,
-    /// Number of subtrees of its level before it.
+    /// Position of the subtree among those of its level, from 0.
     pub index: u64,
     /// The root.
     pub root: Digest,
 }
 
 impl LogNode {
-    /// The subtree of that level whose last entry is at `position`; `None` at levels whose roots are not kept.
+    /// Returns the node for the subtree of `level` that ends at `position`; `None` if roots of that level are
+    /// not stored.
     pub fn kept(level: u32, position: u64, root: &Digest) -> Option<Self> {
         (level > 0 && level.is_multiple_of(STEP)).then_some(Self {
             level,
@@ -36,8 +39,10 @@ impl LogNode {
 }
 
 impl View {
-    /// Root over a perfect subtree of a log: the number of `positions` is a power of two and divides the first. What is
-    /// read here is under no checksum; whoever relies on it compares with the log's head.
+    /// Returns the Merkle root of a log's entries at `positions`. The range's length must be a power of two
+    /// that divides its start.
+    ///
+    /// The stored roots have no checksum, so the caller must verify the result against the log's head.
     ///
     /// # Errors
     /// An entry is missing or corrupt; the database cannot be read.
@@ -60,7 +65,7 @@ impl View {
         Ok(perfect_root(&roots))
     }
 
-    /// The root that is kept, unchecked. `None` if there is none.
+    /// Reads a stored subtree root without verifying it. `None` if there is none.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -69,7 +74,7 @@ impl View {
         Ok(record.and_then(|record| record.as_ref().try_into().ok().map(Digest)))
     }
 
-    /// A root that is not kept, from what is below it.
+    /// Computes a subtree's root from its two halves, when it is not stored.
     fn join(&self, log: &StateKey, level: u32, index: u64) -> Result<Digest, StoreError> {
         let (middle, half) = ((2 * index + 1) << (level - 1), 1 << (level - 1));
         let left = self.log_root(log, middle - half..middle)?;

@@ -9,14 +9,14 @@ use crate::view::View;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{LogEntry, Provenance, StateKey};
 
-/// Where a log entry stands and what it holds, on its way to another peer.
+/// The stored form of a log entry with its block's height, as peers exchange it to repair a log.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct LogReference {
     pub height: u64,
     pub item: LogItem,
 }
 
-/// The records that were read for the previous entry. Neighbours in a log mostly share them.
+/// A cache of the records read for the previous log entry. Consecutive entries mostly share them.
 #[derive(Default)]
 pub(crate) struct LastRead {
     page: Option<OriginPage>,
@@ -34,7 +34,8 @@ impl View {
         self.log_read_within(log, from, limit, usize::MAX)
     }
 
-    /// The same, and no more than so many bytes of values, or one entry.
+    /// Like [`View::log_read`], but also limits the values to `bytes` in total. The first entry is returned
+    /// regardless of its size.
     ///
     /// # Errors
     /// As [`View::log_read`].
@@ -100,7 +101,7 @@ impl View {
             let (height, items) = log_run::read(record).ok_or_else(|| corrupt("it cannot be read"))?;
             let after = first.saturating_add(items.len() as u64);
             if after <= wanted || after > length {
-                return Err(corrupt("its run has another length than its place allows"));
+                return Err(corrupt("its record has the wrong number of entries"));
             }
             for (item, position) in items
                 .into_iter()
@@ -115,7 +116,7 @@ impl View {
         Ok(())
     }
 
-    /// The entry that a reference stands for.
+    /// Resolves a reference to the full log entry.
     pub(crate) fn resolve_reference(
         &self,
         position: u64,
@@ -138,10 +139,10 @@ impl View {
         corrupt: impl Fn(String) -> StoreError,
     ) -> Result<LogEntry, StoreError> {
         let LogItem { index, value } = item;
-        // A block that is not there yet is not damaged: what names it is.
+        // Blame the reference, not the block: a block that does not exist yet is not damaged.
         if height == 0 || height > self.height() {
             return Err(corrupt(format!(
-                "it stands in block {height}, which is not on the ledger"
+                "it refers to block {height}, which is not on the ledger"
             )));
         }
         let provenance = self.provenance(height, index, &mut last.page)?.ok_or_else(|| {
@@ -184,7 +185,7 @@ impl View {
         Ok(reference)
     }
 
-    /// A transaction's argument, from the record that was read last if it is there.
+    /// Returns a transaction's argument, from `last` if its record is cached there.
     fn argument<'a>(&self, place: &Provenance, last: &'a mut LastRead) -> Result<&'a [u8], StoreError> {
         let (height, index) = (place.height, place.index);
         let known = last

@@ -1,18 +1,18 @@
-//! What one block appended to one log: one or more records of the log column. An entry is a few bytes, because a
-//! value that is its transaction's argument is not stored again.
+//! The encoding of a *run*: the entries that one block appended to one log. An entry usually takes a few
+//! bytes, because a value that is its transaction's argument is not stored again.
 
 use crate::log_node::LogNode;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Digest;
 
-/// What a log entry holds. Its Borsh form is part of what peers send each other.
+/// The value of a log entry, inline or by reference. Peers exchange its Borsh encoding.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum LogValue {
-    /// These bytes.
+    /// A value that is stored in the entry itself.
     Inline(Vec<u8>),
-    /// The argument of the transaction that appended it, which is stored already.
+    /// The whole argument of the transaction that appended the entry.
     Whole,
-    /// A range of that argument.
+    /// A byte range of the argument of the transaction that appended the entry.
     Range {
         /// First byte.
         offset: u32,
@@ -21,10 +21,10 @@ pub enum LogValue {
     },
 }
 
-/// An entry of a log. Its Borsh form is part of what peers send each other.
+/// A log entry as it is stored. Peers exchange its Borsh encoding.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct LogItem {
-    /// Index, in the block, of the transaction that appended it; an executed one.
+    /// Index in its block of the executed transaction that appended the entry.
     pub index: u32,
     /// What was appended.
     pub value: LogValue,
@@ -35,11 +35,11 @@ pub struct LogItem {
 pub struct LogRun {
     /// Hash of the state key of the log's head.
     pub log: Digest,
-    /// Position of the first entry; the head that the same block writes to the state covers the last.
+    /// Position of the first entry in the log. The block must also write the log's new head to the state.
     pub first: u64,
     /// The entries; their indexes never decrease.
     pub items: Vec<LogItem>,
-    /// Roots that the entries complete.
+    /// The roots of the subtrees that these entries complete.
     pub nodes: Vec<LogNode>,
 }
 
@@ -93,7 +93,7 @@ pub(crate) fn write(height: u64, items: &[LogItem], buffer: &mut Vec<u8>) {
     }
 }
 
-/// Reads what [`write`] wrote; `None` for anything else.
+/// Decodes a record from [`write()`] into its height and entries; `None` if it is malformed.
 pub(crate) fn read(mut record: &[u8]) -> Option<(u64, Vec<LogItem>)> {
     let height = take_number(&mut record)?;
     let mut items = Vec::new();

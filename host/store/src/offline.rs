@@ -1,4 +1,5 @@
-//! A copy of a ledger that nobody writes to, to be read without touching the original: opening a database writes.
+//! Copies the ledger of a stopped peer, so that it can be read without changing the original. Merely opening
+//! a RocksDB database writes to it.
 
 use crate::error::StoreError;
 use crate::reason::Reason;
@@ -8,11 +9,11 @@ use std::fs::File;
 use std::io::ErrorKind;
 use std::path::Path;
 
-/// Copies the ledger in `dir` into `into`, which is new. Data files, which never change, are linked where both are on
-/// one file system.
+/// Copies the ledger in `dir` into the new directory `into`. Immutable data files are hard-linked if both are
+/// on one file system.
 ///
 /// # Errors
-/// A peer has it open; it cannot be read; the copy cannot be written.
+/// A peer has the ledger open, it cannot be read, or the copy cannot be written.
 pub fn copy_for_reading(dir: &Path, into: &Path) -> Result<(), StoreError> {
     let failed = |error: std::io::Error| StoreError::Open {
         dir: dir.to_owned(),

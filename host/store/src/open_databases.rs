@@ -1,5 +1,5 @@
-//! How many databases the process has open. RocksDB's own threads use its static data, which the process
-//! destroys when it exits: a database that is still open then aborts the process.
+//! Counts this process's open databases. Exiting with one still open aborts the process, because RocksDB's
+//! threads use static data that the exit destroys.
 
 use parking_lot::{Condvar, Mutex};
 use std::time::{Duration, Instant};
@@ -24,8 +24,8 @@ impl Drop for OpenDatabase {
     }
 }
 
-/// Waits until this process has closed all its databases, at most `max_wait`; says whether it has. To be called
-/// after everything that holds a store was told to end, and before the process does.
+/// Waits up to `max_wait` until this process has closed all its databases, and returns whether it has. Call
+/// it before exiting, after telling everything that holds a store to stop.
 pub fn wait_until_closed(max_wait: Duration) -> bool {
     let deadline = Instant::now() + max_wait;
     let mut open = OPEN.lock();

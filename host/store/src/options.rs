@@ -4,7 +4,8 @@ use crate::columns::{BATCHES, BLOCKS, HEADERS, LOGS, MAP, META, STATE, TRANSACTI
 use crate::database::durable_options;
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompactionStyle, DBCompressionType, Options};
 
-/// How much the ledger's database may use. The defaults stay below 64 MiB of memory in all.
+/// Limits on the memory and threads of the ledger's database. The defaults stay below 64 MiB of memory in
+/// all.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoreOptions {
     /// Bytes of uncompressed blocks, indexes and filters kept for reading. Default 16 MiB.
@@ -30,8 +31,8 @@ impl Default for StoreOptions {
     }
 }
 
-/// Each column's percent of the write buffers, KiB of a block in a file, and kind of records. Larger blocks compress better, and
-/// smaller ones cost less to look one record up.
+/// For each column family: its percentage of the write buffers, its table block size in KiB, and its access
+/// pattern. Larger blocks compress better; smaller ones make point lookups cheaper.
 const COLUMNS: [(&str, Shape); 10] = [
     (TRANSACTIONS, Shape(20, 16, Records::Packed)),
     (LOGS, Shape(16, 8, Records::Ranged)),
@@ -56,7 +57,7 @@ struct Shape(usize, usize, Records);
 /// How a column is written and read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Records {
-    /// New keys are always behind all others.
+    /// Keys are written in ascending order.
     Appended,
     /// As `Appended`, and compressed already.
     Packed,
@@ -71,17 +72,18 @@ enum Records {
 /// Bytes of a part of a file's index or filter.
 const METADATA_BLOCK: usize = 4 << 10;
 
-/// Values of so many bytes go into blob files. In a table file, such a value would share its block with the keys before it. Each
-/// read of those keys, and many a seek, would then unpack the value. Any member can write megabytes beside other members' keys.
+/// Values of at least this many bytes go into blob files. In a table file, such a value would share its block
+/// with the keys before it. Each read of those keys, and many a seek, would then unpack the value. Any member
+/// can write megabytes beside other members' keys.
 const MIN_BLOB: u64 = 32 << 10;
 
-/// The fastest of the library's usual levels.
+/// The fastest of Zstandard's regular compression levels.
 const ZSTD_LEVEL: i32 = 1;
 
 impl StoreOptions {
     pub(crate) fn database(&self) -> Options {
         let mut options = durable_options();
-        // Small columns keep the log of large ones alive until they are flushed for their age.
+        // Bound the write-ahead logs: a small column that is rarely flushed would keep them all alive.
         options.set_max_total_wal_size((self.write_buffer_bytes as u64).max(2 << 20) * 3);
         options.set_max_background_jobs(i32::from(self.background_jobs.max(1)) + 1);
         options
@@ -106,8 +108,8 @@ impl Shape {
         table.set_block_size(block_kib << 10);
         table.set_cache_index_and_filter_blocks(true);
         table.set_pin_l0_filter_and_index_blocks_in_cache(true);
-        // A merged file's whole index or filter has megabytes, which one look-up after the other would read, check and
-        // push out of the cache again: parts of a few kilobytes stay.
+        // Partition indexes and filters. A compacted file's whole index has megabytes, and successive lookups
+        // would keep reloading and evicting it.
         table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
         table.set_partition_filters(true);
         table.set_metadata_block_size(METADATA_BLOCK);
@@ -124,15 +126,16 @@ impl Shape {
         match records {
             Records::Packed | Records::Hashes => options.set_compression_type(DBCompressionType::None),
             Records::Ranged | Records::Keyed => options.set_compression_type(DBCompressionType::Lz4),
-            // Files of keys that only grow are never merged, only moved down: they are compressed once, for good.
+            // Files with ascending keys are only moved between levels, never rewritten, so they are
+            // compressed just once.
             Records::Appended => {
                 options.set_compression_type(DBCompressionType::Zstd);
                 options.set_compression_options(-14, ZSTD_LEVEL, 0, 0);
             }
         }
         if !is_appended {
-            // Each file has keys from everywhere: levels would rewrite all of a column for every few files, which costs
-            // more the longer the ledger is.
+            // With random keys every file overlaps all others, so leveled compaction would keep rewriting the
+            // whole, growing column.
             options.set_compaction_style(DBCompactionStyle::Universal);
         }
         options.set_write_buffer_size((buffers / 100 * percent).max(64 << 10));

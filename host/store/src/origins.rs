@@ -1,7 +1,8 @@
-//! Who sent a transaction, and its id. Every log entry needs both.
+//! An index of each transaction's sender and id, which every log entry needs.
 //!
-//! The block's skeleton has them, but reading a skeleton of 1,000 envelopes takes 3 ms, and no fuel pays for that. So a large
-//! skeleton gets an index of small pages. The pages are optional: where one is missing or unreadable, the skeleton answers.
+//! The block's skeleton has them, but reading a skeleton of 1,000 envelopes takes 3 ms, and no fuel pays for
+//! that. So a large skeleton gets an index of small pages. The pages are optional: where one is missing or
+//! unreadable, the skeleton is read instead.
 
 use crate::columns::{BLOCKS, transaction_key};
 use crate::database::Database;
@@ -19,7 +20,7 @@ pub(crate) const LARGE_SKELETON: usize = 8 << 10;
 /// Envelopes in a page.
 const PAGE_ENVELOPES: usize = 16;
 
-/// Neighbouring executed envelopes of one block.
+/// A page of the index: consecutive executed envelopes of one block.
 #[derive(BorshSerialize, BorshDeserialize)]
 pub(crate) struct OriginPage {
     height: u64,
@@ -58,7 +59,7 @@ impl OriginPage {
     }
 }
 
-/// The keys and sealed records of a skeleton's index, in the order of their keys.
+/// Builds a skeleton's index pages, as keys and checksummed records in key order.
 pub(crate) fn pages(skeleton: &Skeleton) -> Vec<([u8; 12], Vec<u8>)> {
     let envelopes = skeleton.envelopes.iter();
     let executed: Vec<_> = envelopes

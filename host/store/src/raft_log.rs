@@ -1,4 +1,4 @@
-//! The durable Raft log, raw: it knows indexes and bytes, not what they mean.
+//! The durable Raft log. Entries and votes are opaque bytes here.
 
 use crate::database::{Database, durable_options};
 use crate::error::StoreError;
@@ -39,7 +39,7 @@ struct Bounds {
 }
 
 impl Bounds {
-    /// The index that an append must start with; `None` while any will do.
+    /// Returns the index that the next append must start with; `None` if any index is allowed.
     fn next(&self) -> Option<u64> {
         match (self.entries, self.purged) {
             (Some((_, last)), _) => Some(last.saturating_add(1)),
@@ -48,7 +48,8 @@ impl Bounds {
     }
 }
 
-/// Entries live minutes and are read back from memory: neither compression nor deep levels pay.
+/// Returns the settings of the entries column. Entries live for minutes and are read from memory, so
+/// compression and deep levels are not worth their cost.
 fn entries_options(cache: &Cache) -> Options {
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(cache);
@@ -68,15 +69,15 @@ fn entries_options(cache: &Cache) -> Options {
 }
 
 impl RaftLog {
-    /// Opens or creates the log in its own directory and reads all of it: every checksum, that no index is
-    /// missing, and that it starts where the last purge ended.
+    /// Opens or creates the log in its own directory, and verifies all of it: every checksum, that no index
+    /// is missing, and that it starts where the last purge ended. An incomplete last write that was never
+    /// flushed is dropped.
     ///
     /// # Errors
-    /// Does not open on any corruption, naming record and remedy. An incomplete last write that was never
-    /// flushed is dropped.
+    /// The log cannot be opened or is corrupt. The error names the record and the remedy.
     pub fn open(dir: &Path) -> Result<Self, StoreError> {
         let mut options = durable_options();
-        // Votes and markers are few, and keep every log that has one until they are written to a file of their own.
+        // Bound the write-ahead logs: the rarely flushed `meta` column would keep them all alive.
         options.set_max_total_wal_size(16 << 20);
         options.set_max_background_jobs(2);
         let cache = Cache::new_lru_cache(4 << 20);
@@ -127,7 +128,7 @@ impl RaftLog {
             .raw_iterator_cf_opt(database.column(ENTRIES)?, options))
     }
 
-    /// The entry under the iterator, checked to be the expected one.
+    /// Reads the entry at the iterator, and verifies its index and checksum.
     fn read(
         &self,
         iterator: &DBRawIterator<'_>,
@@ -171,7 +172,7 @@ impl RaftLog {
     /// Saves the vote; durable on return.
     ///
     /// # Errors
-    /// The write or sync failed, now or before.
+    /// This or an earlier write failed.
     pub fn save_vote(&self, vote: &[u8]) -> Result<(), StoreError> {
         self.save(VOTE, vote, true)
     }
@@ -190,7 +191,7 @@ impl RaftLog {
     /// Empties the log for another group. Only the vote stays. Atomic, and durable on return.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn begin_group(&self, group: Group) -> Result<(), StoreError> {
         let database = &self.0.database;
         let mut bounds = self.0.bounds.write();
@@ -213,10 +214,10 @@ impl RaftLog {
         Ok(batch)
     }
 
-    /// The committed log id as last saved; a crash may lose the newest ones.
+    /// Returns the committed log id as last saved. After a crash it may be outdated.
     ///
     /// # Errors
-    /// It is corrupt or cannot be read.
+    /// The record is corrupt or cannot be read.
     pub fn committed(&self) -> Result<Option<Vec<u8>>, StoreError> {
         self.0.database.get_named(META, COMMITTED)
     }
@@ -224,7 +225,7 @@ impl RaftLog {
     /// Saves the committed log id; not synced.
     ///
     /// # Errors
-    /// The write failed, now or before.
+    /// This or an earlier write failed.
     pub fn save_committed(&self, committed: &[u8]) -> Result<(), StoreError> {
         self.save(COMMITTED, committed, false)
     }
@@ -233,7 +234,7 @@ impl RaftLog {
     /// [`flush`](Self::flush) returns. The first entry of a log that was never purged may have any index.
     ///
     /// # Errors
-    /// Indexes that do not follow; a write that failed, now or before.
+    /// The indexes are not consecutive, or this or an earlier write failed.
     pub fn append(&self, entries: &[(u64, Vec<u8>)]) -> Result<(), StoreError> {
         let (Some((first, _)), Some((last, _))) = (entries.first(), entries.last()) else {
             return Ok(());
@@ -280,8 +281,8 @@ impl RaftLog {
     /// A corrupt or missing entry.
     pub fn entries(&self, range: Range<u64>) -> Result<Vec<(u64, Vec<u8>)>, StoreError> {
         let (wanted, mut iterator) = {
-            // An iterator sees the log as it is when it is made: nothing is appended or truncated between
-            // reading the bounds and that, and nothing waits while it reads.
+            // An iterator is a snapshot. Create it under the lock, so that it matches the bounds, and read
+            // without the lock.
             let bounds = self.0.bounds.read();
             let Some((first, last)) = bounds.entries else {
                 return Ok(Vec::new());
@@ -315,7 +316,7 @@ impl RaftLog {
         self.0.bounds.read().purged
     }
 
-    /// Index of the last entry; not of a purged one.
+    /// Returns the index of the last entry; `None` if the log is empty or wholly purged.
     pub fn last_index(&self) -> Option<u64> {
         self.0.bounds.read().entries.map(|(_, last)| last)
     }
@@ -323,7 +324,7 @@ impl RaftLog {
     /// Removes entry `index` and all after it; durable on return. Nothing happens when there are none.
     ///
     /// # Errors
-    /// `index` was purged; a write that failed, now or before.
+    /// `index` was purged, or this or an earlier write failed.
     pub fn truncate_from(&self, index: u64) -> Result<(), StoreError> {
         let mut bounds = self.0.bounds.write();
         if let Some(purged) = bounds.purged.filter(|purged| index <= *purged) {
@@ -349,7 +350,7 @@ impl RaftLog {
     /// purge.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn purge_to(&self, index: u64, marker: &[u8]) -> Result<(), StoreError> {
         let database = &self.0.database;
         let mut bounds = self.0.bounds.write();
@@ -364,7 +365,7 @@ impl RaftLog {
         let mut content = index.to_be_bytes().to_vec();
         content.extend_from_slice(marker);
         database.put_named(&mut batch, META, PURGED, &content)?;
-        // Durable before files go: entries that are gone under an older marker would be a hole.
+        // Sync the marker before deleting files, or a crash could leave a hole after the older marker.
         database.write(batch, true)?;
         bounds.purged = Some(index);
         bounds.entries = bounds
@@ -372,8 +373,8 @@ impl RaftLog {
             .filter(|(_, last)| *last > index)
             .map(|(first, last)| (first.max(index.saturating_add(1)), last));
         drop(bounds);
-        // Whole files go without being compacted. It only saves work: failing is no loss. Here, unlike
-        // above, RocksDB takes the end as part of the range.
+        // Drop whole files without compaction; a failure is harmless. Unlike in `delete_range_cf`, the end of
+        // the range is inclusive.
         let files = database
             .db()
             .delete_file_in_range_cf(column, 0_u64.to_be_bytes(), index.to_be_bytes());
@@ -387,7 +388,7 @@ impl RaftLog {
     /// by [`purge_to`](Self::purge_to). Atomic, and durable on return.
     ///
     /// # Errors
-    /// A write that failed, now or before.
+    /// This or an earlier write failed.
     pub fn reset_to(&self, index: u64, marker: &[u8]) -> Result<(), StoreError> {
         let database = &self.0.database;
         let mut bounds = self.0.bounds.write();
@@ -404,7 +405,7 @@ impl RaftLog {
     /// The last purged index and the marker that was stored with it.
     ///
     /// # Errors
-    /// It is corrupt or cannot be read.
+    /// A record is corrupt or cannot be read.
     pub fn purged(&self) -> Result<Option<(u64, Vec<u8>)>, StoreError> {
         let Some(content) = self.0.database.get_named(META, PURGED)? else {
             return Ok(None);

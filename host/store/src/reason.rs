@@ -1,5 +1,5 @@
-//! Why a database or a file could not be used, and what that proves. Whether files are damaged is judged here alone: what
-//! is damaged is set aside and replaced, so an error that may pass must never be taken for damage.
+//! Classifies failures of RocksDB and the operating system. Only this module decides whether they mean
+//! damage. A damaged database is set aside and replaced, so a transient error must never count as damage.
 
 use nix::sys::statvfs::statvfs;
 use rocksdb::ErrorKind;
@@ -7,7 +7,7 @@ use std::fmt;
 use std::io;
 use std::path::Path;
 
-/// What RocksDB or the system said, and what kind of failure it is.
+/// The message of a failure in RocksDB or the operating system, and its classified cause.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reason {
     text: String,
@@ -16,7 +16,7 @@ pub struct Reason {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Cause {
-    /// What is on the disk is not what was written, or a file of the database is not there any more.
+    /// Data on disk is corrupt, or a file of the database is missing.
     Damage,
     /// Somebody else has the database open.
     InUse,
@@ -25,13 +25,13 @@ enum Cause {
     Space,
     Memory,
     Permission,
-    /// It is on a disk that is not there.
+    /// The path leads through a dangling link, probably to a disk that is not mounted.
     NotMounted,
     /// Anything else, such as a disk that cannot be read.
     Other,
 }
 
-/// How the C library names errors that say nothing about the content of files. RocksDB passes its words on.
+/// The C library's messages for errors that are no sign of damage. RocksDB includes them in its own.
 const OF_THE_SYSTEM: [(&str, Cause); 7] = [
     ("Too many open files", Cause::Descriptors),
     ("No space left on device", Cause::Space),
@@ -42,7 +42,7 @@ const OF_THE_SYSTEM: [(&str, Cause); 7] = [
     ("Read-only file system", Cause::Permission),
 ];
 
-/// What RocksDB begins with when a file is not there.
+/// The start of RocksDB's message for a missing file.
 const NO_SUCH_FILE: &str = "IO error: No such file or directory";
 
 impl Cause {
@@ -53,21 +53,22 @@ impl Cause {
 }
 
 impl Reason {
-    /// What RocksDB says about the database in `dir`.
+    /// Classifies an error of RocksDB about the database in `dir`.
     pub(crate) fn of_database(error: &rocksdb::Error, dir: &Path) -> Self {
         let text = error.to_string();
         let cause = match Cause::of_the_system(&text) {
             Some(cause) => cause,
             None if text.contains("/LOCK: ") => Cause::InUse,
             None if error.kind() == ErrorKind::Corruption => Cause::Damage,
-            // A file that the database lists is gone. Not so when the whole directory was moved away.
+            // A file that the database lists is missing. If `CURRENT` is too, the whole directory may just
+            // have been moved.
             None if text.starts_with(NO_SUCH_FILE) && dir.join("CURRENT").exists() => Cause::Damage,
             None => Cause::Other,
         };
         Self { text, cause }.with_free_space(dir)
     }
 
-    /// What the system says about a file in `dir`. It never proves damage.
+    /// Classifies an I/O error about a file in `dir`. It never counts as damage.
     pub(crate) fn of_file(error: &io::Error, dir: &Path) -> Self {
         if let Some(text) = nowhere(dir) {
             let cause = Cause::NotMounted;
@@ -78,7 +79,7 @@ impl Reason {
         Self { text, cause }.with_free_space(dir)
     }
 
-    /// Something that is no damage, in own words.
+    /// Creates a reason with this text that is no sign of damage.
     pub(crate) fn other(text: impl Into<String>) -> Self {
         Self {
             text: text.into(),
@@ -86,7 +87,7 @@ impl Reason {
         }
     }
 
-    /// Damage that RocksDB does not notice itself.
+    /// Creates a reason for damage that RocksDB does not detect itself.
     pub(crate) fn damage(text: String) -> Self {
         Self {
             text,
@@ -102,7 +103,7 @@ impl Reason {
         }
     }
 
-    /// The same, with what was being done before it.
+    /// Prefixes the text with the operation that failed.
     pub(crate) fn during(self, what: &str) -> Self {
         Self {
             text: format!("{what}: {}", self.text),
@@ -120,17 +121,18 @@ impl Reason {
         self
     }
 
-    /// Whether files are not what was written, so that trying again is of no use.
+    /// Returns whether the files are damaged, so that retrying is useless.
     pub fn proves_damage(&self) -> bool {
         self.cause == Cause::Damage
     }
 
-    /// Whether the same may succeed once somebody has seen to the system: more files, space, memory or rights.
+    /// Returns whether a retry may succeed once an operator has freed the lock, or provided file descriptors,
+    /// space, memory or permissions.
     pub(crate) fn may_pass(&self) -> bool {
         !matches!(self.cause, Cause::Damage | Cause::Other)
     }
 
-    /// What to do.
+    /// Returns the advice for the operator.
     pub(crate) fn advice(&self) -> &'static str {
         match self.cause {
             Cause::Damage => "its files are damaged: see docs/how-to/recovery.md",
@@ -139,7 +141,7 @@ impl Reason {
                 "raise the number of files that the peer may open (`ulimit -n`, or LimitNOFILE in its systemd unit)"
             }
             Cause::Space => "free some space on its disk (docs/how-to/found.md says what a peer needs)",
-            Cause::Memory => "give the machine more memory, or end what takes it",
+            Cause::Memory => "give the machine more memory, or stop other processes",
             Cause::Permission => "let the user that the peer runs as own and write all files there",
             Cause::NotMounted => "mount the disk that it is on, or make the directory there",
             Cause::Other => "nothing shows that its files are damaged: check the disk and the system's log",
@@ -147,7 +149,8 @@ impl Reason {
     }
 }
 
-/// The link on the way to a directory that leads nowhere. What the system says of it is that there is a file.
+/// Describes a dangling symbolic link on the path to `dir`, if there is one. The system's own error would
+/// only say that a file exists.
 fn nowhere(dir: &Path) -> Option<String> {
     let link = dir
         .ancestors()

@@ -1,8 +1,8 @@
-//! How a block is taken apart: its header, its skeleton, and its results, each with the calls that it is about.
-//! Put together again it is byte for byte the same.
+//! Splits a block for storage into its header, its *skeleton* and its transactions, and reassembles it byte
+//! for byte.
 //!
-//! An executed envelope has one result per call, so each result has one call. A refused envelope has one
-//! result for all its calls, under the envelope's digest: its result has all of them.
+//! Each result is stored with its calls. An executed envelope has one result per call. A refused envelope has
+//! a single result for all its calls, whose id is the envelope's digest.
 
 use crate::transactions::StoredTransaction;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -17,11 +17,11 @@ use std::sync::Arc;
 pub(crate) struct EnvelopeHeader {
     pub statement: StatementHeader,
     pub signature: Signature,
-    /// Index of its first result in the block.
+    /// Index in the block of the envelope's first result.
     pub first: u32,
-    /// Number of its results.
+    /// Number of the envelope's results.
     pub results: u32,
-    /// Whether it was refused as a whole.
+    /// Whether the envelope was refused as a whole.
     pub refused: bool,
 }
 
@@ -42,7 +42,8 @@ pub(crate) fn transaction_id(statement: &StatementHeader, number: u32) -> Digest
 }
 
 impl EnvelopeHeader {
-    /// Ids of its results, in order: those of its transactions, or its own digest if it was refused.
+    /// Returns the ids of the envelope's results, in order: its transactions' ids, or its own digest if it
+    /// was refused.
     fn result_ids(&self) -> Vec<Digest> {
         match &self.statement {
             _ if self.refused => vec![self.digest()],
@@ -54,7 +55,7 @@ impl EnvelopeHeader {
         }
     }
 
-    /// Id of the result at `index` of the block, which is one of its own.
+    /// Returns the id of the block's result at `index`, which must belong to this envelope.
     pub(crate) fn result_id(&self, index: u32) -> Digest {
         if self.refused {
             self.digest()
@@ -64,7 +65,7 @@ impl EnvelopeHeader {
     }
 }
 
-/// What a block's record keeps besides header, calls and results.
+/// A block without its header, calls and results: the block proposal with only the headers of its envelopes.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct Skeleton {
     pub proposal: ProposalHeader,
@@ -78,7 +79,7 @@ impl Canonical for Skeleton {
 }
 
 impl Skeleton {
-    /// The skeleton of a block; says why results and envelopes do not fit.
+    /// Extracts a block's skeleton. Fails if the block's results do not match its envelopes.
     pub(crate) fn of(block: &Block) -> Result<Self, String> {
         let mut cursor = 0;
         let mut envelopes = Vec::with_capacity(block.proposal.envelopes.len());
@@ -140,8 +141,8 @@ impl Skeleton {
             .sum()
     }
 
-    /// Whether it is the skeleton that a header commits to: proposal, envelope headers, signatures,
-    /// certificates. Calls are not part of it.
+    /// Returns whether `header` commits to this skeleton: its block proposal, envelope headers, signatures
+    /// and certificates.
     pub(crate) fn matches(&self, header: &Header) -> bool {
         let digests: Vec<Digest> = self.envelopes.iter().map(EnvelopeHeader::digest).collect();
         let certificates: Vec<Digest> = self
@@ -160,7 +161,8 @@ impl Skeleton {
             && self.results() == header.transactions as usize
     }
 
-    /// Whether results follow each other as statements say: no hash covers where they begin.
+    /// Returns whether the envelopes' result ranges are contiguous, and match their signed counts. No hash
+    /// covers these ranges.
     fn is_laid_out(&self) -> bool {
         let mut next = 0_u32;
         self.envelopes.iter().all(|envelope| {
@@ -174,7 +176,7 @@ impl Skeleton {
         })
     }
 
-    /// Puts the block together again; says what does not fit.
+    /// Reassembles the block. Fails if the transactions do not match the skeleton.
     pub(crate) fn assemble(
         self,
         header: Header,
@@ -214,7 +216,7 @@ impl Skeleton {
 }
 
 impl EnvelopeHeader {
-    /// [`Envelope::digest`] of the whole.
+    /// Returns the [`Envelope::digest`] of the complete envelope.
     fn digest(&self) -> Digest {
         // The digest of an envelope covers its header and signature only, so calls may be left out.
         self.envelope(Vec::new(), Call::none()).digest()
@@ -230,7 +232,7 @@ impl EnvelopeHeader {
             },
         };
         let envelope = self.envelope(calls, call);
-        // That its header does not describe its calls is one of the reasons to refuse an envelope.
+        // A refused envelope may be inconsistent: that is one of the reasons to refuse it.
         if refused || envelope.is_consistent() {
             return Ok(envelope);
         }
@@ -258,7 +260,7 @@ impl EnvelopeHeader {
 }
 
 trait NoCall {
-    /// Stands where there is no call.
+    /// Returns an empty placeholder call.
     fn none() -> Self;
 }
 

@@ -1,4 +1,5 @@
-//! Damaged blocks: kept aside as they were found, and written anew from a copy that the caller has verified.
+//! Quarantines damaged records unchanged, and rewrites damaged blocks from a copy that the caller has
+//! verified.
 
 use crate::columns::{
     BATCHES, BLOCKS, HEADERS, LOGS, META, TRANSACTIONS, TX_INDEX, VOTES, batch_key, half, log_prefix,
@@ -19,11 +20,11 @@ use rocksdb::WriteBatch;
 const AT_ONCE: usize = 4096;
 
 impl LedgerStore {
-    /// Copies the records of a block aside as they are; returns how many. Those that damaged files do not show are left
-    /// out. Durable on return. `case` names the copies.
+    /// Copies a block's raw records into quarantine under the label `case`, and returns how many. Records
+    /// lost to damage are skipped. Durable on return.
     ///
     /// # Errors
-    /// The database cannot be read now; a write that failed, now or before.
+    /// The database cannot be read now, or this or an earlier write failed.
     pub fn quarantine_block(&self, height: u64, case: &str) -> Result<usize, StoreError> {
         let database = self.database();
         let mut batch = WriteBatch::default();
@@ -53,11 +54,11 @@ impl LedgerStore {
         Ok(count)
     }
 
-    /// Copies the records that say where the transactions and batches of a sound block stand aside, as they are;
+    /// Copies the raw index entries of a verified block's transactions and batches into quarantine, and
     /// returns how many. Durable on return.
     ///
     /// # Errors
-    /// The database cannot be read now; a write that failed, now or before.
+    /// The database cannot be read now, or this or an earlier write failed.
     pub fn quarantine_indexes(&self, block: &Block, case: &str) -> Result<usize, StoreError> {
         let database = self.database();
         let places = block
@@ -95,11 +96,11 @@ impl LedgerStore {
         Ok(count)
     }
 
-    /// Moves what the index says about a transaction aside, because it is not true; returns how many records that were.
+    /// Moves a transaction's wrong index entry into quarantine. Returns 1 if it existed, and otherwise 0.
     /// Durable on return.
     ///
     /// # Errors
-    /// The database cannot be read now; a write that failed, now or before.
+    /// The database cannot be read now, or this or an earlier write failed.
     pub fn set_index_entry_aside(&self, id: &Digest, case: &str) -> Result<usize, StoreError> {
         let database = self.database();
         let (column, key) = (database.column(TX_INDEX)?, half(id));
@@ -116,11 +117,11 @@ impl LedgerStore {
         Ok(usize::from(found.is_some()))
     }
 
-    /// Copies the records of a log aside that are others in `before`, a view from before it was written anew, than
-    /// they are now; returns how many. Durable on return.
+    /// Copies the records of a log that a repair has changed into quarantine, and returns how many. `before`
+    /// is a view from before the repair. Durable on return.
     ///
     /// # Errors
-    /// The database cannot be read now; a write that failed, now or before.
+    /// The database cannot be read now, or this or an earlier write failed.
     pub fn quarantine_log(&self, before: &View, log: &StateKey, case: &str) -> Result<usize, StoreError> {
         let database = self.database();
         let column = database.column(LOGS)?;
@@ -145,11 +146,11 @@ impl LedgerStore {
         Ok(count)
     }
 
-    /// Removes the votes about a height that cannot be read, and those of which `holds` says that they do not (given
-    /// the actor's name); the others stay. Not synced.
+    /// Removes the endorsements for a height that are unreadable, or for which `holds` returns false. `holds`
+    /// gets the actor's name and the endorsement. Not synced.
     ///
     /// # Errors
-    /// The database cannot be read; those of `holds`; a write that failed, now or before.
+    /// The database cannot be read, `holds` fails, or this or an earlier write failed.
     pub fn discard_votes(
         &self,
         height: u64,
@@ -162,11 +163,11 @@ impl LedgerStore {
         Ok(())
     }
 
-    /// Writes a block's header, content and indexes anew, over whatever is there; durable on return. The caller
-    /// has verified that it is the final block of its height. State, logs and votes are not touched.
+    /// Overwrites a block's header, content and indexes. Durable on return. The caller has verified that it
+    /// is the final block of its height. State, logs and endorsements are not touched.
     ///
     /// # Errors
-    /// The height is above the newest; a write that failed, now or before.
+    /// The height is above the tip, or this or an earlier write failed.
     pub fn rewrite_block(&self, block: &Block) -> Result<(), StoreError> {
         let height = block.header.height;
         let bad_block = |why: String| StoreError::BadBlock { height, why };
@@ -195,13 +196,13 @@ impl LedgerStore {
         write.put(database, &mut batch, &skeleton)?;
         database.write(batch, true)?;
         self.forget_skeleton(height);
-        // A new view: the one before still sees what was there.
+        // Publish a new view, because the old one still sees the damaged records.
         self.publish(tip);
         Ok(())
     }
 }
 
-/// The first key that does not start with a prefix.
+/// Returns a key just above all keys that start with `prefix`.
 fn end_of(prefix: &[u8; 16]) -> Vec<u8> {
     match u128::from_be_bytes(*prefix).checked_add(1) {
         Some(next) => next.to_be_bytes().to_vec(),

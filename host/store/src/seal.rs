@@ -1,15 +1,17 @@
-//! Checksums of records: eight bytes of BLAKE3 over column, key and content, in front of the content. They
-//! find a record that was altered, truncated or put under another key; they are no signatures.
+//! Record checksums: eight bytes of BLAKE3 over content, key and column, in front of the content. They detect
+//! a record that was altered, truncated or put under another key. They are not signatures: anyone can compute
+//! them.
 
 use std::sync::LazyLock;
 
-/// Bytes in front of every sealed record.
+/// Length of the checksum in front of a record, in bytes.
 pub(crate) const SEAL: usize = 8;
 
 static KEY: LazyLock<[u8; 32]> =
     LazyLock::new(|| blake3::derive_key("event2ledger v1 store record checksum", &[]));
 
-/// What stands behind the content when it is hashed. Read from its end, it has one meaning only.
+/// Appends a record's key and column to the hash input. Each is followed by its length, so the input is
+/// unambiguous when read from the end.
 fn place(column: &str, key: &[u8], buffer: &mut Vec<u8>) {
     buffer.extend_from_slice(key);
     buffer.extend_from_slice(&(key.len() as u32).to_be_bytes());
@@ -23,12 +25,13 @@ fn first_bytes(hash: blake3::Hash) -> [u8; SEAL] {
     seal
 }
 
-/// Seals content that `write` appends to the buffer; the buffer is cleared first, so that it can be reused.
+/// Builds a checksummed record in `buffer` from the content that `write` appends. The buffer is cleared
+/// first, so it can be reused.
 pub(crate) fn seal_with(column: &str, key: &[u8], buffer: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     buffer.clear();
     buffer.extend_from_slice(&[0; SEAL]);
     write(buffer);
-    // One contiguous piece is hashed faster than several: a hasher that takes pieces is 2 KB of state.
+    // Hash one contiguous slice, which is faster than an incremental hasher with its 2 KB of state.
     let end = buffer.len();
     place(column, key, buffer);
     let seal = first_bytes(blake3::keyed_hash(&KEY, &buffer[SEAL..]));
@@ -36,7 +39,7 @@ pub(crate) fn seal_with(column: &str, key: &[u8], buffer: &mut Vec<u8>, write: i
     buffer[..SEAL].copy_from_slice(&seal);
 }
 
-/// Seals content.
+/// Returns `content` with its checksum in front.
 pub(crate) fn seal(column: &str, key: &[u8], content: &[u8]) -> Vec<u8> {
     let mut buffer = Vec::with_capacity(SEAL + content.len() + key.len() + 32);
     seal_with(column, key, &mut buffer, |buffer| {
@@ -45,7 +48,7 @@ pub(crate) fn seal(column: &str, key: &[u8], content: &[u8]) -> Vec<u8> {
     buffer
 }
 
-/// The content of a sealed record; `None` if the checksum does not hold.
+/// Verifies a record's checksum, and returns its content; `None` if the checksum is wrong.
 pub(crate) fn unseal<'a>(column: &str, key: &[u8], record: &'a [u8]) -> Option<&'a [u8]> {
     let (seal, content) = record.split_at_checked(SEAL)?;
     let mut behind = Vec::with_capacity(64 + key.len());

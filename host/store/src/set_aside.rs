@@ -1,4 +1,4 @@
-//! Moving a damaged database out of the way, whole: it is evidence, and nothing of it is used again.
+//! Moves a damaged database out of the way. It is kept for investigation, and never used as a ledger again.
 
 use crate::error::StoreError;
 use crate::reason::Reason;
@@ -6,7 +6,8 @@ use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-/// Moves `dir` into `into`, under `name`; returns where it is now. Durable on return. Nobody may have it open.
+/// Moves `dir` to `into/name`, and returns the new path. Durable on return. No process may have the database
+/// open.
 ///
 /// # Errors
 /// It cannot be moved, as when `into` is on another file system.
@@ -26,10 +27,10 @@ pub fn set_aside(dir: &Path, into: &Path, name: &str) -> Result<PathBuf, StoreEr
     Ok(target)
 }
 
-/// What was set aside in `into`, in the order of the names.
+/// Lists the databases that were set aside in `into`, sorted by name.
 ///
 /// # Errors
-/// The directory cannot be looked at.
+/// The directory cannot be read.
 pub fn what_is_aside(into: &Path) -> Result<Vec<PathBuf>, StoreError> {
     let look = || match std::fs::read_dir(into) {
         // Nothing was ever set aside.

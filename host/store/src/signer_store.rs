@@ -56,12 +56,12 @@ impl SignerStore {
         }
     }
 
-    /// What the key has promised.
+    /// Returns the file's current content.
     pub fn content(&self) -> SignerFile {
         self.content
     }
 
-    /// Replaces that. Durable on return.
+    /// Overwrites the file's content. Durable on return.
     ///
     /// # Errors
     /// The file cannot be written or synced. The key must not act on the new content then.

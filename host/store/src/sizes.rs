@@ -1,4 +1,4 @@
-//! What the ledger's database takes, as it says itself.
+//! The ledger's use of memory and disk, as RocksDB reports it.
 
 use crate::columns::{BATCHES, BLOCKS, HEADERS, LOGS, MAP, META, STATE, TRANSACTIONS, TX_INDEX, VOTES};
 use crate::database::Database;
@@ -13,16 +13,16 @@ const KINDS: [(&str, &[&str]); 4] = [
     ("state", &[STATE, MAP]),
 ];
 
-/// Bytes in memory and on disk.
+/// The ledger's use of memory and disk. All values are in bytes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StoreSizes {
-    /// New records in memory. The write-ahead log has them too.
+    /// Size of the memtables, which hold new records. The write-ahead log has them too.
     pub buffers: u64,
-    /// Blocks, indexes and filters kept for reading.
+    /// Size of the block cache, which also holds indexes and filters.
     pub cache: u64,
-    /// Table files and blob files.
+    /// Size of the table files and blob files.
     pub files: u64,
-    /// Files and new records, by kind: `transactions`, `blocks`, `indexes` and `state`.
+    /// Size of files and memtables, by kind: `transactions`, `blocks`, `indexes` and `state`.
     pub kinds: Vec<(&'static str, u64)>,
     /// The free space that a compaction needs: it may copy all files of a column before it deletes one.
     pub compaction: u64,

@@ -1,14 +1,15 @@
-//! The skeletons that were read last. Every log entry needs its block's skeleton, and a service's histories touch thousands of blocks.
+//! An LRU cache of block skeletons. Every log entry needs its block's skeleton, and a service's histories
+//! touch thousands of blocks.
 
 use crate::records::Skeleton;
 use lru::LruCache;
 use parking_lot::Mutex;
 use std::sync::Arc;
 
-/// About the memory of one envelope's header, or the proposal's, bytes.
+/// Estimated memory of one envelope's or block proposal's header, in bytes.
 const HEADER_BYTES: usize = 512;
 
-/// Blocks change only by a repair, so all views share one cache.
+/// The cache of skeletons by height. All views share it, because blocks change only by a repair.
 pub(crate) struct SkeletonCache {
     capacity_bytes: usize,
     kept: Mutex<Kept>,
@@ -33,7 +34,8 @@ impl SkeletonCache {
         }
     }
 
-    /// A view reads this before it takes its snapshot, and passes it to [`put`](Self::put).
+    /// Returns the number of repairs so far. A view reads it before taking its snapshot, and passes it to
+    /// [`put`](Self::put).
     pub(crate) fn generation(&self) -> u64 {
         self.kept.lock().generation
     }
@@ -58,7 +60,7 @@ impl SkeletonCache {
         }
     }
 
-    /// Call this after a block was written anew.
+    /// Evicts a block's skeleton and starts a new generation. Call it after repairing the block.
     pub(crate) fn forget(&self, height: u64) {
         let kept = &mut *self.kept.lock();
         kept.generation += 1;

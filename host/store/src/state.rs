@@ -20,7 +20,8 @@ use std::sync::Arc;
 /// Most pages in memory: about 10 MB. The upper four levels of a map have 4,369 pages.
 const CACHED_PAGES: NonZeroUsize = NonZeroUsize::MIN.saturating_add(8191);
 
-/// Checked pages with their hashes. All views share them: a page serves each view that expects its hash.
+/// A cache of verified pages of the Merkle map, with their hashes. All views share it: a view uses a cached
+/// page only if it expects that hash.
 pub(crate) struct PageCache(Mutex<LruCache<PagePath, HashedPage>>);
 
 impl Default for PageCache {

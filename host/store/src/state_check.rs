@@ -12,7 +12,8 @@ use std::hash::{BuildHasher, RandomState};
 /// Most pages, or state keys, of one step.
 const STEP: usize = 2048;
 
-/// A check in progress. It holds a snapshot of the database until it is dropped.
+/// An incremental check of the whole state against its Merkle map. It holds a snapshot of the database until
+/// it is dropped.
 pub struct StateCheck {
     view: View,
     /// The pages that are not read yet, with their hashes.
@@ -88,7 +89,7 @@ impl StateCheck {
         Ok(())
     }
 
-    /// Returns whether the end is reached.
+    /// Hashes the next state keys and values. Returns whether the end is reached.
     fn read_state(&mut self) -> Result<bool, StoreError> {
         // Keys start with a small prefix byte.
         let mut iterator = self.view.iterate(STATE, &self.next_key, &[u8::MAX])?;

@@ -1,11 +1,11 @@
-//! How often this process has made the log of one of its databases durable.
+//! Counts this process's disk syncs.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 static SYNCS: AtomicU64 = AtomicU64::new(0);
 
-/// Times that a write-ahead log was synced, of all databases of this process. What RocksDB syncs by itself, tables and
-/// manifests, is not counted.
+/// Returns how often this process has synced a write-ahead log or the signer file. RocksDB's own syncs of
+/// tables and manifests are not counted.
 pub fn syncs() -> u64 {
     SYNCS.load(Ordering::Relaxed)
 }

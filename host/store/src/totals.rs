@@ -1,11 +1,12 @@
-//! What all blocks of a ledger add up to. It is stored with the newest block, so that no start reads the others.
+//! Running totals over all blocks. They are stored with the newest block, so that a start need not read the
+//! others.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Block;
 use std::collections::BTreeMap;
 
 const DAY_NANO: i64 = 86_400_000_000_000;
-/// Most marks. The oldest is then at least a week old.
+/// Most daily samples in [`Totals`]. With eight, the oldest is at least a week old.
 const MARKS: usize = 8;
 
 /// Sums over all blocks up to a height. No root covers them: they only inform the operator.
@@ -15,7 +16,7 @@ pub struct Totals {
     pub transactions: u64,
     /// Bytes of envelopes before compression, by the sender's actor. A refused envelope counts for the leader that proposed it.
     pub submitted: BTreeMap<String, u64>,
-    /// The time of a block, and the bytes that were submitted before it. They are at least a day apart, the oldest first.
+    /// Samples of (block time, bytes submitted before that block), at least a day apart, the oldest first.
     marks: Vec<(i64, u64)>,
 }
 
@@ -48,8 +49,8 @@ impl Totals {
         self.submitted.values().sum()
     }
 
-    /// The beginning of the last week or so, in nanoseconds since the Unix epoch, and the bytes that were submitted since.
-    /// `None` before the first block.
+    /// Returns the time of the oldest daily sample, about a week ago, and the bytes submitted since. The time
+    /// is in nanoseconds since the Unix epoch. `None` before the first block.
     pub fn recent(&self) -> Option<(i64, u64)> {
         let (since, before) = self.marks.first()?;
         Some((*since, self.bytes().saturating_sub(*before)))

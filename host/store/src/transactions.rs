@@ -1,7 +1,7 @@
-//! Records of a block's transactions: neighbours share one, for a record costs more than what is in it. Calls stay as
-//! they were packed when they came.
+//! The records of a block's transactions. Consecutive transactions share a record, because a record's
+//! overhead exceeds a small transaction. Calls stay compressed as they arrived.
 //!
-//! Where a record ends depends on the sizes of the calls alone, so that a block that is written again has the same ones.
+//! Record boundaries are deterministic, so a block that is rewritten gets the same records.
 
 use crate::columns::{TRANSACTIONS, transaction_key};
 use crate::seal::seal_with;
@@ -9,13 +9,13 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{Call, Digest, GROUP_BYTES, PackedCalls, TransactionResult, ValidationCode};
 use std::borrow::Cow;
 
-/// Groups with fewer bytes of calls share a record with others: many small envelopes make few records.
+/// A compressed group of calls shares a record with others if it has fewer uncompressed bytes than this.
 const SHARES: usize = GROUP_BYTES / 4;
 
-/// A group of so many bytes ends with a large call, which gets a record of its own.
+/// A group of at least this many bytes ends with a large call, which gets a record of its own.
 const OVERSIZED: usize = 2 * GROUP_BYTES;
 
-/// A result without its id, which follows from its envelope, and the calls that it is about.
+/// A stored result with its calls. Its id is not stored, because it follows from the envelope.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct StoredTransaction {
     pub calls: Vec<Call>,
@@ -52,7 +52,7 @@ pub(crate) struct TransactionChunk {
 }
 
 impl TransactionChunk {
-    /// The transactions of a record of this block, the first of which has this index.
+    /// Wraps the transactions of one record. `first` is the first one's index in the block.
     pub(crate) fn new(height: u64, first: u32, transactions: Vec<StoredTransaction>) -> Self {
         Self {
             height,
@@ -61,31 +61,31 @@ impl TransactionChunk {
         }
     }
 
-    /// Size of its calls and outputs.
+    /// Returns the total bytes of the calls and outputs.
     pub(crate) fn bytes(&self) -> usize {
         let size =
             |one: &StoredTransaction| one.output.len() + one.calls.iter().map(Call::size).sum::<usize>();
         self.transactions.iter().map(size).sum()
     }
 
-    /// A transaction by its place, if it is one of these.
+    /// Returns the transaction with this height and index, if it is in this record.
     pub(crate) fn get(&self, height: u64, index: u32) -> Option<&StoredTransaction> {
         let number = index.checked_sub(self.first).filter(|_| height == self.height)?;
         self.transactions.get(number as usize)
     }
 }
 
-/// What became of some calls of a record.
+/// The stored form of one transaction's result.
 #[derive(BorshSerialize, BorshDeserialize)]
 struct Outcome {
-    /// Number of the calls: one, or all of a refused envelope.
+    /// Number of calls that the result covers: one, or all of a refused envelope.
     calls: u32,
     code: ValidationCode,
     fuel: u64,
     output: Vec<u8>,
 }
 
-/// The transactions of a record's content; says what is wrong with it.
+/// Decodes a record's content into its transactions, or describes what is malformed.
 pub(crate) fn read_transactions(content: &[u8]) -> Result<Vec<StoredTransaction>, String> {
     let (outcomes, packed): (Vec<Outcome>, PackedCalls) =
         borsh::from_slice(content).map_err(|error| error.to_string())?;
@@ -112,8 +112,8 @@ pub(crate) fn read_transactions(content: &[u8]) -> Result<Vec<StoredTransaction>
     }
 }
 
-/// The content with bytes changed in the argument of the transaction of this number in the record; for
-/// [`Intruder`](crate::Intruder). Says what cannot be.
+/// Returns a record's content with `from` replaced by `to` in the argument of its `number`th transaction.
+/// Only [`Intruder`](crate::Intruder) uses it.
 pub(crate) fn falsify(content: &[u8], number: usize, from: &[u8], to: &[u8]) -> Result<Vec<u8>, String> {
     let (outcomes, packed): (Vec<Outcome>, PackedCalls) =
         borsh::from_slice(content).map_err(|error| error.to_string())?;
@@ -137,19 +137,19 @@ pub(crate) fn falsify(content: &[u8], number: usize, from: &[u8], to: &[u8]) -> 
 pub(crate) struct TransactionWriter<'a, F: FnMut(&[u8], &[u8])> {
     height: u64,
     put: F,
-    /// What the open record has.
+    /// Index in the block of the open record's first transaction.
     first: u32,
     outcomes: Vec<u8>,
     count: u32,
     calls: Vec<&'a [Call]>,
     bytes: usize,
-    /// How its calls are packed, if one group is all it has.
+    /// The open record's calls as they arrived compressed, if it holds exactly one group.
     packed: Option<&'a PackedCalls>,
     record: Vec<u8>,
 }
 
 impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
-    /// For the block of this height; `put` takes keys and sealed records.
+    /// Creates the writer for the block at `height`. `put` receives each key and checksummed record.
     pub(crate) fn new(height: u64, put: F) -> Self {
         Self {
             height,
@@ -200,7 +200,7 @@ impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
         self.single(calls, calls.len() as u32, result);
     }
 
-    /// Adds calls with one result, which are packed here.
+    /// Adds calls that share one result. They are compressed when the record is closed.
     fn single(&mut self, calls: &'a [Call], count: u32, result: &TransactionResult) {
         let length = calls.iter().map(Call::size).sum();
         // Otherwise a leader could make a small event costly to read, by ordering a large forgery after it.

@@ -18,22 +18,24 @@ use e2l_ledger::{Block, Canonical, Digest, Header, Member, SignedProposal};
 use rocksdb::{DBPinnableSlice, DBRawIterator, ReadOptions};
 use std::sync::Arc;
 
-/// Where a batch stands on the ledger.
+/// The position of an executed batch in the ledger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct BatchPlace {
-    /// Height of its block.
+    /// Height of the batch's block.
     pub height: u64,
-    /// Index of its first transaction in the block.
+    /// Index in the block of the batch's first transaction.
     pub first_index: u32,
-    /// Digest of its header.
+    /// Digest of the batch's header.
     pub digest: Digest,
 }
 
-/// Bytes of values after which one step of a long walk ends. A member can make values large, so their number is no bound.
+/// Most bytes of values that one step of an incremental check reads. Limiting their number is not enough,
+/// because a member can make values large.
 pub(crate) const PIECE_BYTES: usize = 1 << 20;
 
-/// The ledger as it was right after the block of one height, whatever is written meanwhile. A cheap handle.
-/// While it lives it keeps the database open, and the disk space of what it can still see.
+/// A snapshot of the ledger right after one block, unaffected by later writes. Cheap to clone.
+///
+/// While it lives it keeps the database open, and the data that it can see on disk.
 #[derive(Clone)]
 pub struct View(Arc<Inner>);
 
@@ -88,7 +90,7 @@ impl View {
             .map_err(|error| database.read_error(column, error))
     }
 
-    /// Content of a sealed record, decoded.
+    /// Reads a record, verifies its checksum, and decodes it. `name` identifies the record in errors.
     pub(crate) fn read_sealed<T>(
         &self,
         column: &'static str,
@@ -106,7 +108,7 @@ impl View {
             .map_err(|why| self.database().corrupt(column, name(), why))
     }
 
-    /// Records from `start` up to, without, `end`.
+    /// Returns an iterator over the keys in `start..end`, positioned at the first.
     pub(crate) fn iterate(
         &self,
         column: &'static str,
@@ -118,7 +120,8 @@ impl View {
         Ok(iterator)
     }
 
-    /// An iterator over the keys from `start` to before `end`, for a caller that seeks by itself: each seek reads from every level's files.
+    /// Returns an iterator over the keys in `start..end` that the caller must position. It saves a seek,
+    /// which reads from every level's files.
     pub(crate) fn unpositioned(
         &self,
         column: &'static str,
@@ -147,7 +150,7 @@ impl View {
             .corrupt(column, format!("height {height}"), "it is missing")
     }
 
-    /// Height of the newest block in this view; 0 with nothing but a genesis, or not even that.
+    /// Returns the height of the view's newest block; 0 if the ledger is empty or has only the genesis.
     pub fn height(&self) -> u64 {
         self.tip().map_or(0, |tip| tip.height)
     }
@@ -155,7 +158,7 @@ impl View {
     /// Header of a height; `None` above this view.
     ///
     /// # Errors
-    /// It is corrupt or cannot be read.
+    /// A record is corrupt or cannot be read.
     pub fn header(&self, height: u64) -> Result<Option<Header>, StoreError> {
         if self.tip().is_none_or(|tip| height > tip.height) {
             return Ok(None);
@@ -229,11 +232,11 @@ impl View {
         .ok_or_else(|| self.missing(BLOCKS, height))
     }
 
-    /// The block of a height, byte for byte as it was written, with every hash checked up to the header
-    /// chain; `None` above this view and for the genesis, which has no proposal.
+    /// Returns the block at a height, byte for byte as it was written, with every hash verified up to the
+    /// header chain. `None` above this view, and for the genesis, which has no block proposal.
     ///
     /// # Errors
-    /// It is corrupt or cannot be read.
+    /// A record is corrupt or cannot be read.
     pub fn block(&self, height: u64) -> Result<Option<Block>, StoreError> {
         if height == 0 {
             return Ok(None);
@@ -336,8 +339,8 @@ impl View {
         }
     }
 
-    /// Height and index of a transaction, or of the refusal of an envelope, by its id. Of several refusals
-    /// of the same envelope the first counts.
+    /// Returns the height and index of the transaction, or refused envelope, with this id. For an envelope
+    /// that was refused several times, it returns the first refusal.
     ///
     /// # Errors
     /// A record is corrupt or cannot be read.
@@ -347,35 +350,36 @@ impl View {
         };
         let corrupt = |why: &str| self.database().corrupt(TX_INDEX, id, why);
         let (height, index) =
-            parse_transaction_key(&place).ok_or_else(|| corrupt("it is no place in the ledger"))?;
+            parse_transaction_key(&place).ok_or_else(|| corrupt("it is not a height and an index"))?;
         let header = match height {
             0 => None,
             height => self.header(height)?,
         };
         if header.is_none_or(|header| index >= header.transactions) {
-            return Err(corrupt("it leads to a place that the ledger does not have"));
+            return Err(corrupt("it points to a transaction that does not exist"));
         }
         let skeleton = self.skeleton(height)?;
         let stored = skeleton.envelope(index).map(|envelope| envelope.result_id(index));
-        let stored = stored.ok_or_else(|| corrupt("it leads to a place that the ledger does not have"))?;
+        let stored = stored.ok_or_else(|| corrupt("it points to a transaction that does not exist"))?;
         if stored == *id {
             return Ok(Some((height, index)));
         }
-        // Anyone can ask for an id that begins like another.
+        // Not damage: the index has only half of each id, and anyone can ask for an id with the same first
+        // half.
         if half(&stored) == half(id) {
             return Ok(None);
         }
-        Err(corrupt("it leads to a transaction with another id"))
+        Err(corrupt("it points to a transaction with another id"))
     }
 
-    /// Ids of transactions, and of refused envelopes, that begin with some bytes; at most `limit`.
+    /// Returns up to `limit` ids of transactions and refused envelopes that begin with the bytes `start`.
     ///
     /// # Errors
     /// A record is corrupt or cannot be read.
     pub fn transactions_beginning(&self, start: &[u8], limit: usize) -> Result<Vec<Digest>, StoreError> {
         let mut found = Vec::new();
         let key = &start[..start.len().min(INDEXED_BYTES)];
-        // Above every key.
+        // The upper bound sorts above every key.
         let mut iterator = self.iterate(TX_INDEX, key, &[u8::MAX; INDEXED_BYTES + 1])?;
         while found.len() < limit
             && let Some((id, place)) = iterator.item()
@@ -384,7 +388,7 @@ impl View {
             let corrupt = || {
                 let id: String = id.iter().map(|byte| format!("{byte:02x}")).collect();
                 self.database()
-                    .corrupt(TX_INDEX, id, "it leads to a place that the ledger does not have")
+                    .corrupt(TX_INDEX, id, "it points to a transaction that does not exist")
             };
             let (height, index) = parse_transaction_key(place).ok_or_else(corrupt)?;
             let skeleton = self.skeleton(height)?;
@@ -396,7 +400,7 @@ impl View {
         Ok(found)
     }
 
-    /// Where an executed batch stands.
+    /// Returns the position of an executed batch; `None` if it is not on the ledger.
     ///
     /// # Errors
     /// The record is corrupt or cannot be read.

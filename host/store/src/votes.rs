@@ -1,4 +1,4 @@
-//! Votes of all actors, beside the blocks. They can be asked for again, so they are not synced.
+//! Stores all actors' endorsements (votes). They can be requested again, so they are not synced.
 
 use crate::columns::{META, VOTES};
 use crate::database::Database;
@@ -9,19 +9,20 @@ use parking_lot::{Mutex, RwLock};
 use rocksdb::{DBRawIterator, ReadOptions, WriteBatch};
 use std::collections::BTreeMap;
 
-/// A vote and the name of the actor whose peer signed it.
+/// An endorsement, with the name of the actor whose peer signed it.
 pub type ActorVote = (String, SignedVote);
 
 const NEWEST: &str = "newest/";
 
-/// The newest vote of every actor.
+/// Each actor's highest endorsement, cached in memory.
 pub(crate) struct NewestVotes {
     newest: RwLock<BTreeMap<String, SignedVote>>,
     /// Held while votes are written, so that disk and memory agree on which is newest.
     writing: Mutex<()>,
 }
 
-/// Two different statements of one actor about one height are evidence: neither may replace the other.
+/// Returns an endorsement's key. It includes the digest, so that an actor's conflicting endorsements for one
+/// height are both kept as evidence.
 fn key(actor: &str, vote: &Vote) -> Vec<u8> {
     let mut key = Vec::with_capacity(48);
     key.extend_from_slice(&vote.height.to_be_bytes());
@@ -97,7 +98,7 @@ impl NewestVotes {
     }
 }
 
-/// All votes about a height.
+/// Reads all endorsements stored for a height.
 pub(crate) fn votes_at(database: &Database, height: u64) -> Result<Vec<ActorVote>, StoreError> {
     let mut options = ReadOptions::default();
     options.set_iterate_upper_bound(height.saturating_add(1).to_be_bytes());
@@ -112,7 +113,7 @@ pub(crate) fn votes_at(database: &Database, height: u64) -> Result<Vec<ActorVote
             actor_of(place).ok_or_else(|| database.corrupt(VOTES, &name, "its key names no actor"))?;
         let vote = decode(database, VOTES, &name, place, record)?;
         if key(&actor, &vote.vote) != place {
-            return Err(database.corrupt(VOTES, &name, "a vote stands in another's place"));
+            return Err(database.corrupt(VOTES, &name, "a vote is stored under the wrong key"));
         }
         votes.push((actor, vote));
         iterator.next();
@@ -121,7 +122,7 @@ pub(crate) fn votes_at(database: &Database, height: u64) -> Result<Vec<ActorVote
     Ok(votes)
 }
 
-/// Keys of the records about a height that are no votes, or of which `holds` says that they do not.
+/// Returns the keys of a height's endorsements that are malformed, or for which `holds` returns false.
 pub(crate) fn votes_to_discard(
     database: &Database,
     height: u64,

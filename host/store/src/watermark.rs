@@ -24,10 +24,11 @@ pub(crate) struct Watermark {
 }
 
 impl Watermark {
-    /// Opens or creates the file of the database in `dir`, whose last write has the sequence number `recovered`.
+    /// Opens or creates the file of the database in `dir`, whose last write has the sequence number
+    /// `recovered`.
     ///
     /// # Errors
-    /// Damage, if later writes had been synced. Or the file cannot be read.
+    /// Later writes had been synced, which counts as damage. Or the file cannot be read.
     pub(crate) fn open(dir: &Path, recovered: u64) -> Result<Self, StoreError> {
         let failed = |why| StoreError::Open {
             dir: dir.to_owned(),
@@ -64,7 +65,7 @@ impl Watermark {
     }
 }
 
-/// The file and its number. That is 0 if the file is new or torn.
+/// Opens the file and reads its sequence number, which is 0 if the file is new or torn.
 fn read(path: &Path) -> io::Result<(File, u64)> {
     let file = File::options()
         .read(true)

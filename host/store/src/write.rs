@@ -1,4 +1,4 @@
-//! Writing a block: one batch, one sync.
+//! Encodes a block and its effects into one atomic write batch.
 
 use crate::columns::{
     BATCHES, BLOCKS, HEADERS, LOGS, STATE, TRANSACTIONS, TX_INDEX, batch_key, half, log_key, log_node_key,
@@ -24,20 +24,21 @@ use std::sync::Arc;
 /// A block and everything that is written with it.
 #[derive(Debug, Clone)]
 pub struct BlockWrite<'a> {
-    /// The block; the next of the chain.
+    /// The block, which must be the next of the chain.
     pub block: &'a Block,
-    /// New values of state keys, log heads among them; `None` removes. Of several for a key the last counts.
+    /// New values of state keys, including log heads; `None` removes. If a key occurs several times, the last
+    /// value counts.
     pub state: Vec<(StateKey, Option<Vec<u8>>)>,
     /// The new root and the changed pages of the state's Merkle map.
     pub map: MapUpdate,
     /// New entries of logs.
     pub logs: Vec<LogRun>,
-    /// How the calls of each envelope are packed; those of an envelope that is not there are packed here.
+    /// The compressed calls of each envelope. The store compresses any that are missing here.
     pub packed: Vec<Arc<Vec<PackedCalls>>>,
 }
 
 impl BlockWrite<'_> {
-    /// Whether it is the block after `tip`; says what does not fit.
+    /// Checks that the block follows `tip` and is consistent, or describes the mismatch.
     pub(crate) fn check(&self, tip: &Tip) -> Result<(), String> {
         let header = &self.block.header;
         if header.height != tip.height + 1 {
@@ -64,7 +65,7 @@ impl BlockWrite<'_> {
         Ok(())
     }
 
-    /// Bytes that it takes in a batch, about: one that grows is copied each time.
+    /// Estimates the size of the write batch in bytes, so that it can be allocated once.
     pub(crate) fn size(&self) -> usize {
         let envelopes: usize = self
             .block
@@ -128,7 +129,7 @@ impl BlockWrite<'_> {
             let results = &self.block.results[part.first as usize..][..part.results as usize];
             if let ([result], true) = (results, part.refused) {
                 writer.refused(calls, result);
-                // The same envelope can be refused again and again: the first one keeps its place.
+                // An envelope can be refused repeatedly. The index keeps the first refusal.
                 if refused.insert(result.id) && !is_known(database, &result.id)? {
                     places.push((half(&result.id), transaction_key(height, part.first)));
                 }
@@ -145,7 +146,7 @@ impl BlockWrite<'_> {
         }
         writer.close();
         drop(writer);
-        // As numbers they sort like their bytes, without a call of `memcmp` for each comparison.
+        // Compare the ids as big-endian numbers: the order is the same, without a `memcmp` call each time.
         places.sort_unstable_by_key(|(id, place)| (u128::from_be_bytes(*id), *place));
         for (id, place) in places {
             batch.put_cf(ids, id, place);
@@ -153,7 +154,8 @@ impl BlockWrite<'_> {
         Ok(())
     }
 
-    /// The calls of each envelope, packed: those that came with the block, if they are as many as its calls.
+    /// Returns each envelope's compressed calls: the supplied ones if their count matches, or else freshly
+    /// compressed ones.
     fn packed_calls(&self) -> Vec<Cow<'_, [PackedCalls]>> {
         let envelopes = self.block.proposal.envelopes.iter().enumerate();
         let packed = envelopes.map(|(number, envelope)| {
@@ -198,7 +200,7 @@ impl BlockWrite<'_> {
     fn put_state(&self, database: &Database, batch: &mut WriteBatch) -> Result<(), StoreError> {
         let column = database.column(STATE)?;
         let mut state: Vec<_> = self.state.iter().collect();
-        // In the order of their keys, in which the memtable takes them fastest; of several for one the last stays last.
+        // The memtable inserts sorted keys fastest. The sort is stable, so a key's last value still wins.
         state.sort_by_key(|(key, _)| key);
         for (key, value) in state {
             match value {
@@ -255,7 +257,7 @@ impl BlockWrite<'_> {
     }
 }
 
-/// What a log's column holds.
+/// A record of the logs column: a run of entries, or a subtree root.
 enum LogRecord<'a> {
     Run(&'a [LogItem]),
     Node(&'a Digest),

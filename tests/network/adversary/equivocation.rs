@@ -172,7 +172,7 @@ async fn another_proposal_for_an_entry_that_is_held_convicts_its_leader() {
         .await;
     let status = answer.unwrap_err();
     assert!(
-        status.message().contains("its leader tells two stories"),
+        status.message().contains("its leader contradicts itself"),
         "{status}"
     );
     let found = stage.only_the_guilty_is_convicted(&HONEST[..1]);

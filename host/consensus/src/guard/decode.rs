@@ -1,4 +1,5 @@
-//! Decodes a leader's message within bounds. openraft's own types would take 70 times the size of a message that is full of empty entries or voters.
+//! Decodes `AppendEntries` requests in bounded memory. Decoded directly into openraft's types, a request full
+//! of blank entries or voters would take 70 times its size.
 
 use super::HandleError;
 use crate::types::TypeConfig;
@@ -9,13 +10,13 @@ use serde::Deserialize;
 /// Most entries in one message, four times what a leader sends. A liar must not be able to fill one node's log much faster than
 /// that node can pass it on.
 pub(super) const MAX_ENTRIES: usize = 256;
-/// How `EntryPayload::Membership` is numbered in a message.
+/// The variant index of `EntryPayload::Membership` in the encoding.
 const MEMBERSHIP: u32 = 2;
 
-/// Decodes a message with entries, or a heartbeat.
+/// Decodes an `AppendEntries` request or heartbeat.
 ///
 /// # Errors
-/// It is malformed, has too many entries, or has one that names voters.
+/// The request is malformed, has too many entries, or has a membership entry.
 pub(super) fn decode_append(mut body: &[u8]) -> Result<AppendEntriesRequest<TypeConfig>, HandleError> {
     let (vote, prev_log_id, count) = take(&mut body)?;
     if count > MAX_ENTRIES {

@@ -1,4 +1,5 @@
-//! Judges the entries of a message: their order, and how they fit what the log holds.
+//! Validates the entries of an `AppendEntries` request: their order, and their consistency with the stored
+//! log.
 
 use super::{Guard, HandleError, MAX_BODY};
 use crate::application::{Incoming, Refusal, Retry};
@@ -6,7 +7,8 @@ use crate::types::{TypeConfig, proposal};
 use openraft::raft::AppendEntriesRequest;
 use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
 
-/// Largest proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can send it on in one message.
+/// Largest block proposal, in bytes. It is below [`MAX_BODY`] so that a later leader can replicate it in one
+/// message.
 const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
 
 /// Most entries that a follower takes above the last one that it has applied.
@@ -69,7 +71,8 @@ impl Guard {
         self.check_replaceable(index, vote)
     }
 
-    /// Whether Raft will append an entry, because the log does not have it.
+    /// Returns whether Raft will append the entry, because the log does not have it. Fails if it conflicts
+    /// with an entry that must stay.
     fn is_fresh(&self, sent: &Entry<TypeConfig>, vote: &Vote<u64>) -> Result<bool, HandleError> {
         let index = sent.log_id.index;
         if self.log.last_index().max(self.log.purged_index()) < Some(index) {
@@ -91,7 +94,8 @@ impl Guard {
             return Err(HandleError::TwoStories { index, term });
         }
         if self.is_below_blocks(index) {
-            // Raft ignores it. An honest leader may have inherited it, but does not write there itself.
+            // Raft ignores the entry. An honest leader may have inherited it, but never creates one at an
+            // applied index.
             let applied = self.applied();
             return if is_own {
                 Err(HandleError::Applied { index, applied })
@@ -100,20 +104,20 @@ impl Guard {
             };
         }
         if has_same_id {
-            // An earlier leader has told two stories, and Raft cannot tell them apart.
+            // An earlier leader has sent two payloads under one id, and Raft compares only ids.
             return Err(HandleError::Diverged(index));
         }
         self.check_replaceable(index, vote)?;
         Ok(true)
     }
 
-    /// Whether an entry is applied, and the newest block has come of it or of a later one.
+    /// Returns whether the entry at `index` is applied, and is at or below the newest block's entry.
     fn is_below_blocks(&self, index: u64) -> bool {
         index <= self.applied() && index <= self.application.newest_block().ordered.index
     }
 
-    /// Checks that Raft can truncate the log at an entry. It cannot if the entry is committed. And no honest leader takes back
-    /// what it has sent in its own term: this node would lose entries that it has already confirmed.
+    /// Checks that Raft may truncate the log at `index`. It may not if the entry is committed. Nor may a
+    /// leader take back entries of its own term: this node has already acknowledged them.
     pub(super) fn check_replaceable(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         if index <= self.known_committed()? {
             return Err(HandleError::Diverged(index));
@@ -152,7 +156,8 @@ impl Guard {
     }
 }
 
-/// Checks an entry that must have this index. `below` is the leader of the entry before it, and `present` has sent it.
+/// Checks an entry's index, size and term. `below` is the leader that created the preceding entry, and
+/// `present` is the sender.
 fn check_order(
     entry: &Entry<TypeConfig>,
     index: u64,
@@ -169,7 +174,7 @@ fn check_order(
     if below.is_some_and(|below| leader.term < below.term) || leader.term > present.term {
         return Err("its term lies before that of the entry below, or after the leader's");
     }
-    // openraft ends when it finds a term with two leaders.
+    // openraft stops when it finds a term with two leaders.
     let is_other = |known: LeaderId<u64>| known.term == leader.term && known != leader;
     if below.is_some_and(is_other) || is_other(present) {
         return Err("its term had another leader");

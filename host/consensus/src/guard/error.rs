@@ -5,35 +5,35 @@ use super::decode::MAX_ENTRIES;
 use crate::application::Refusal;
 use e2l_store::StoreError;
 
-/// Why a message is refused.
+/// Why a Raft message from another node is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum HandleError {
-    /// The certificate is another node's.
+    /// The sender's id in the message differs from the id in its TLS certificate.
     #[error("the message claims to be from node {claimed}, the certificate is that of node {authenticated}")]
     OtherSender {
         /// Id in the message.
         claimed: u64,
-        /// Id of the certificate.
+        /// Id that the certificate proves.
         authenticated: u64,
     },
-    /// The content speaks for another node.
+    /// The vote in the message names a node other than the sender.
     #[error("node {sender} speaks for node {named}: a node leads and stands for election only for itself")]
     OtherCandidate {
-        /// Who sent it.
+        /// Id of the sender.
         sender: u64,
-        /// Whom it names.
+        /// Id that the vote names.
         named: u64,
     },
-    /// Not a message.
+    /// The message cannot be decoded, or is contradictory.
     #[error("the message cannot be decoded: {0}")]
     Malformed(String),
-    /// Too long.
+    /// The message has too many bytes.
     #[error("the message has {0} bytes, at most {MAX_BODY} are accepted")]
     TooLarge(usize),
-    /// Too many entries.
+    /// The message has too many entries.
     #[error("the message has {0} entries, at most {MAX_ENTRIES} are accepted")]
     TooMany(usize),
-    /// A term far ahead.
+    /// The message's term is implausibly high.
     #[error("term {found} is too far ahead of term {highest}, the highest that the voters' clocks allow")]
     Term {
         /// Term in the message.
@@ -44,24 +44,24 @@ pub enum HandleError {
     /// Entries with gaps or out of order.
     #[error("entry {index} of term {term} does not follow: {why}")]
     Order {
-        /// Its index.
+        /// Index of the offending entry.
         index: u64,
-        /// Its term.
+        /// Term of the offending entry.
         term: u64,
-        /// What is wrong.
+        /// The rule that the entry breaks.
         why: &'static str,
     },
     /// An entry would replace one that is applied here.
     #[error("entry {index} would replace one that is applied here (up to {applied})")]
     Applied {
-        /// Its index.
+        /// Index of the sent entry.
         index: u64,
         /// Last index applied.
         applied: u64,
     },
-    /// An entry, or the place that it is to follow, would cut off entries that the same leader has sent.
+    /// The request would truncate entries that the same leader has sent in the same term.
     #[error(
-        "at entry {index} the leader of term {term} would cut off entries that it has sent in this term: it tells two stories"
+        "at entry {index} the leader of term {term} would cut off entries that it has sent in this term: it contradicts itself"
     )]
     Cut {
         /// Index of the entry.
@@ -69,12 +69,12 @@ pub enum HandleError {
         /// The leader's term.
         term: u64,
     },
-    /// Two contents for one place in the log.
-    #[error("entry {index} of term {term} is held here with another content: its leader tells two stories")]
+    /// The leader has sent two different payloads under one log id (equivocation).
+    #[error("entry {index} of term {term} is held here with another content: its leader contradicts itself")]
     TwoStories {
-        /// Its index.
+        /// Index of the entry.
         index: u64,
-        /// Its term.
+        /// Term of the entry.
         term: u64,
     },
     /// An earlier leader has given this node and the sender different logs.
@@ -82,28 +82,28 @@ pub enum HandleError {
         "entry {0} of this node's log is not the leader's, and Raft cannot replace it: replace this peer with `e2l peer replace`"
     )]
     Diverged(u64),
-    /// Not a voter.
+    /// The sender is not a voter of this Raft group.
     #[error("node {0} is not in this Raft group")]
     NotAVoter(u64),
-    /// A pointer that nobody proves.
+    /// A snapshot points to a block that cannot be verified, or that was ordered after the sender's election.
     #[error("the snapshot's pointer to height {height} is not acceptable: {why}")]
     Pointer {
-        /// The height it names.
+        /// Height that the snapshot points to.
         height: u64,
-        /// What is wrong.
+        /// Why the snapshot is refused.
         why: String,
     },
-    /// A proposal that must not be appended.
+    /// The application refuses a block proposal.
     #[error("a proposal is not acceptable: {0}")]
     Proposal(#[from] Refusal),
     /// Earlier entries of the same leader were refused.
     #[error(
-        "node {leader} sent entries in term {term} that were refused: it is not heard now, another must lead"
+        "node {leader} sent entries in term {term} that were refused: it is ignored now, another must lead"
     )]
     RefusedLeader {
-        /// The leader.
+        /// Id of the leader.
         leader: u64,
-        /// Its term.
+        /// Term in which it is refused.
         term: u64,
     },
     /// The log cannot be read.
@@ -115,7 +115,7 @@ pub enum HandleError {
 }
 
 impl HandleError {
-    /// Whether this node takes no message at all just now. Such an error says nothing about the message.
+    /// Returns whether this node accepts no messages at all now. Such an error is not the sender's fault.
     pub fn is_unavailable(&self) -> bool {
         matches!(self, Self::Stopped(_))
     }

@@ -1,4 +1,4 @@
-//! Messages of other nodes: each is judged, and then given to Raft.
+//! Handles other nodes' requests: the guard validates each before Raft gets it.
 
 use super::RaftNode;
 use crate::guard::{HandleError, MAX_BODY};
@@ -14,17 +14,18 @@ use std::fmt;
 use std::time::Duration;
 use tokio::sync::OwnedMutexGuard;
 
-/// Bytes of entries up to which judging them takes less than handing them to another thread. Raft's own task waits for the
-/// same log besides.
+/// Requests up to this many bytes are validated inline, which is cheaper than a hand-over to another thread.
+/// Raft's own task blocks on the same log anyway.
 const JUDGED_AT_ONCE: usize = 8 << 10;
-/// Pause before a leader sends again what this node cannot judge yet.
+/// Delay of a response that makes the leader resend at once, to avoid a busy loop.
 const NOT_YET: Duration = Duration::from_millis(20);
 
 impl RaftNode {
-    /// Judges a message, and gives it to Raft.
+    /// Validates another node's message, passes it to Raft, and returns the encoded response. `authenticated`
+    /// is the sender's id from its TLS certificate; `claimed` is the id in the message.
     ///
     /// # Errors
-    /// Why it is refused.
+    /// The message is refused, or Raft has stopped.
     pub async fn handle(
         &self,
         authenticated: u64,
@@ -56,11 +57,12 @@ impl RaftNode {
         answer.map(Bytes::from).map_err(stopped)
     }
 
-    /// Judges a request for a vote, and gives it to Raft.
+    /// Validates a vote request and passes it to Raft.
     async fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteResponse<u64>, HandleError> {
         let turn = self.queueing.take(sender).await;
         let (request, raft) = (self.guard.vote(sender, body)?, self.raft.clone());
-        // An honest candidate has first asked a majority whether it hears a leader. Any other would only end a lead.
+        // An honest candidate has won a pre-vote, so a majority hears no leader. Any other candidate would
+        // only depose a working leader.
         if self.is_led() {
             let vote = raft.server_metrics().borrow().vote;
             return Ok(VoteResponse::new(
@@ -76,7 +78,8 @@ impl RaftNode {
         Ok(answer)
     }
 
-    /// Judges entries and gives them to Raft, one message at a time: the log must not change between the two steps.
+    /// Validates an `AppendEntries` request and passes it to Raft. Requests take turns, because the log must
+    /// not change between the two steps.
     async fn append(
         &self,
         sender: u64,
@@ -92,7 +95,7 @@ impl RaftNode {
         if !is_bare && let Ok((vote, _)) = postcard::take_from_bytes(&body) {
             self.follow(sender, vote).await?;
         }
-        // The turn goes with the work, which a sender cannot end by hanging up.
+        // The lock moves into the job, so that a sender cannot release it early by disconnecting.
         let guard = self.guard.clone();
         let judge = move || guard.append(sender, &body).map(|judged| (judged, turn));
         let (judged, turn) = match is_small {
@@ -112,20 +115,21 @@ impl RaftNode {
         });
         let answer = appended.await?;
         if partial && answer == AppendEntriesResponse::Success {
-            // The leader sends the rest at once, and it takes a moment to execute what comes before.
+            // The leader resends the rest at once, so allow time to execute the preceding entries.
             tokio::time::sleep(NOT_YET).await;
             return Ok(AppendEntriesResponse::PartialSuccess(reaches));
         }
         Ok(answer)
     }
 
-    /// Judges a snapshot and gives it to Raft. It changes the log, so it takes its turn as entries do.
+    /// Validates a snapshot and passes it to Raft. It changes the log, so it takes the same lock as
+    /// appending.
     async fn install(&self, sender: u64, body: &[u8]) -> Result<SnapshotResponse<u64>, HandleError> {
         let message = self.guard.snapshot(sender, body)?;
         let last = self.guard.point(&message).await?;
         self.heard(&message.vote);
         if last.index <= self.guard.applied() {
-            // The leader has no newer pointer, and sends this one again at once.
+            // The leader has no newer snapshot, and resends this one at once.
             tokio::time::sleep(NOT_YET).await;
         }
         let turn = self.appending.clone().lock_owned().await;
@@ -141,8 +145,9 @@ impl RaftNode {
         .await
     }
 
-    /// Adopts a later leader's vote before its message is judged. Otherwise this node could lead in a term between the two, and change its
-    /// log after the verdict. The message would then make terms go back in the log, or move the commit back, on which openraft panics.
+    /// Adopts a later leader's vote before its message is validated. Otherwise this node could lead an
+    /// intermediate term and change its log after the validation. The message would then make terms in the
+    /// log decrease, or move the commit back, and openraft would panic.
     async fn follow(&self, sender: u64, vote: Vote<u64>) -> Result<(), HandleError> {
         let own = self.guard.own_vote()?.unwrap_or_default();
         if vote <= own {
@@ -160,14 +165,15 @@ impl RaftNode {
         answer.await.map(drop)
     }
 
-    /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.
+    /// Returns whether the group has a working leader: this node with a majority's recent acknowledgement, or
+    /// another node that was heard recently. A leader without followers must not block an election.
     fn is_led(&self) -> bool {
         let followed = self.raft.data_metrics().borrow().millis_since_quorum_ack;
         let is_followed = followed.is_some_and(|since| Duration::from_millis(since) <= self.lease);
         (self.leadership.borrow().is_leader() && is_followed) || self.elections.hears_leader()
     }
 
-    /// Notes that a leader was heard, unless Raft follows a later one.
+    /// Resets the election timer for a leader's message, unless Raft follows a later leader.
     fn heard(&self, vote: &Vote<u64>) {
         if *vote >= self.raft.server_metrics().borrow().vote {
             self.elections.heard_leader();
@@ -175,7 +181,8 @@ impl RaftNode {
     }
 }
 
-/// Keeps a turn until openraft has answered, also if the sender hangs up. Its message would stay in openraft's queue.
+/// Runs `call` while holding `turn` until openraft responds, even if the sender disconnects: its message
+/// would stay in openraft's queue.
 async fn keeping<T: Send + 'static, E: fmt::Display>(
     turn: OwnedMutexGuard<()>,
     call: impl Future<Output = Result<T, E>> + Send + 'static,
@@ -191,7 +198,8 @@ fn stopped(error: impl fmt::Display) -> HandleError {
     HandleError::Stopped(error.to_string())
 }
 
-/// Whether a message says nothing about the log. Leaders send these beside slow messages, so they must not wait for those.
+/// Returns whether a request has neither entries nor a previous log id. Leaders send such heartbeats
+/// concurrently with slow requests, so they must not queue behind those.
 fn is_bare_heartbeat(body: &[u8]) -> bool {
     decode::<AppendEntriesRequest<TypeConfig>>(body)
         .is_ok_and(|request| request.prev_log_id.is_none() && request.entries.is_empty())

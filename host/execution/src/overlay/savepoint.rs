@@ -1,4 +1,5 @@
-//! A point within a call to which the overlay can return. A contract is tried on top of its migration, whose writes may still be dropped.
+//! A savepoint within a call, to which the overlay can roll back. It lets a contract's trial run on top of
+//! its migration's uncommitted writes.
 
 use super::Overlay;
 use e2l_ledger::StateKey;

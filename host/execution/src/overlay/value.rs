@@ -5,7 +5,7 @@ use e2l_store::LogValue;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// A call's argument, shared with the envelope that brought it.
+/// A call's argument, held by a reference to its envelope instead of a copy.
 #[derive(Clone)]
 pub struct SharedArgument {
     envelope: Option<Arc<Envelope>>,
@@ -13,7 +13,7 @@ pub struct SharedArgument {
 }
 
 impl SharedArgument {
-    /// The argument of an envelope's call.
+    /// Refers to the argument of the envelope's call at `index`.
     pub fn new(envelope: Arc<Envelope>, index: usize) -> Self {
         Self {
             envelope: Some(envelope),
@@ -21,7 +21,7 @@ impl SharedArgument {
         }
     }
 
-    /// Where no call is executed: no bytes.
+    /// Returns an empty argument, for contract code that runs outside a transaction.
     pub fn none() -> Self {
         Self {
             envelope: None,
@@ -29,7 +29,7 @@ impl SharedArgument {
         }
     }
 
-    /// The bytes; none where there is no such call.
+    /// Returns the argument's bytes; empty if there is no such call.
     pub fn bytes(&self) -> &[u8] {
         let call = match self.envelope.as_deref() {
             Some(Envelope::Batch(batch)) => batch.calls.get(self.index),
@@ -40,15 +40,15 @@ impl SharedArgument {
     }
 }
 
-/// A transaction of so many bytes is cheap to unpack.
+/// Size in bytes up to which a transaction is cheap to unpack.
 const SMALL_TRANSACTION: usize = 8 << 10;
 
-/// Bytes that were appended to a log; an argument that goes to two logs is copied for neither.
+/// The value of a log entry. A reference avoids copying an argument that is appended to several logs.
 #[derive(Clone)]
 pub enum Value {
-    /// Bytes of their own.
+    /// Bytes that the contract has supplied.
     Own(Arc<[u8]>),
-    /// Part of the call's argument, within it.
+    /// A byte range of the call's argument.
     Argument(SharedArgument, Range<usize>),
 }
 
@@ -80,7 +80,7 @@ impl Value {
     pub(super) fn stored(&self) -> LogValue {
         match self {
             Self::Argument(argument, range) if *range == (0..argument.bytes().len()) => LogValue::Whole,
-            // A range within an argument, whose length is below 4 GiB.
+            // The casts are safe: an argument is shorter than 4 GiB.
             Self::Argument(_, range) if !range.is_empty() => LogValue::Range {
                 offset: range.start as u32,
                 length: range.len() as u32,
