@@ -1,8 +1,7 @@
 //! Builds and alters Raft messages, for tests that play a malicious peer. It lives here because only this
 //! crate knows their encoding.
 
-use crate::network::SnapshotMessage;
-use crate::types::{Payload, Pointer, TypeConfig, decode, encode};
+use crate::storage::types::{Payload, Pointer, SnapshotMessage, TypeConfig, decode, encode};
 use bytes::Bytes;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Vote};

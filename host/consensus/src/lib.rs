@@ -1,61 +1,66 @@
-//! Ordering. The only crate that names openraft.
+//! Orders block proposals in one Raft group with fixed voters. This is the only crate that uses openraft.
 //!
-//! Raft is crash-fault tolerant and trusts its leader; [`RaftNode::handle`] therefore judges every message
-//! before Raft sees it. The ledger behind it is an [`Application`], the network a [`Transport`]. A Raft snapshot
-//! is only a pointer to a final height.
+//! ```text
+//! other nodes ── handle ──► guard ──► openraft ──► Application::apply
+//!                                      ▲  │  └───► RaftLog
+//!                          propose ────┘  └──────► Transport ──► other nodes
+//! ```
 //!
-//! A [`RaftNode`] belongs to one group with fixed voters. The group's log continues the indexes and terms of the ledger's blocks.
+//! Raft tolerates crashes and trusts its leader, so [`RaftNode::handle`] validates every message before Raft
+//! sees it. The replicated ledger is an [`Application`], and the network is a [`Transport`]. A snapshot is
+//! only a pointer to a final block. A group's log continues the indexes and terms of the ledger's blocks.
 //!
 //! A leader that lies can leave a node with a log that Raft cannot continue. Nothing here repairs that
 //! (docs/decisions/0020-safety-by-counting.md).
+//!
+//! Each room uses only the earlier ones: `interface`, `storage`, `guard`, `network`, `node`.
+//!
+//! ```
+//! use e2l_consensus::{Application, RaftNode, RaftOptions, Transport};
+//! use e2l_store::RaftLog;
+//! use std::sync::Arc;
+//!
+//! /// Runs a group with one voter, and orders one block proposal.
+//! async fn order(
+//!     log: RaftLog,
+//!     ledger: Arc<dyn Application>,
+//!     transport: Arc<dyn Transport>,
+//! ) -> Result<(), Box<dyn std::error::Error>> {
+//!     let node = RaftNode::start(RaftOptions::new(1, [1].into()), log, ledger, transport).await?;
+//!     node.leadership().wait_for(|now| now.is_leader()).await?;
+//!     node.propose("a block proposal".into()).await?;
+//!     node.shutdown().await;
+//!     Ok(())
+//! }
+//! ```
 
 // openraft's errors are large, and its traits fix them.
 #![allow(clippy::result_large_err)]
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
-mod answers;
-mod application;
-mod election_timer;
-mod elections;
-mod error;
 #[doc(hidden)]
 pub mod forge;
 mod guard;
-mod leadership;
-mod log_start;
-mod log_store;
-mod members;
+mod interface;
 mod network;
 mod node;
-mod options;
-mod recent_entries;
-mod refused_leaders;
-mod runtime;
-mod scheduler;
-mod state_machine;
-mod tasks;
-mod terms;
-mod transport;
-mod turns;
-mod types;
-mod window;
+mod storage;
 
-pub use application::{
+pub use guard::HandleError;
+pub use interface::application::{
     Application, ApplicationError, Committed, Incoming, OrderedAt, Refusal, Retry, SnapshotPoint,
 };
-pub use error::{ConsensusError, ProposeError};
-pub use guard::HandleError;
-pub use leadership::{Leadership, RaftRole};
-pub use node::{RaftNode, Reach};
-pub use options::RaftOptions;
-pub use scheduler::{Job, Scheduler, Stopped, System, run_blocking};
-pub use transport::{MESSAGE_FORMAT, MessageKind, Transport, TransportError, UnknownMessage};
+pub use interface::error::{ConsensusError, ProposeError};
+pub use interface::leadership::{Leadership, RaftRole};
+pub use interface::options::RaftOptions;
+pub use interface::scheduler::{Job, Scheduler, Stopped, System, run_blocking};
+pub use interface::transport::{MESSAGE_FORMAT, MessageKind, Transport, TransportError, UnknownMessage};
+pub use node::{LogProgress, RaftNode};
 
 #[doc(hidden)]
 pub mod conformance {
     //! The adapters and the messages, for openraft's own test suite and for tests that forge messages.
-    pub use crate::log_store::LogStore;
-    pub use crate::network::SnapshotMessage;
-    pub use crate::state_machine::StateMachine;
-    pub use crate::types::{Payload, Pointer, TypeConfig, decode, encode};
+    pub use crate::storage::log_store::LogStore;
+    pub use crate::storage::state_machine::StateMachine;
+    pub use crate::storage::types::{Payload, Pointer, SnapshotMessage, TypeConfig, decode, encode};
 }

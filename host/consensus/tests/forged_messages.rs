@@ -252,7 +252,7 @@ async fn a_leader_tells_one_story() {
     let other = append(1, Some(log_id(1, 1, 2)), vec![proposal(1, 3, "another")], None);
     let error = follower.refused(&other).await;
     assert!(
-        matches!(error, HandleError::TwoStories { index: 3, term: 1 }),
+        matches!(error, HandleError::Equivocation { index: 3, term: 1 }),
         "{error}"
     );
     // Both are given to the ledger, which keeps what convicts somebody.

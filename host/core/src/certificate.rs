@@ -6,7 +6,8 @@ use crate::configuration::{Configuration, Key};
 use e2l_ledger::Digest;
 use std::collections::BTreeSet;
 
-/// A header, and the keys that have signed it. If they are a quorum, the block and all its ancestors are final.
+/// A header, and the keys that have signed it. If they are a quorum, the block and all its ancestors are
+/// final.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct QuorumCertificate {
     /// The header.

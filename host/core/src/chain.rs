@@ -13,7 +13,8 @@ pub struct BlockId {
     pub digest: Digest,
 }
 
-/// Names a Raft group. It has fixed members, and orders the blocks of one configuration. Later groups compare as greater.
+/// Names a Raft group. It has fixed members, and orders the blocks of one configuration. Later groups compare
+/// as greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Group {
     /// The epoch of the group's configuration.

@@ -1,8 +1,9 @@
 //! The rules of the peers' agreement. Pure: no clock, disk or network.
 //!
-//! Raft orders blocks and tolerates crashes. Safety does not depend on it, nor on any timer: it follows from counting
-//! signatures (docs/decisions/0020-safety-by-counting.md). With `n` voters and a quorum of `q`, two conflicting blocks are
-//! both final only if `2q − n` keys have signed both chains. An honest key signs one chain.
+//! Raft orders blocks and tolerates crashes. Safety does not depend on it, nor on any timer: it follows from
+//! counting signatures (docs/decisions/0020-safety-by-counting.md). With `n` voters and a quorum of `q`, two
+//! conflicting blocks are both final only if `2q − n` keys have signed both chains. An honest key signs one
+//! chain.
 //!
 //! ```text
 //!    Raft, fetched blocks            other peers
@@ -26,9 +27,23 @@
 //! | Conflicting quorum certificates name the keys that have signed both. | [`FinalityProof::double_signers`] |
 //! | Two thirds of the actors can resume a ledger from a block that each computes itself. | [`choose_base`] |
 //!
-//! The caller does all cryptography. It verifies each signature, and computes each header's digest, before it passes them in.
-//! `tests/model` checks these rules in every state of small networks, with one resume. The peer retires a key, and makes evidence of
-//! two certificates, with code of its own that works on files and signatures.
+//! The caller does all cryptography. It verifies each signature, and computes each header's digest, before it
+//! passes them in. `tests/model` checks these rules in every state of small networks, with one resume. The
+//! peer retires a key, and makes evidence of two certificates, with code of its own that works on files and
+//! signatures.
+//!
+//! ```
+//! use e2l_core::{Configuration, Key, Policy};
+//! use e2l_ledger::Digest;
+//!
+//! let voter = |name: &str, byte| (name.to_owned(), Key(Digest([byte; 32])));
+//! let configuration = Configuration {
+//!     epoch: 0,
+//!     voters: [voter("provider", 1), voter("developer", 2), voter("user", 3)].into(),
+//!     policy: Policy::TwoThirds,
+//! };
+//! assert_eq!(configuration.quorum(), 2);
+//! ```
 
 mod certificate;
 mod chain;

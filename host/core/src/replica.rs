@@ -29,7 +29,8 @@ pub enum Action {
     SyncSignerFile(SignerFile),
     /// Sign this block's header. Repeat the signature to the other peers until the block is final.
     Sign(BlockId),
-    /// Store this quorum certificate with the ledger. Keep it if its block opens a group, or is the only one within [`WINDOW`] blocks.
+    /// Store this quorum certificate with the ledger. Keep it if its block opens a group, or is the only one
+    /// within [`WINDOW`] blocks.
     StoreCertificate(QuorumCertificate),
     /// Create this Raft group's storage, and sync it.
     CreateGroup(Group),
@@ -97,8 +98,9 @@ pub enum Verdict {
 
 /// A peer's state in the agreement.
 ///
-/// Pass it every event. After each, perform the [next action](Self::next_action) and [`complete`](Self::complete) it, until there is
-/// none. A crash at any point is safe. All methods take the same chain, which only grows.
+/// Pass it every event. After each, perform the [next action](Self::next_action) and
+/// [`complete`](Self::complete) it, until there is none. A crash at any point is safe. All methods take the
+/// same chain, which only grows.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Replica {
     key: Key,
@@ -161,7 +163,8 @@ impl Replica {
         self.halt
     }
 
-    /// The Raft group in which the peer votes now, if any. A group runs until the block that closes it is final.
+    /// The Raft group in which the peer votes now, if any. A group runs until the block that closes it is
+    /// final.
     pub fn group(&self) -> Option<Group> {
         let current = self.last_final().next_group();
         self.signer_file()

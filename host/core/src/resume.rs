@@ -1,11 +1,13 @@
 //! Chooses the block from which a ledger goes on after a fork, a liar or lost disks.
 //!
-//! Walk up the reported chains. Where they part, follow the branch that alone has a quorum certificate, or has one of the
-//! highest epoch. If none has one, follow the branch that most signers have signed. Stop at a tie.
+//! Walk up the reported chains. Where they part, follow the branch that alone has a quorum certificate, or
+//! has one of the highest epoch. If none has one, follow the branch that most signers have signed. Stop at a
+//! tie.
 //!
-//! A final block has a quorum's signatures, and a resume has those of two thirds of the actors. So some signer reports every final
-//! block. Without a fork, the base is therefore at or above it. The exception is a change of the configuration that only one signer
-//! has, without its quorum certificate: the others cannot check it.
+//! A final block has a quorum's signatures, and a resume has those of two thirds of the actors. So some
+//! signer reports every final block. Without a fork, the base is therefore at or above it. The exception is a
+//! change of the configuration that only one signer has, without its quorum certificate: the others cannot
+//! check it.
 
 use crate::Policy;
 use crate::chain::{BlockId, Header};
@@ -95,10 +97,12 @@ impl Node {
     }
 }
 
-/// Chooses the base of a resume from its signers' reports, by actor. `header` finds the reported blocks and their ancestors.
+/// Chooses the base of a resume from its signers' reports, by actor. `header` finds the reported blocks and
+/// their ancestors.
 ///
-/// Two thirds of the base's voters must sign. If the base changes the configuration, two thirds of the new voters must sign: they
-/// could have made later blocks final alone. The old voters are then not needed if the base is final.
+/// Two thirds of the base's voters must sign. If the base changes the configuration, two thirds of the new
+/// voters must sign: they could have made later blocks final alone. The old voters are then not needed if the
+/// base is final.
 ///
 /// # Errors
 /// A block is unknown, or the signers are too few.

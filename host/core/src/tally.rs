@@ -7,7 +7,8 @@ use crate::configuration::Key;
 use e2l_ledger::Digest;
 use std::collections::BTreeMap;
 
-/// How far above the final block signatures are kept. Another peer's final block, and so its window, may be higher than this one's.
+/// How far above the final block signatures are kept. Another peer's final block, and so its window, may be
+/// higher than this one's.
 const LOOKAHEAD: u64 = 2 * WINDOW;
 
 /// The signatures that a peer has received. It keeps at most [`LOOKAHEAD`] for each voter of the present and

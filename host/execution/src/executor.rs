@@ -1,11 +1,12 @@
 //! Turns block proposals into blocks, one after the other.
 
-use crate::block_run::BlockRun;
-use crate::chaincodes::{Chaincodes, Components};
+use crate::block::run::BlockRun;
+use crate::block::signatures::SignatureCache;
+use crate::contracts::cache::{Components, ContractCache};
 use crate::error::ExecutionError;
-use crate::overlay::{Caches, Overlay, Writes};
 use crate::query::QueryRunner;
-use crate::signatures::SignatureCache;
+use crate::state::call_host::label_keys;
+use crate::state::overlay::{Caches, Overlay, Writes};
 use e2l_ledger::governance::{Preparations, ProposalIndex, ProposalRecord};
 use e2l_ledger::{
     Block, Canonical, ChaincodeDefinition, Digest, Header, InForce, InspectedProposal, NetworkConfig,
@@ -44,7 +45,7 @@ impl Execution {
 /// Executes block proposals; a peer has one. It holds only caches: compiled contracts, and parts of the
 /// newest state.
 pub struct Executor {
-    chaincodes: Chaincodes,
+    chaincodes: ContractCache,
     signatures: Arc<SignatureCache>,
     caches: Caches,
 }
@@ -57,7 +58,7 @@ impl Executor {
         signatures: Arc<SignatureCache>,
     ) -> Self {
         Self {
-            chaincodes: Chaincodes::new(runtime, components),
+            chaincodes: ContractCache::new(runtime, components),
             signatures,
             caches: Caches::default(),
         }
@@ -168,11 +169,6 @@ impl Executor {
             packed: inspections.iter().map(|found| found.groups.clone()).collect(),
         })
     }
-}
-
-/// Returns the agreed keys of the labels by which contracts index containers.
-pub(crate) fn label_keys(config: &NetworkConfig) -> Arc<[String]> {
-    config.labels.iter().cloned().collect()
 }
 
 /// Returns the contracts that a governance proposal deploys.

@@ -1,36 +1,55 @@
-//! Executes an ordered proposal: judges every envelope, runs every transaction in the contract's component,
-//! and produces the same block on every peer. Knows no clock and no network; the state below comes from the
-//! store, the time from the proposal.
+//! Executes ordered block proposals. Every peer gets the same block: the state comes from the store and the
+//! time from the proposal, never from a clock or the network.
+//!
+//! ```text
+//! block proposal ──► check_proposal, check_chain ──► Executor ──► Execution ──► LedgerStore
+//!                                                       ▲                           │
+//!                                     QueryRunner ◄─────┴────────── View ◄──────────┘
+//! ```
+//!
+//! The [`Executor`] validates each envelope, runs its transactions in their contracts, and puts approved
+//! governance proposals in force. A failed transaction is a result in the block. An [`ExecutionError`] is
+//! this peer's own failure, and yields no block.
+//!
+//! Each room uses only the earlier ones: `contracts`, `state`, `governance`, `query`, `block`. `executor.rs`
+//! puts them together.
+//!
+//! ```
+//! use e2l_execution::{ExecutionError, Executor};
+//! use e2l_ledger::{InForce, InspectedProposal, SignedProposal};
+//! use e2l_store::LedgerStore;
+//! use std::sync::Arc;
+//!
+//! /// Executes a checked block proposal, and stores its block.
+//! fn apply(
+//!     executor: &mut Executor,
+//!     store: &LedgerStore,
+//!     config: &mut InForce,
+//!     proposal: SignedProposal,
+//! ) -> Result<(), ExecutionError> {
+//!     let (tip, state) = (store.tip()?, Arc::new(store.view()));
+//!     let mut execution = executor.execute(InspectedProposal::of(proposal), &tip.header, config, state)?;
+//!     store.write_block(execution.take_write())?;
+//!     if let Some(next) = execution.next_config {
+//!         *config = next;
+//!     }
+//!     Ok(())
+//! }
+//! ```
 
-mod activation;
-mod ahead;
-mod block_run;
-mod chaincodes;
+mod block;
+mod contracts;
 mod error;
 mod executor;
-mod former_members;
 mod governance;
-mod host;
-mod key_space;
-mod output_shares;
-mod overlay;
-mod preparation;
-mod proposal_check;
 mod query;
-mod query_host;
-mod quota_reset;
-mod scan_index;
-mod shares;
-mod signatures;
-mod state_cache;
-mod trial;
-mod write_shares;
+mod state;
 
-pub use chaincodes::Components;
+pub use block::proposal_check::{ChainTip, VoidProposal, check_chain, check_proposal, is_preparing};
+pub use block::signatures::SignatureCache;
+pub use contracts::cache::Components;
 pub use error::ExecutionError;
 pub use executor::{Execution, Executor};
-pub use overlay::Writes;
-pub use proposal_check::{ChainTip, VoidProposal, check_chain, check_proposal, is_preparing};
+pub use query::host::{ReadRun, Reads};
 pub use query::{QueryCall, QueryError, QueryRunner};
-pub use query_host::{ReadRun, Reads};
-pub use signatures::SignatureCache;
+pub use state::overlay::Writes;

@@ -1,6 +1,6 @@
 //! Errors of the host, which stop a peer. A contract's own failure is an [`Outcome`](crate::Outcome) instead.
 
-use crate::host_state::HostError;
+use crate::host::state::HostError;
 
 /// The engine or the host failed: there is no outcome, and the block must not be executed further.
 #[derive(Debug, thiserror::Error)]

@@ -1,46 +1,51 @@
-//! Runs contracts. The only crate that names wasmtime.
+//! The contracts' sandbox. This is the only crate that uses wasmtime.
 //!
-//! [`check_contract`] says whether a component is a contract within the limits; [`Runtime::admit`] compiles it, and
-//! [`Runtime::admit_on_trial`] what nobody has approved yet; a [`Session`] runs its calls, one
-//! instance per block, each call with its own fuel and limits, and the preparation and the migration of one that becomes
-//! active; every call ends in an [`Outcome`], the same on every peer that has the same [`engine_profile`].
+//! ```text
+//! component ──► check_contract ──► Runtime::admit ──► Admitted ──► Session ──► Outcome
+//!               static limits      compilation                        │
+//!                                                                 HostState
+//! ```
+//!
+//! A [`Session`] runs one contract's calls, preparation and migration. Each call has its own fuel and
+//! [`CallLimits`], and reaches the ledger only through a [`HostState`]. Its [`Outcome`] is the same on every
+//! peer with the same [`engine_profile`]. A [`RuntimeError`] is this machine's failure instead.
+//!
+//! `admission` and `host` are independent rooms, and `engine` uses both. All three build on `limits.rs` and
+//! `profile.rs`.
+//!
+//! ```
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! use e2l_runtime::{Runtime, StaticLimits, check_contract};
+//!
+//! let component = std::fs::read("../../chaincode/eventdb.wasm")?;
+//! check_contract(&component, &StaticLimits::default())?;
+//! let contract = Runtime::new()?.admit(&component, &StaticLimits::default())?;
+//! let functions = contract.describe()?.functions;
+//! assert!(functions.iter().any(|function| function.name == "createEvent"));
+//! # Ok(())
+//! # }
+//! ```
 
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
-mod access;
 mod admission;
-mod admitted;
-mod anatomy;
-mod bindings;
-mod cached;
-mod declarations;
+mod engine;
 mod error;
 mod host;
-mod host_state;
-mod limiter;
 mod limits;
-mod linked;
-mod merges;
-mod no_state;
-mod outcome;
 mod profile;
-mod runtime;
-mod session;
-mod trial;
-mod wiring;
-mod work;
-mod world;
 
-pub use admission::{AdmissionError, check as check_component, check_contract};
-pub use admitted::{Admitted, ArgumentEncoding, Description, FunctionDescription, FunctionKind};
-pub use anatomy::{Anatomy, Bounds};
-pub use cached::CachedRuntime;
+pub use admission::anatomy::{Anatomy, Bounds};
+pub use admission::error::AdmissionError;
+pub use admission::{check as check_component, check_contract};
+pub use engine::admitted::Admitted;
+pub use engine::cached::CachedRuntime;
+pub use engine::description::{ArgumentEncoding, Description, FunctionDescription, FunctionKind};
+pub use engine::runtime::Runtime;
+pub use engine::session::Session;
+pub use engine::trial::{Trial, serve_trials};
 pub use error::RuntimeError;
-pub use host_state::{CallContext, HostError, HostState, LogRecord, Pairs};
+pub use host::outcome::{Failure, Outcome, RejectionKind};
+pub use host::state::{CallContext, HostError, HostState, LogRecord, NoState, Pairs};
 pub use limits::{CallLimits, StaticLimits};
-pub use no_state::NoState;
-pub use outcome::{Failure, Outcome, RejectionKind};
 pub use profile::{EngineDescription, REQUIRED_STACK_BYTES, engine_profile};
-pub use runtime::Runtime;
-pub use session::Session;
-pub use trial::{Trial, serve_trials};

@@ -40,11 +40,13 @@ pub struct StaticLimits {
     pub table_elements: u64,
     /// Globals of all modules.
     pub globals: u32,
-    /// Globals that one function sets. Compiling takes cubic time in their number. Rust sets only the stack pointer.
+    /// Globals that one function sets. Compiling takes cubic time in their number. Rust sets only the stack
+    /// pointer.
     pub set_globals: u32,
     /// Functions that all modules import. A loop that calls them takes quadratic time to compile.
     pub imported_functions: u32,
-    /// Functions that are lowered after the first one is lifted. Lowering a lifted function needs an adapter, on which the compiler can panic.
+    /// Functions that are lowered after the first one is lifted. Lowering a lifted function needs an adapter,
+    /// on which the compiler can panic.
     pub late_lowerings: u32,
 }
 

@@ -1,6 +1,7 @@
 //! The engine profile: every setting of the execution engine that can change a result, and their digest.
 
 use crate::limits::CallLimits;
+use wasmparser::WasmFeatures;
 use wasmtime::{Config, OptLevel, Strategy};
 
 /// Version of wasmtime, as pinned in the workspace.
@@ -9,13 +10,15 @@ const ENGINE: &str = "wasmtime 48.0.8";
 /// Native stack that compiled code may use, bytes. Fixed, because the depth at which a recursion ends is part
 /// of a transaction's result; it depends on the processor architecture too, so the profile names that.
 ///
-/// Keep it small. The engine checks no fuel after a call returns, so all frames on the stack can finish unchecked.
+/// Keep it small. The engine checks no fuel after a call returns, so all frames on the stack can finish
+/// unchecked.
 const MAX_WASM_STACK: usize = 512 << 10;
 
 /// Stack that a thread needs to run contracts, bytes: what compiled code may use, and room for the host.
 pub const REQUIRED_STACK_BYTES: usize = MAX_WASM_STACK + (8 << 20);
 
-/// Version of the rules for admitting components and executing blocks. Raise it with every change that can alter a result or the state.
+/// Version of the rules for admitting components and executing blocks. Raise it with every change that can
+/// alter a result or the state.
 const ADMISSION: u32 = 1;
 
 /// Fuel per byte that a host call copies. Copying and hashing a byte costs about as much as one instruction.
@@ -28,8 +31,8 @@ pub(crate) const FUEL_PER_SCAN: u64 = 15_000;
 /// Fuel for the fresh instance in which a call is repeated. Making one takes about 80 microseconds.
 pub(crate) const FUEL_PER_REPETITION: u64 = 500_000;
 
-/// Memory that an instance gets for free, bytes. Each further byte costs [`FUEL_PER_BYTE`] once, because the system has to map
-/// and clear it. Rust's contracts start with about 1 MiB.
+/// Memory that an instance gets for free, bytes. Each further byte costs [`FUEL_PER_BYTE`] once, because the
+/// system has to map and clear it. Rust's contracts start with about 1 MiB.
 pub(crate) const FREE_MEMORY_BYTES: usize = 2 << 20;
 
 /// The compilation target: the baseline processor of the architecture. Stack frame sizes, and so the depth at
@@ -121,10 +124,27 @@ pub(crate) fn config() -> Result<Config, wasmtime::Error> {
         .memory_init_cow(true)
         // Two bytes of data that lie far apart must not become megabytes of compiled code.
         .memory_guaranteed_dense_image_size(1 << 20)
-        // One function at a time: how much memory compiling takes must not depend on the number of processors.
+        // One function at a time: how much memory compiling takes must not depend on the number of
+        // processors.
         .parallel_compilation(false)
         // Contracts are small: address space is reserved for what they may use, not for 4 GiB each.
         .memory_reservation(256 << 20)
         .memory_guard_size(64 << 10);
     Ok(config)
+}
+
+/// Returns the WebAssembly features of the engine profile. They are listed one by one, because wasmparser's
+/// `MVP` set admits types that need a garbage collector.
+pub(crate) fn features() -> WasmFeatures {
+    WasmFeatures::MUTABLE_GLOBAL
+        | WasmFeatures::SATURATING_FLOAT_TO_INT
+        | WasmFeatures::SIGN_EXTENSION
+        | WasmFeatures::REFERENCE_TYPES
+        | WasmFeatures::MULTI_VALUE
+        | WasmFeatures::BULK_MEMORY
+        | WasmFeatures::SIMD
+        | WasmFeatures::RELAXED_SIMD
+        | WasmFeatures::EXTENDED_CONST
+        | WasmFeatures::FLOATS
+        | WasmFeatures::COMPONENT_MODEL
 }

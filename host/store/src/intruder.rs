@@ -1,14 +1,14 @@
 //! Plays an attacker with write access to a ledger's files, for tests. It edits raw records, and can forge
 //! their checksums.
 
-use crate::columns::{
+use crate::disk::checksum::{CHECKSUM_BYTES, with_checksum};
+use crate::disk::columns::{
     BATCHES, BLOCKS, HEADERS, LOGS, MAP, META, STATE, TRANSACTIONS, TX_INDEX, VOTES, parse_transaction_key,
     transaction_key,
 };
-use crate::error::StoreError;
-use crate::reason::Reason;
-use crate::seal::{SEAL, seal};
-use crate::transactions::falsify;
+use crate::disk::error::StoreError;
+use crate::disk::reason::Reason;
+use crate::records::transactions::falsify;
 use rocksdb::{DB, IteratorMode, Options};
 use std::path::{Path, PathBuf};
 
@@ -48,7 +48,7 @@ impl Intruder {
     pub const BLOCK_COLUMNS: [&'static str; 3] = [HEADERS, BLOCKS, TRANSACTIONS];
 
     /// The columns whose records have a checksum.
-    pub const SEALED_COLUMNS: [&'static str; 6] = [HEADERS, BLOCKS, TRANSACTIONS, BATCHES, VOTES, META];
+    pub const CHECKSUMMED_COLUMNS: [&'static str; 6] = [HEADERS, BLOCKS, TRANSACTIONS, BATCHES, VOTES, META];
 
     /// Opens the ledger in `dir` for raw editing.
     ///
@@ -121,12 +121,12 @@ impl Intruder {
     /// # Errors
     /// The column has no checksums, or the write fails.
     pub fn put_with_checksum(&self, record: &RawRecord) -> Result<(), StoreError> {
-        if !Self::SEALED_COLUMNS.contains(&record.column.as_str()) {
+        if !Self::CHECKSUMMED_COLUMNS.contains(&record.column.as_str()) {
             return Err(self.failed("its records have no checksum"));
         }
-        let content = record.value.get(SEAL..).unwrap_or_default();
+        let content = record.value.get(CHECKSUM_BYTES..).unwrap_or_default();
         self.put(&RawRecord {
-            value: seal(&record.column, &record.key, content),
+            value: with_checksum(&record.column, &record.key, content),
             ..record.clone()
         })
     }
@@ -149,10 +149,10 @@ impl Intruder {
                 "there is no transaction at height {height} index {index}"
             )));
         };
-        let content = record.value.get(SEAL..).unwrap_or_default();
+        let content = record.value.get(CHECKSUM_BYTES..).unwrap_or_default();
         let falsified = falsify(content, (index - first) as usize, from, to);
         let falsified = falsified.map_err(|why| self.failed(why))?;
-        record.value.splice(SEAL.., falsified);
+        record.value.splice(CHECKSUM_BYTES.., falsified);
         self.put_with_checksum(&record)
     }
 

@@ -1,69 +1,58 @@
-//! Durable storage of a peer, in two RocksDB databases: [`RaftLog`] holds what Raft needs before a block is
-//! applied, [`LedgerStore`] holds blocks, state and indexes. Beside them, [`SignerStore`] holds what the peer has signed.
+//! A peer's durable storage. This is the only crate that uses RocksDB.
 //!
-//! Rules of the house: a record carries a checksum over its own place and content; corruption is an error
-//! that names the record and the remedy, never "nothing there"; the first write or sync that fails stops all
-//! writing for good, because nobody knows any more what is on the disk.
+//! - [`LedgerStore`] holds blocks, state, indexes and endorsements. Each [`BlockWrite`] is atomic, and
+//!   publishes a new [`View`]: a snapshot through which the ledger is read.
+//! - [`RaftLog`] is a second database, with Raft's vote and entries.
+//! - [`SignerStore`] is the signer file. It lies outside both databases, so it survives their loss.
+//!
+//! Records are protected by a checksum over their key and content, or by a Merkle root. Corruption is an
+//! error that names the record and the remedy; it is never reported as absence. After a failed write or sync
+//! a database refuses all writes, because the content of the disk is then unknown.
+//!
+//! Each room uses only the earlier ones: `disk`, `records`, `read`, `ledger`, `repair`. The Raft log and the
+//! signer file use only `disk`.
+//!
+//! ```
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! let dir = tempfile::tempdir()?;
+//! let log = e2l_store::RaftLog::open(dir.path())?;
+//! log.append(&[(1, b"first".to_vec()), (2, b"second".to_vec())])?;
+//! log.flush()?;
+//! drop(log);
+//!
+//! let log = e2l_store::RaftLog::open(dir.path())?;
+//! assert_eq!(log.entries(2..3)?, [(2, b"second".to_vec())]);
+//! # Ok(())
+//! # }
+//! ```
 
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 
-mod carry_over;
-mod check;
-mod columns;
-mod condemned;
-mod database;
-mod error;
-mod format;
+mod disk;
 mod intruder;
-mod kept;
-mod ledger_store;
-mod log_node;
-mod log_read;
-mod log_run;
-mod offline;
-mod open_databases;
-mod options;
-mod origins;
+mod ledger;
 mod raft_log;
-mod reason;
+mod read;
 mod records;
 mod repair;
-mod seal;
-mod set_aside;
 mod signer_store;
-mod sizes;
-mod skeleton_cache;
-mod snapshot;
-mod state;
-mod state_check;
-mod syncs;
-mod tip_receipts;
-mod totals;
-mod transactions;
-mod view;
-mod votes;
-mod watermark;
-mod write;
 
-pub use condemned::{condemned, is_database};
-pub use error::StoreError;
+pub use disk::counters::{syncs, wait_until_closed};
+pub use disk::directory::{condemned, copy_for_reading, is_database, is_in_use, set_aside, what_is_aside};
+pub use disk::error::StoreError;
+pub use disk::reason::Reason;
 #[doc(hidden)]
 pub use intruder::{Intruder, RawRecord};
-pub use kept::Kept;
-pub use ledger_store::{LedgerStore, Tip};
-pub use log_node::{HEADER_RUN_LEVEL, LogNode};
-pub use log_run::{LogItem, LogRun, LogValue};
-pub use offline::{copy_for_reading, is_in_use};
-pub use open_databases::wait_until_closed;
-pub use options::StoreOptions;
+pub use ledger::local_records::Kept;
+pub use ledger::options::StoreOptions;
+pub use ledger::sizes::StoreSizes;
+pub use ledger::store::LedgerStore;
+pub use ledger::votes::ActorVote;
+pub use ledger::write::BlockWrite;
 pub use raft_log::RaftLog;
-pub use reason::Reason;
-pub use set_aside::{set_aside, what_is_aside};
+pub use read::view::{BatchPosition, View};
+pub use records::log_node::{HEADER_RUN_LEVEL, LogNode};
+pub use records::log_run::{LogItem, LogRun, LogValue};
+pub use records::tip::{Tip, Totals};
+pub use repair::state_check::StateCheck;
 pub use signer_store::SignerStore;
-pub use sizes::StoreSizes;
-pub use state_check::StateCheck;
-pub use syncs::syncs;
-pub use totals::Totals;
-pub use view::{BatchPlace, View};
-pub use votes::ActorVote;
-pub use write::BlockWrite;

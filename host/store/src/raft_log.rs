@@ -1,8 +1,8 @@
 //! The durable Raft log. Entries and votes are opaque bytes here.
 
-use crate::database::{Database, durable_options};
-use crate::error::StoreError;
-use crate::seal::{SEAL, seal_with, unseal};
+use crate::disk::checksum::{CHECKSUM_BYTES, verify_checksum, write_checksummed};
+use crate::disk::database::{Database, durable_options};
+use crate::disk::error::StoreError;
 use crate::signer_store::{group_of, group_record};
 use e2l_core::Group;
 use parking_lot::RwLock;
@@ -149,7 +149,7 @@ impl RaftLog {
                 index,
                 "there is an entry, and no record of where the log starts".to_owned(),
             )),
-            Some(_) => unseal(ENTRIES, key, record)
+            Some(_) => verify_checksum(ENTRIES, key, record)
                 .map(|payload| (index, payload.to_vec()))
                 .ok_or_else(|| corrupt(index, "its checksum does not hold".to_owned())),
         }
@@ -243,7 +243,10 @@ impl RaftLog {
         let column = database.column(ENTRIES)?;
         let mut bounds = self.0.bounds.write();
         let next = bounds.next().unwrap_or(*first);
-        let size = entries.iter().map(|(_, payload)| payload.len() + SEAL + 24).sum();
+        let size = entries
+            .iter()
+            .map(|(_, payload)| payload.len() + CHECKSUM_BYTES + 24)
+            .sum();
         let mut batch = WriteBatch::with_capacity_bytes(size);
         let mut record = Vec::new();
         for (expected, (index, payload)) in (next..).zip(entries) {
@@ -254,7 +257,7 @@ impl RaftLog {
                 });
             }
             let key = index.to_be_bytes();
-            seal_with(ENTRIES, &key, &mut record, |record| {
+            write_checksummed(ENTRIES, &key, &mut record, |record| {
                 record.extend_from_slice(payload)
             });
             batch.put_cf(column, key, &record);
@@ -384,8 +387,8 @@ impl RaftLog {
         Ok(())
     }
 
-    /// Removes all entries. The next one must have the index after `index`, even if the log was purged further. `marker` is stored as
-    /// by [`purge_to`](Self::purge_to). Atomic, and durable on return.
+    /// Removes all entries. The next one must have the index after `index`, even if the log was purged
+    /// further. `marker` is stored as by [`purge_to`](Self::purge_to). Atomic, and durable on return.
     ///
     /// # Errors
     /// This or an earlier write failed.

@@ -1,11 +1,13 @@
-//! The signer file: what a peer's signing key has promised. It lies outside both databases, so it survives their loss.
+//! The signer file: what a peer's signing key has promised. It lies outside both databases, so it survives
+//! their loss.
 //!
-//! It is created empty together with the key, so a missing one was lost. It has one record, which is overwritten in place. The record
-//! is smaller than a sector, so a crash leaves the old or the new one. PostgreSQL keeps `pg_control` in the same way.
+//! It is created empty together with the key, so a missing one was lost. It has one record, which is
+//! overwritten in place. The record is smaller than a sector, so a crash leaves the old or the new one.
+//! PostgreSQL keeps `pg_control` in the same way.
 
-use crate::error::StoreError;
-use crate::seal::{seal, unseal};
-use crate::syncs::note_sync;
+use crate::disk::checksum::{verify_checksum, with_checksum};
+use crate::disk::counters::note_sync;
+use crate::disk::error::StoreError;
 use e2l_core::{BlockId, Group, SignerFile};
 use e2l_ledger::{Digest, PublicKey};
 use std::fs::File;
@@ -22,7 +24,8 @@ const REMEDY: &str =
 
 /// Epoch, and height and digest of the opening block.
 pub(crate) type GroupRecord = (u64, u64, Digest);
-/// Version, key, signed block, group, and whether the key is retired. Its size is fixed, so zeros stand for "none".
+/// Version, key, signed block, group, and whether the key is retired. Its size is fixed, so zeros stand for
+/// "none".
 type Record = (u8, PublicKey, (u64, Digest), GroupRecord, bool);
 
 /// The open signer file of one key.
@@ -35,7 +38,8 @@ pub struct SignerStore {
 }
 
 impl SignerStore {
-    /// Opens the signer file in a data directory. The caller must have the ledger open, whose lock covers this file too.
+    /// Opens the signer file in a data directory. The caller must have the ledger open, whose lock covers
+    /// this file too.
     ///
     /// # Errors
     /// It is missing or damaged, cannot be read, has an unknown version, or belongs to another key.
@@ -82,7 +86,7 @@ impl SignerStore {
             content.is_retired,
         );
         self.file
-            .write_all_at(&seal(NAME, &[], &borsh::to_vec(&record)?), 0)?;
+            .write_all_at(&with_checksum(NAME, &[], &borsh::to_vec(&record)?), 0)?;
         note_sync();
         self.file.sync_data()
     }
@@ -101,7 +105,7 @@ fn decode(bytes: &[u8], key: PublicKey) -> Result<SignerFile, String> {
     if bytes.is_empty() {
         return Ok(SignerFile::default());
     }
-    let content = unseal(NAME, &[], bytes).ok_or_else(|| format!("it is damaged, {REMEDY}"))?;
+    let content = verify_checksum(NAME, &[], bytes).ok_or_else(|| format!("it is damaged, {REMEDY}"))?;
     match borsh::from_slice::<Record>(content) {
         Ok((VERSION, owner, (height, digest), group, is_retired)) if owner == key => Ok(SignerFile {
             signed: (height > 0).then_some(BlockId { height, digest }),

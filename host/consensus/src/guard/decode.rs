@@ -1,15 +1,12 @@
 //! Decodes `AppendEntries` requests in bounded memory. Decoded directly into openraft's types, a request full
 //! of blank entries or voters would take 70 times its size.
 
-use super::HandleError;
-use crate::types::TypeConfig;
+use super::error::{HandleError, MAX_ENTRIES};
+use crate::storage::types::{TypeConfig, decode};
 use openraft::raft::AppendEntriesRequest;
 use openraft::{Entry, LogId};
 use serde::Deserialize;
 
-/// Most entries in one message, four times what a leader sends. A liar must not be able to fill one node's log much faster than
-/// that node can pass it on.
-pub(super) const MAX_ENTRIES: usize = 256;
 /// The variant index of `EntryPayload::Membership` in the encoding.
 const MEMBERSHIP: u32 = 2;
 
@@ -27,7 +24,7 @@ pub(super) fn decode_append(mut body: &[u8]) -> Result<AppendEntriesRequest<Type
         vote,
         prev_log_id,
         entries: entries.collect::<Result<_, _>>()?,
-        leader_commit: super::parse(body)?,
+        leader_commit: parse(body)?,
     })
 }
 
@@ -50,10 +47,15 @@ fn take<'a, T: Deserialize<'a>>(body: &mut &'a [u8]) -> Result<T, HandleError> {
     Ok(value)
 }
 
+/// Decodes any message or stored record, as a whole.
+pub(super) fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, HandleError> {
+    decode(body).map_err(|error| HandleError::Malformed(error.to_string()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::encode;
+    use crate::storage::types::encode;
     use openraft::Vote;
 
     /// These messages end where their bulk would begin, so decoding the bulk first gives another error.

@@ -2,8 +2,8 @@
 //! log.
 
 use super::{Guard, HandleError, MAX_BODY};
-use crate::application::{Incoming, Refusal, Retry};
-use crate::types::{TypeConfig, proposal};
+use crate::interface::application::{Incoming, Refusal, Retry};
+use crate::storage::types::{TypeConfig, proposal};
 use openraft::raft::AppendEntriesRequest;
 use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
 
@@ -15,7 +15,8 @@ const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
 const MAX_UNAPPLIED: u64 = 1024;
 
 impl Guard {
-    /// Checks all entries of a message. After [`HandleError::Proposal`], those below the refused one are acceptable.
+    /// Checks all entries of a message. After [`HandleError::Proposal`], those below the refused one are
+    /// acceptable.
     pub(super) fn check_entries(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -62,7 +63,8 @@ impl Guard {
         })
     }
 
-    /// Checks a message's `prev_log_id`. If the log has a different, uncommitted entry at that index, Raft truncates it there.
+    /// Checks a message's `prev_log_id`. If the log has a different, uncommitted entry at that index, Raft
+    /// truncates it there.
     fn check_previous(&self, previous: &LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
         let index = previous.index;
         if self.held(index)?.is_none_or(|held| held.log_id == *previous) || self.is_below_blocks(index) {
@@ -91,7 +93,7 @@ impl Guard {
         }
         if has_same_id && is_own {
             let term = vote.leader_id.term;
-            return Err(HandleError::TwoStories { index, term });
+            return Err(HandleError::Equivocation { index, term });
         }
         if self.is_below_blocks(index) {
             // Raft ignores the entry. An honest leader may have inherited it, but never creates one at an

@@ -1,8 +1,6 @@
-//! Why the guard refuses a message.
+//! Why the guard refuses a message, and the size limits that its errors name.
 
-use super::MAX_BODY;
-use super::decode::MAX_ENTRIES;
-use crate::application::Refusal;
+use crate::interface::application::Refusal;
 use e2l_store::StoreError;
 
 /// Why a Raft message from another node is refused.
@@ -71,7 +69,7 @@ pub enum HandleError {
     },
     /// The leader has sent two different payloads under one log id (equivocation).
     #[error("entry {index} of term {term} is held here with another content: its leader contradicts itself")]
-    TwoStories {
+    Equivocation {
         /// Index of the entry.
         index: u64,
         /// Term of the entry.
@@ -120,3 +118,10 @@ impl HandleError {
         matches!(self, Self::Stopped(_))
     }
 }
+
+/// Largest accepted Raft message, in bytes.
+pub const MAX_BODY: usize = 64 << 20;
+
+/// Most entries in one message, four times what a leader sends. A liar must not be able to fill one node's
+/// log much faster than that node can pass it on.
+pub(super) const MAX_ENTRIES: usize = 256;

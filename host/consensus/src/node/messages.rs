@@ -2,11 +2,10 @@
 
 use super::RaftNode;
 use crate::guard::{HandleError, MAX_BODY};
-use crate::members::membership;
-use crate::scheduler::run_blocking;
-use crate::state_machine::snapshot;
-use crate::transport::MessageKind;
-use crate::types::{TypeConfig, decode, encode};
+use crate::interface::scheduler::run_blocking;
+use crate::interface::transport::MessageKind;
+use crate::storage::state_machine::snapshot;
+use crate::storage::types::{TypeConfig, decode, encode, membership};
 use bytes::Bytes;
 use openraft::Vote;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteResponse};
@@ -16,9 +15,9 @@ use tokio::sync::OwnedMutexGuard;
 
 /// Requests up to this many bytes are validated inline, which is cheaper than a hand-over to another thread.
 /// Raft's own task blocks on the same log anyway.
-const JUDGED_AT_ONCE: usize = 8 << 10;
+const INLINE_BYTES: usize = 8 << 10;
 /// Delay of a response that makes the leader resend at once, to avoid a busy loop.
-const NOT_YET: Duration = Duration::from_millis(20);
+const RESEND_DELAY: Duration = Duration::from_millis(20);
 
 impl RaftNode {
     /// Validates another node's message, passes it to Raft, and returns the encoded response. `authenticated`
@@ -44,7 +43,7 @@ impl RaftNode {
         }
         let answer = match kind {
             MessageKind::AppendEntries => {
-                let is_bare = body.len() <= JUDGED_AT_ONCE && is_bare_heartbeat(&body);
+                let is_bare = body.len() <= INLINE_BYTES && is_bare_heartbeat(&body);
                 encode(&self.append(authenticated, body, is_bare).await?)
             }
             MessageKind::Vote => encode(&self.vote(authenticated, &body).await?),
@@ -71,7 +70,7 @@ impl RaftNode {
                 false,
             ));
         }
-        let answer = keeping(turn, async move { raft.vote(request).await }).await?;
+        let answer = holding_lock(turn, async move { raft.vote(request).await }).await?;
         if answer.vote_granted {
             self.elections.voted();
         }
@@ -86,7 +85,7 @@ impl RaftNode {
         body: Bytes,
         is_bare: bool,
     ) -> Result<AppendEntriesResponse<u64>, HandleError> {
-        let is_small = body.len() <= JUDGED_AT_ONCE;
+        let is_small = body.len() <= INLINE_BYTES;
         let turn = match is_bare {
             true => self.queueing.take(sender).await,
             false => self.appending.clone().lock_owned().await,
@@ -105,7 +104,7 @@ impl RaftNode {
         let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches());
         self.heard(&vote);
         let (raft, guard) = (self.raft.clone(), self.guard.clone());
-        let appended = keeping(turn, async move {
+        let appended = holding_lock(turn, async move {
             let commit = judged.request.leader_commit;
             let answer = raft.append_entries(judged.request).await;
             if matches!(answer, Ok(AppendEntriesResponse::Success)) {
@@ -116,7 +115,7 @@ impl RaftNode {
         let answer = appended.await?;
         if partial && answer == AppendEntriesResponse::Success {
             // The leader resends the rest at once, so allow time to execute the preceding entries.
-            tokio::time::sleep(NOT_YET).await;
+            tokio::time::sleep(RESEND_DELAY).await;
             return Ok(AppendEntriesResponse::PartialSuccess(reaches));
         }
         Ok(answer)
@@ -130,7 +129,7 @@ impl RaftNode {
         self.heard(&message.vote);
         if last.index <= self.guard.applied() {
             // The leader has no newer snapshot, and resends this one at once.
-            tokio::time::sleep(NOT_YET).await;
+            tokio::time::sleep(RESEND_DELAY).await;
         }
         let turn = self.appending.clone().lock_owned().await;
         self.follow(sender, message.vote).await?;
@@ -139,7 +138,7 @@ impl RaftNode {
             self.raft.clone(),
             snapshot(message.pointer, last, membership(&self.voters)),
         );
-        keeping(turn, async move {
+        holding_lock(turn, async move {
             raft.install_full_snapshot(message.vote, snapshot).await
         })
         .await
@@ -161,7 +160,7 @@ impl RaftNode {
             leader_commit: None,
         };
         let (turn, raft) = (self.queueing.take(sender).await, self.raft.clone());
-        let answer = keeping(turn, async move { raft.append_entries(heartbeat).await });
+        let answer = holding_lock(turn, async move { raft.append_entries(heartbeat).await });
         answer.await.map(drop)
     }
 
@@ -183,7 +182,7 @@ impl RaftNode {
 
 /// Runs `call` while holding `turn` until openraft responds, even if the sender disconnects: its message
 /// would stay in openraft's queue.
-async fn keeping<T: Send + 'static, E: fmt::Display>(
+async fn holding_lock<T: Send + 'static, E: fmt::Display>(
     turn: OwnedMutexGuard<()>,
     call: impl Future<Output = Result<T, E>> + Send + 'static,
 ) -> Result<T, HandleError> {

@@ -1,0 +1,58 @@
+//! Aligns the stored log and vote with the ledger before Raft starts.
+
+use crate::interface::error::ConsensusError;
+use crate::storage::types::{NOBODY, TypeConfig, decode, encode};
+use e2l_store::RaftLog;
+use openraft::{Entry, LogId, Vote};
+
+/// Prepares a log whose entries up to `applied` are executed. `applied` is the entry of the ledger's newest
+/// block.
+///
+/// # Errors
+/// The log cannot be read or written, or begins after that entry.
+pub(crate) fn prepare(log: &RaftLog, node_id: u64, applied: LogId<u64>) -> Result<(), ConsensusError> {
+    if log.purged_index() > Some(applied.index) {
+        return Err(ConsensusError::Start(
+            "the ledger ends below the start of the Raft log".to_owned(),
+        ));
+    }
+    let stored: Vote<u64> = log
+        .vote()?
+        .map(|bytes| decode(&bytes))
+        .transpose()?
+        .unwrap_or_default();
+    let is_new = log.last_index().or(log.purged_index()).is_none();
+    let vote = first_vote(stored, node_id, applied.leader_id.term, is_new);
+    if vote != stored {
+        log.save_vote(&encode(&vote)?)?;
+    }
+    // The entry is missing if the log is new, or if the block was fetched from another peer.
+    if held(log, applied.index)? != Some(applied) {
+        log.reset_to(applied.index, &encode(&applied)?)?;
+    }
+    // openraft starts from the applied entry. Clear the commit id, so that the guard passes a leader's commit
+    // id on again.
+    Ok(log.save_committed(&encode(&None::<LogId<u64>>)?)?)
+}
+
+/// Returns the vote with which a node starts. Its term never decreases, even from one group to the next, so
+/// no node leads the same term twice.
+fn first_vote(stored: Vote<u64>, node_id: u64, block_term: u64, is_new_log: bool) -> Vote<u64> {
+    if is_new_log || stored.leader_id.term < block_term {
+        return Vote::new(stored.leader_id.term.max(block_term), NOBODY);
+    }
+    // A former leader may have lost its last entries, and would propose others in the same term.
+    Vote {
+        committed: stored.committed && stored.leader_id.node_id != node_id,
+        ..stored
+    }
+}
+
+/// Returns the id of the entry at `index`, if the log has that entry or was purged exactly up to it.
+fn held(log: &RaftLog, index: u64) -> Result<Option<LogId<u64>>, ConsensusError> {
+    if let Some((_, entry)) = log.entries(index..index.saturating_add(1))?.first() {
+        return Ok(Some(decode::<Entry<TypeConfig>>(entry)?.log_id));
+    }
+    let purged = log.purged()?.filter(|(purged, _)| *purged == index);
+    Ok(purged.map(|(_, id)| decode(&id)).transpose()?)
+}

@@ -1,0 +1,10 @@
+//! Finds and repairs damage.
+//!
+//! A damaged block, index or log is copied into [`quarantine`], and then rewritten from verified data. A
+//! damaged state, which [`state_check`] finds, cannot be repaired in place: the ledger is condemned and
+//! restored from other peers, and [`salvage`] keeps its evidence and incidents.
+
+pub(crate) mod indexes;
+pub(crate) mod quarantine;
+pub(crate) mod salvage;
+pub(crate) mod state_check;
