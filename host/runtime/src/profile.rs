@@ -1,6 +1,7 @@
-//! The engine's settings. Everything that can change a result is here, and in the profile's digest.
+//! The engine profile: every setting of the execution engine that can change a result, and their digest.
 
 use crate::limits::CallLimits;
+use wasmparser::WasmFeatures;
 use wasmtime::{Config, OptLevel, Strategy};
 
 /// Version of wasmtime, as pinned in the workspace.
@@ -9,19 +10,20 @@ const ENGINE: &str = "wasmtime 48.0.8";
 /// Native stack that compiled code may use, bytes. Fixed, because the depth at which a recursion ends is part
 /// of a transaction's result; it depends on the processor architecture too, so the profile names that.
 ///
-/// Keep it small. The engine checks no fuel after a call returns, so all frames on the stack can finish unchecked.
+/// Keep it small. The engine checks no fuel after a call returns, so all frames on the stack can finish
+/// unchecked.
 const MAX_WASM_STACK: usize = 512 << 10;
 
 /// Stack that a thread needs to run contracts, bytes: what compiled code may use, and room for the host.
 pub const REQUIRED_STACK_BYTES: usize = MAX_WASM_STACK + (8 << 20);
 
-/// Version of the rules for admitting components and executing blocks. Raise it with every change that can alter a result or the state.
+/// Version of the rules for admitting components and executing blocks. Raise it with every change that can
+/// alter a result or the state.
 const ADMISSION: u32 = 1;
 
-/// Fuel per byte that a host call copies, and per host call: a byte copied and hashed costs about as much as
-/// an instruction, a call some hundreds.
+/// Fuel per byte that a host call copies. Copying and hashing a byte costs about as much as one instruction.
 pub(crate) const FUEL_PER_BYTE: u64 = 1;
-/// See [`FUEL_PER_BYTE`].
+/// Fuel per host call, which costs as much as some hundred instructions.
 pub(crate) const FUEL_PER_HOST_CALL: u64 = 500;
 
 /// Fuel per `scan`, for the database's iterator.
@@ -29,13 +31,14 @@ pub(crate) const FUEL_PER_SCAN: u64 = 15_000;
 /// Fuel for the fresh instance in which a call is repeated. Making one takes about 80 microseconds.
 pub(crate) const FUEL_PER_REPETITION: u64 = 500_000;
 
-/// Memory that an instance gets for free, bytes. Each further byte costs [`FUEL_PER_BYTE`] once, because the system has to map
-/// and clear it. Rust's contracts start with about 1 MiB.
+/// Memory that an instance gets for free, bytes. Each further byte costs [`FUEL_PER_BYTE`] once, because the
+/// system has to map and clear it. Rust's contracts start with about 1 MiB.
 pub(crate) const FREE_MEMORY_BYTES: usize = 2 << 20;
 
-/// Code is compiled for the plainest processor of the architecture: frames, and with them the depth at which a
-/// recursion ends, must not depend on what this machine's processor can do besides. `None` where wasmtime has no
-/// name for that; peers there must have the same processor.
+/// The compilation target: the baseline processor of the architecture. Stack frame sizes, and so the depth at
+/// which recursion overflows, must not depend on this machine's processor features.
+///
+/// `None` on other platforms, where all peers must have the same processor.
 const TARGET: Option<&str> = if cfg!(all(
     target_os = "linux",
     target_env = "gnu",
@@ -52,7 +55,7 @@ const TARGET: Option<&str> = if cfg!(all(
     None
 };
 
-/// What executes chaincode. The actors agree on it, and it is part of the network's configuration.
+/// The engine profile. The actors agree on it, and it is part of the network's configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EngineDescription {
     /// Name and version of the engine.
@@ -63,7 +66,7 @@ pub struct EngineDescription {
     pub configuration_digest: [u8; 32],
 }
 
-/// Settings that [`config`] makes, in words; a change there must change this text.
+/// Describes the settings of [`config`] for the profile's digest. Any change there must change this text.
 fn settings() -> String {
     let CallLimits {
         memory_bytes,
@@ -82,7 +85,7 @@ fn settings() -> String {
     )
 }
 
-/// The profile of this binary.
+/// Returns the engine profile of this binary.
 pub fn engine_profile() -> EngineDescription {
     let hasher = blake3::Hasher::new_derive_key("event2ledger v1 engine configuration");
     let digest = hasher.clone().update(settings().as_bytes()).finalize();
@@ -93,7 +96,7 @@ pub fn engine_profile() -> EngineDescription {
     }
 }
 
-/// The engine's configuration.
+/// Builds wasmtime's configuration.
 pub(crate) fn config() -> Result<Config, wasmtime::Error> {
     let mut config = Config::new();
     if let Some(target) = TARGET {
@@ -105,7 +108,7 @@ pub(crate) fn config() -> Result<Config, wasmtime::Error> {
         .cranelift_nan_canonicalization(true)
         .consume_fuel(true)
         .max_wasm_stack(MAX_WASM_STACK)
-        // Never used, and checked all the same: it must not be smaller.
+        // Async stacks are never used, but wasmtime requires this size to be at least `max_wasm_stack`.
         .async_stack_size(REQUIRED_STACK_BYTES)
         // Backtraces would carry native addresses into error texts.
         .wasm_backtrace_max_frames(None)
@@ -121,10 +124,27 @@ pub(crate) fn config() -> Result<Config, wasmtime::Error> {
         .memory_init_cow(true)
         // Two bytes of data that lie far apart must not become megabytes of compiled code.
         .memory_guaranteed_dense_image_size(1 << 20)
-        // One function at a time: how much memory compiling takes must not depend on the number of processors.
+        // One function at a time: how much memory compiling takes must not depend on the number of
+        // processors.
         .parallel_compilation(false)
         // Contracts are small: address space is reserved for what they may use, not for 4 GiB each.
         .memory_reservation(256 << 20)
         .memory_guard_size(64 << 10);
     Ok(config)
+}
+
+/// Returns the WebAssembly features of the engine profile. They are listed one by one, because wasmparser's
+/// `MVP` set admits types that need a garbage collector.
+pub(crate) fn features() -> WasmFeatures {
+    WasmFeatures::MUTABLE_GLOBAL
+        | WasmFeatures::SATURATING_FLOAT_TO_INT
+        | WasmFeatures::SIGN_EXTENSION
+        | WasmFeatures::REFERENCE_TYPES
+        | WasmFeatures::MULTI_VALUE
+        | WasmFeatures::BULK_MEMORY
+        | WasmFeatures::SIMD
+        | WasmFeatures::RELAXED_SIMD
+        | WasmFeatures::EXTENDED_CONST
+        | WasmFeatures::FLOATS
+        | WasmFeatures::COMPONENT_MODEL
 }

@@ -1,12 +1,11 @@
-//! Messages of other nodes: each is judged, and then given to Raft.
+//! Handles other nodes' requests: the guard validates each before Raft gets it.
 
 use super::RaftNode;
 use crate::guard::{HandleError, MAX_BODY};
-use crate::members::membership;
-use crate::scheduler::run_blocking;
-use crate::state_machine::snapshot;
-use crate::transport::MessageKind;
-use crate::types::{TypeConfig, decode, encode};
+use crate::interface::scheduler::run_blocking;
+use crate::interface::transport::MessageKind;
+use crate::storage::state_machine::snapshot;
+use crate::storage::types::{TypeConfig, decode, encode, membership};
 use bytes::Bytes;
 use openraft::Vote;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteResponse};
@@ -14,17 +13,18 @@ use std::fmt;
 use std::time::Duration;
 use tokio::sync::OwnedMutexGuard;
 
-/// Bytes of entries up to which judging them takes less than handing them to another thread. Raft's own task waits for the
-/// same log besides.
-const JUDGED_AT_ONCE: usize = 8 << 10;
-/// Pause before a leader sends again what this node cannot judge yet.
-const NOT_YET: Duration = Duration::from_millis(20);
+/// Requests up to this many bytes are validated inline, which is cheaper than a hand-over to another thread.
+/// Raft's own task blocks on the same log anyway.
+const INLINE_BYTES: usize = 8 << 10;
+/// Delay of a response that makes the leader resend at once, to avoid a busy loop.
+const RESEND_DELAY: Duration = Duration::from_millis(20);
 
 impl RaftNode {
-    /// Judges a message, and gives it to Raft.
+    /// Validates another node's message, passes it to Raft, and returns the encoded response. `authenticated`
+    /// is the sender's id from its TLS certificate; `claimed` is the id in the message.
     ///
     /// # Errors
-    /// Why it is refused.
+    /// The message is refused, or Raft has stopped.
     pub async fn handle(
         &self,
         authenticated: u64,
@@ -43,7 +43,7 @@ impl RaftNode {
         }
         let answer = match kind {
             MessageKind::AppendEntries => {
-                let is_bare = body.len() <= JUDGED_AT_ONCE && is_bare_heartbeat(&body);
+                let is_bare = body.len() <= INLINE_BYTES && is_bare_heartbeat(&body);
                 encode(&self.append(authenticated, body, is_bare).await?)
             }
             MessageKind::Vote => encode(&self.vote(authenticated, &body).await?),
@@ -56,11 +56,12 @@ impl RaftNode {
         answer.map(Bytes::from).map_err(stopped)
     }
 
-    /// Judges a request for a vote, and gives it to Raft.
+    /// Validates a vote request and passes it to Raft.
     async fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteResponse<u64>, HandleError> {
         let turn = self.queueing.take(sender).await;
         let (request, raft) = (self.guard.vote(sender, body)?, self.raft.clone());
-        // An honest candidate has first asked a majority whether it hears a leader. Any other would only end a lead.
+        // An honest candidate has won a pre-vote, so a majority hears no leader. Any other candidate would
+        // only depose a working leader.
         if self.is_led() {
             let vote = raft.server_metrics().borrow().vote;
             return Ok(VoteResponse::new(
@@ -69,21 +70,22 @@ impl RaftNode {
                 false,
             ));
         }
-        let answer = keeping(turn, async move { raft.vote(request).await }).await?;
+        let answer = holding_lock(turn, async move { raft.vote(request).await }).await?;
         if answer.vote_granted {
             self.elections.voted();
         }
         Ok(answer)
     }
 
-    /// Judges entries and gives them to Raft, one message at a time: the log must not change between the two steps.
+    /// Validates an `AppendEntries` request and passes it to Raft. Requests take turns, because the log must
+    /// not change between the two steps.
     async fn append(
         &self,
         sender: u64,
         body: Bytes,
         is_bare: bool,
     ) -> Result<AppendEntriesResponse<u64>, HandleError> {
-        let is_small = body.len() <= JUDGED_AT_ONCE;
+        let is_small = body.len() <= INLINE_BYTES;
         let turn = match is_bare {
             true => self.queueing.take(sender).await,
             false => self.appending.clone().lock_owned().await,
@@ -92,7 +94,7 @@ impl RaftNode {
         if !is_bare && let Ok((vote, _)) = postcard::take_from_bytes(&body) {
             self.follow(sender, vote).await?;
         }
-        // The turn goes with the work, which a sender cannot end by hanging up.
+        // The lock moves into the job, so that a sender cannot release it early by disconnecting.
         let guard = self.guard.clone();
         let judge = move || guard.append(sender, &body).map(|judged| (judged, turn));
         let (judged, turn) = match is_small {
@@ -102,7 +104,7 @@ impl RaftNode {
         let (vote, partial, reaches) = (judged.request.vote, judged.is_partial, judged.reaches());
         self.heard(&vote);
         let (raft, guard) = (self.raft.clone(), self.guard.clone());
-        let appended = keeping(turn, async move {
+        let appended = holding_lock(turn, async move {
             let commit = judged.request.leader_commit;
             let answer = raft.append_entries(judged.request).await;
             if matches!(answer, Ok(AppendEntriesResponse::Success)) {
@@ -112,21 +114,22 @@ impl RaftNode {
         });
         let answer = appended.await?;
         if partial && answer == AppendEntriesResponse::Success {
-            // The leader sends the rest at once, and it takes a moment to execute what comes before.
-            tokio::time::sleep(NOT_YET).await;
+            // The leader resends the rest at once, so allow time to execute the preceding entries.
+            tokio::time::sleep(RESEND_DELAY).await;
             return Ok(AppendEntriesResponse::PartialSuccess(reaches));
         }
         Ok(answer)
     }
 
-    /// Judges a snapshot and gives it to Raft. It changes the log, so it takes its turn as entries do.
+    /// Validates a snapshot and passes it to Raft. It changes the log, so it takes the same lock as
+    /// appending.
     async fn install(&self, sender: u64, body: &[u8]) -> Result<SnapshotResponse<u64>, HandleError> {
         let message = self.guard.snapshot(sender, body)?;
         let last = self.guard.point(&message).await?;
         self.heard(&message.vote);
         if last.index <= self.guard.applied() {
-            // The leader has no newer pointer, and sends this one again at once.
-            tokio::time::sleep(NOT_YET).await;
+            // The leader has no newer snapshot, and resends this one at once.
+            tokio::time::sleep(RESEND_DELAY).await;
         }
         let turn = self.appending.clone().lock_owned().await;
         self.follow(sender, message.vote).await?;
@@ -135,14 +138,15 @@ impl RaftNode {
             self.raft.clone(),
             snapshot(message.pointer, last, membership(&self.voters)),
         );
-        keeping(turn, async move {
+        holding_lock(turn, async move {
             raft.install_full_snapshot(message.vote, snapshot).await
         })
         .await
     }
 
-    /// Adopts a later leader's vote before its message is judged. Otherwise this node could lead in a term between the two, and change its
-    /// log after the verdict. The message would then make terms go back in the log, or move the commit back, on which openraft panics.
+    /// Adopts a later leader's vote before its message is validated. Otherwise this node could lead an
+    /// intermediate term and change its log after the validation. The message would then make terms in the
+    /// log decrease, or move the commit back, and openraft would panic.
     async fn follow(&self, sender: u64, vote: Vote<u64>) -> Result<(), HandleError> {
         let own = self.guard.own_vote()?.unwrap_or_default();
         if vote <= own {
@@ -156,18 +160,19 @@ impl RaftNode {
             leader_commit: None,
         };
         let (turn, raft) = (self.queueing.take(sender).await, self.raft.clone());
-        let answer = keeping(turn, async move { raft.append_entries(heartbeat).await });
+        let answer = holding_lock(turn, async move { raft.append_entries(heartbeat).await });
         answer.await.map(drop)
     }
 
-    /// Whether this node leads and is followed, or has heard a leader lately. One that leads nobody must not keep another from being elected.
+    /// Returns whether the group has a working leader: this node with a majority's recent acknowledgement, or
+    /// another node that was heard recently. A leader without followers must not block an election.
     fn is_led(&self) -> bool {
         let followed = self.raft.data_metrics().borrow().millis_since_quorum_ack;
         let is_followed = followed.is_some_and(|since| Duration::from_millis(since) <= self.lease);
         (self.leadership.borrow().is_leader() && is_followed) || self.elections.hears_leader()
     }
 
-    /// Notes that a leader was heard, unless Raft follows a later one.
+    /// Resets the election timer for a leader's message, unless Raft follows a later leader.
     fn heard(&self, vote: &Vote<u64>) {
         if *vote >= self.raft.server_metrics().borrow().vote {
             self.elections.heard_leader();
@@ -175,8 +180,9 @@ impl RaftNode {
     }
 }
 
-/// Keeps a turn until openraft has answered, also if the sender hangs up. Its message would stay in openraft's queue.
-async fn keeping<T: Send + 'static, E: fmt::Display>(
+/// Runs `call` while holding `turn` until openraft responds, even if the sender disconnects: its message
+/// would stay in openraft's queue.
+async fn holding_lock<T: Send + 'static, E: fmt::Display>(
     turn: OwnedMutexGuard<()>,
     call: impl Future<Output = Result<T, E>> + Send + 'static,
 ) -> Result<T, HandleError> {
@@ -191,7 +197,8 @@ fn stopped(error: impl fmt::Display) -> HandleError {
     HandleError::Stopped(error.to_string())
 }
 
-/// Whether a message says nothing about the log. Leaders send these beside slow messages, so they must not wait for those.
+/// Returns whether a request has neither entries nor a previous log id. Leaders send such heartbeats
+/// concurrently with slow requests, so they must not queue behind those.
 fn is_bare_heartbeat(body: &[u8]) -> bool {
     decode::<AppendEntriesRequest<TypeConfig>>(body)
         .is_ok_and(|request| request.prev_log_id.is_none() && request.entries.is_empty())
