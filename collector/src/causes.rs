@@ -1,4 +1,4 @@
-//! Reads an error's chain of sources. HTTP and gRPC clients print only its first link.
+//! Reads an error's chain of sources. HTTP and gRPC clients print only the outermost error.
 
 use std::error;
 use std::io;
@@ -14,7 +14,7 @@ pub(crate) fn whole(error: &dyn error::Error) -> String {
         })
 }
 
-/// What the system said that is the cause of an error, if it was the system.
+/// Returns the operating system's error at the end of an error's chain of sources, if there is one.
 pub(crate) fn of_the_system<'a>(error: &'a (dyn error::Error + 'static)) -> Option<&'a io::Error> {
     let causes = std::iter::successors(Some(error), |cause| cause.source());
     let said = causes.filter_map(|cause| cause.downcast_ref::<io::Error>());

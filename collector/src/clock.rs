@@ -1,32 +1,33 @@
-//! The collector's clock, and how others differ from it.
+//! The host's clock, its steps, and the offsets of other clocks from it.
 
 use crate::backoff::Backoff;
 use crate::statement::statement;
 use e2l_ledger::event::Event;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// Differences up to this much are not put on the ledger, nanoseconds.
+/// Largest clock offset or step that is not recorded on the ledger, in nanoseconds.
 const TOLERANCE: i64 = 500_000_000;
-/// Action of what is said of clocks.
+/// Action of the events that report clock offsets and steps.
 const ACTION: &str = "clock";
 
-/// Nanoseconds since the Unix epoch; 1 for a clock that stands before it.
+/// Returns the time in nanoseconds since the Unix epoch. It is at least 1, even if the clock shows an earlier
+/// time.
 pub fn now_nano() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_nanos()).unwrap_or(i64::MAX).max(1)
 }
 
-/// How far another clock is ahead of the collector's: between these, nanoseconds.
+/// Bounds on how far another clock is ahead of the collector's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ahead {
-    /// At least.
+    /// Lower bound, in nanoseconds.
     pub least_nano: i64,
-    /// At most.
+    /// Upper bound, in nanoseconds.
     pub most_nano: i64,
 }
 
 impl Ahead {
-    /// Of a clock that showed `shown_nano` at a moment between two of the collector's.
+    /// Measures the offset of a clock that showed `shown_nano` between two readings of the collector's clock.
     pub fn shown_between(shown_nano: i64, before_nano: i64, after_nano: i64) -> Self {
         Self {
             least_nano: shown_nano.saturating_sub(after_nano),
@@ -34,27 +35,27 @@ impl Ahead {
         }
     }
 
-    /// How far it is ahead at least, where it surely is not the same clock; else 0.
+    /// Returns the lower bound if the clocks surely differ by more than half a second, and otherwise 0.
     pub fn surely_nano(self) -> i64 {
         let same = self.least_nano <= TOLERANCE && self.most_nano >= -TOLERANCE;
         if same { 0 } else { self.least_nano }
     }
 
-    /// The middle.
+    /// Returns the midpoint of the two bounds, in nanoseconds.
     pub fn middle_nano(self) -> i64 {
         self.least_nano + (self.most_nano - self.least_nano) / 2
     }
 }
 
-/// What was said of another clock.
+/// The offset of another clock that was last recorded on the ledger. It is 0 at first.
 #[derive(Debug, Clone, Default)]
 pub struct Said {
     ahead_nano: i64,
 }
 
 impl Said {
-    /// Whether a measurement surely differs by half a second from what was said last, which is none at first: then it is
-    /// what was said.
+    /// Returns whether a measurement surely differs from the recorded offset by more than half a second. If
+    /// so, the measurement becomes the recorded offset.
     pub fn is_news(&mut self, ahead: Ahead) -> bool {
         let news = ahead.least_nano > self.ahead_nano.saturating_add(TOLERANCE)
             || ahead.most_nano < self.ahead_nano.saturating_sub(TOLERANCE);
@@ -65,7 +66,8 @@ impl Said {
     }
 }
 
-/// What was said of the peers' clock. A leader chooses that time, so the pause between two statements doubles, up to an hour.
+/// The recorded offset of the peers' clock, with a rate limit. The leader chooses block times and could
+/// provoke endless reports, so the pause between two reports doubles, up to an hour.
 #[derive(Debug)]
 pub struct SaidOfPeers {
     said: Said,
@@ -74,7 +76,7 @@ pub struct SaidOfPeers {
 }
 
 impl SaidOfPeers {
-    /// Nothing was said yet.
+    /// Starts with an offset of 0 and no pause.
     pub fn new(now: Instant) -> Self {
         Self {
             said: Said::default(),
@@ -93,7 +95,7 @@ impl SaidOfPeers {
     }
 }
 
-/// Watches the collector's own clock for steps.
+/// Detects steps of the host's wall clock, by comparing it with the monotonic clock.
 #[derive(Debug, Clone, Copy)]
 pub struct Watch {
     wall_nano: i64,
@@ -101,13 +103,13 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// From now on.
+    /// Starts from one reading of both clocks.
     pub fn new(wall_nano: i64, steady: Instant) -> Self {
         Self { wall_nano, steady }
     }
 
-    /// How far the clock was set since it was looked at last, nanoseconds, and what it showed then; `None` for less than
-    /// half a second.
+    /// Returns the size of the clock's step since the last call, and the wall time of that call, both in
+    /// nanoseconds. Returns `None` for a step of up to half a second.
     pub fn step(&mut self, wall_nano: i64, steady: Instant) -> Option<(i64, i64)> {
         let passed = steady.saturating_duration_since(self.steady).as_nanos();
         let expected = self
@@ -120,7 +122,7 @@ impl Watch {
     }
 }
 
-/// What a collector records of another's clock.
+/// Builds the event that reports another clock's offset. `whose` is `engine` or `peers`.
 pub fn differs(collector: &str, whose: &str, ahead: Ahead, now_nano: i64) -> Event {
     let uncertain = ahead.most_nano.saturating_sub(ahead.least_nano) / 2;
     let attributes = [
@@ -131,7 +133,7 @@ pub fn differs(collector: &str, whose: &str, ahead: Ahead, now_nano: i64) -> Eve
     statement(collector, ACTION, attributes, now_nano)
 }
 
-/// What a collector records of a step of its own clock, which showed `from_nano` when it was looked at before.
+/// Builds the event that reports a step of the host's clock. `from_nano` is the last reading before the step.
 pub fn stepped(collector: &str, (by_nano, from_nano): (i64, i64), now_nano: i64) -> Event {
     let attributes = [
         ("whose", "host".to_owned()),

@@ -1,4 +1,4 @@
-//! A collector, put together.
+//! Opens a collector, connects its tasks, and supervises them.
 
 use crate::clock::now_nano;
 use crate::enrolment::{enrol_if_needed, keep_renewed, read_token};
@@ -39,13 +39,14 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::{JoinError, JoinHandle, JoinSet};
 
-/// Events between source and spool.
+/// Capacity of the channel from the source to the pipeline, in events.
 const EVENTS: usize = 1024;
-/// How long a collector that was asked to stop waits for what is under way; the spool has it anyway.
+/// How long a stopping collector waits for batches in flight. The spool keeps them in any case.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long a start waits for the peers to say where this collector stands. After that events are taken, and nothing is signed.
+/// How long the start waits for the peers to prove this collector's last batch. After that the collector
+/// spools events, but signs nothing until the proof arrives.
 const PLACE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Between two writes of the stats file.
+/// Interval between two writes of the stats file.
 const STATS_EVERY: Duration = Duration::from_secs(1);
 
 /// A collector whose spool is open.
@@ -58,9 +59,10 @@ pub struct Collector {
     client: LedgerClient,
     saved_changes: SavedChanges,
     spool: Spool,
-    /// Whether the spool was there before.
+    /// Whether the spool existed before this start.
     resumed: bool,
-    /// The spool's last batch on the ledger. `None` unless that is known, and the spool goes on from there.
+    /// Number of the spool's last batch on the ledger. `None` until the spool has been compared with the
+    /// ledger.
     settled: Option<u64>,
     source: Box<dyn Source>,
     stats: SharedStats,
@@ -71,16 +73,19 @@ pub struct Collector {
 }
 
 impl Collector {
-    /// Reads identity and genesis and opens the spool. A new spool waits for most peers to say where this
-    /// collector stands on the ledger.
+    /// Loads identity and genesis, enrols if necessary, and opens the spool. With a new spool it waits until
+    /// a majority of the peers has proven this collector's last batch.
     ///
     /// # Errors
-    /// Files that are missing or do not fit, a spool that is damaged or in use, peers that refuse it.
+    /// A file is missing or belongs to another network, the spool is damaged or locked, or the peers refuse
+    /// this collector.
     pub async fn open(options: CollectorOptions) -> Result<Self, CollectorError> {
-        // Before anything that takes time: what happens meanwhile is fetched from the engine's memory.
+        // Read the clock before any slow step: events since then are fetched from the container engine's
+        // history.
         let started_nano = now_nano();
         check_writable(&options.spool_dir)?;
-        // A collector that has never worked ends at a missing engine. One that has worked waits for it, and reports that on the ledger.
+        // A new collector fails if the container engine is missing. One that has run before waits for the
+        // engine, and reports that on the ledger.
         let stats = SharedStats::default();
         let source = make_source(&options, &stats);
         if options.containers.is_limited() && source.waits() {
@@ -120,7 +125,7 @@ impl Collector {
         let client = LedgerClient::following(peers, &tls, ClientOptions::default(), introduction)?;
         let own = identity.get();
         if own.certificate().check_issued(&anchor.newest()).is_err() && is_new {
-            // Its actor, or its authority, may be younger than the genesis.
+            // The collector's actor or authority may have joined after the genesis.
             client.find_peers().await;
         }
         match own.certificate().check_issued(&anchor.newest()) {
@@ -133,7 +138,7 @@ impl Collector {
             }
             _ => {}
         }
-        // The start can wait for peers that refuse the present certificate.
+        // Start these tasks early: the steps below can wait for peers that refuse the present certificate.
         let mut followers = JoinSet::new();
         followers.spawn(rotate(
             client.clone(),
@@ -180,7 +185,7 @@ impl Collector {
         let place = async {
             let asked = newest_place(&client, &anchor, &owner.sender);
             match resumed {
-                // What they refuse is said when it is tried.
+                // Errors are ignored here: the submitter meets and reports them again.
                 true => tokio::time::timeout(PLACE_TIMEOUT, asked).await.ok()?.ok(),
                 false => None,
             }
@@ -241,16 +246,16 @@ impl Collector {
         })
     }
 
-    /// The measurements.
+    /// Returns a handle to the collector's statistics.
     pub fn stats(&self) -> SharedStats {
         self.stats.clone()
     }
 
-    /// Collects until `stop`, or until everything is final where the options say so. On `stop` it takes what
-    /// the source has given, and ends with it in the spool.
+    /// Collects until `stop` resolves. If the options say so, it also ends when the source has ended and all
+    /// events are final. On `stop`, events that were already read are written to the spool.
     ///
     /// # Errors
-    /// What waiting cannot mend; the spool is kept.
+    /// Any failure that waiting cannot cure. The spool is kept.
     pub async fn run(self, stop: impl Future<Output = ()> + Send) -> Result<(), CollectorError> {
         let (stats, file) = (self.stats.clone(), self.options.testing.stats_file.clone());
         let writer = file
@@ -259,7 +264,7 @@ impl Collector {
         let result = self.collect(stop).await;
         if let Some(writer) = writer {
             writer.abort();
-            // A write that has begun goes on, and must not replace the last one.
+            // Wait for a write in progress, which would otherwise overwrite the final one.
             let _ = writer.await;
         }
         if let Some(path) = file {
@@ -387,13 +392,13 @@ impl Collector {
     }
 }
 
-/// The tasks.
+/// The tasks of a running collector.
 struct Running {
     source: JoinHandle<Result<(), SourceError>>,
     submitter: JoinHandle<Result<(), SubmitError>>,
     pipeline: JoinHandle<Result<Drained, CollectorError>>,
     stats: SharedStats,
-    /// They end with this.
+    /// Background tasks. They end when this is dropped.
     followers: JoinSet<()>,
 }
 
@@ -410,7 +415,7 @@ impl Running {
             tokio::select! {
                 ended = &mut self.source, if reading => {
                     reading = false;
-                    // What was given before the bad line is still brought to the ledger.
+                    // Events that the source delivered before its error are still submitted.
                     gave_up = ended?.err();
                     if let Some(error) = &gave_up {
                         tracing::error!(%error, "the source gave up");
@@ -442,7 +447,7 @@ impl Running {
         Ok(())
     }
 
-    /// Ends the source; the pipeline takes what it gave and goes on for a moment.
+    /// Stops the source, and gives the pipeline [`STOP_TIMEOUT`] to submit the remaining events.
     async fn stop(mut self) -> Result<(), CollectorError> {
         tracing::info!("stopping");
         self.source.abort();
@@ -452,7 +457,7 @@ impl Running {
                 self.submitter.await??;
             }
             Err(_) => {
-                // Its rounds are not cut in the middle: it is dropped only where it waits.
+                // Aborting is safe: the pipeline is cancelled only at an await point, never within a round.
                 self.pipeline.abort();
                 let _ = self.pipeline.await;
                 self.submitter.abort();
@@ -463,7 +468,8 @@ impl Running {
     }
 }
 
-/// Waits until one of these tasks panics: a collector that does not follow the ledger any more would go on with what was.
+/// Waits until a background task panics. The collector must then exit, or it would go on with an outdated
+/// configuration.
 async fn panicked(tasks: &mut JoinSet<()>) -> JoinError {
     while let Some(ended) = tasks.join_next().await {
         if let Err(error) = ended
@@ -513,7 +519,7 @@ async fn open_spool(
     Ok((spool, false))
 }
 
-/// The named actors' peers, in that order, then the others.
+/// Lists the voters' peers, beginning with those of the `named` actors in that order.
 fn peers_in_order(config: &NetworkConfig, named: &[String]) -> Vec<PeerAddress> {
     let mut peers = PeerAddress::voters(config, None);
     peers.sort_by_key(|peer| {
@@ -555,7 +561,7 @@ pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Bo
     }
 }
 
-/// Addresses of peers besides those in the genesis. A token has the own peer's.
+/// Returns the addresses of peers besides those in the genesis: the setting `contacts`, and the token's peer.
 pub(crate) fn contacts(options: &CollectorOptions) -> Vec<String> {
     let of_token = read_token(&options.token_file)
         .ok()
@@ -564,7 +570,7 @@ pub(crate) fn contacts(options: &CollectorOptions) -> Vec<String> {
     options.contacts.iter().cloned().chain(of_token).collect()
 }
 
-/// A file that cannot be written now may be later: the last write tells.
+/// Writes the stats file periodically. Errors are only logged: the final write at exit decides.
 async fn write_stats(stats: SharedStats, path: std::path::PathBuf) {
     let mut ticks = tokio::time::interval(STATS_EVERY);
     loop {

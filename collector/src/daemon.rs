@@ -1,7 +1,7 @@
-//! The collector as a process: its threads, its end.
+//! The collector as a process: its Tokio runtime and its shutdown.
 //!
-//! This is part of the library and not of the program, because what is `async` is compiled where it is polled: a program that
-//! polled it would compile the whole collector a second time.
+//! This is in the library because `async` code is compiled in the crate that polls it. If `main.rs` polled
+//! it, the whole collector would be compiled twice.
 
 use crate::{Collector, CollectorOptions};
 use anyhow::Result;
@@ -9,14 +9,14 @@ use e2l_daemon::{asked_to_stop, say_ready};
 use e2l_transport::raise_open_file_limit;
 use std::time::Duration;
 
-/// Threads that run tasks: several would wake each other for every event. What may keep one of them
-/// for long says so, and another thread takes over meanwhile.
+/// Number of Tokio worker threads. Several would wake each other for every event. Slow work runs in
+/// `block_in_place`, which hands the other tasks to a new thread.
 const WORKERS: usize = 1;
-/// How long work under way may take when the collector stops.
+/// How long the runtime's shutdown waits for blocking work.
 const GRACE: Duration = Duration::from_secs(1);
 
-/// Runs a collector until its source ends (if its options say so), or the process is told to end: by a signal, or, with
-/// `exit_with_parent`, when standard input closes.
+/// Runs a collector until a signal stops it, or until its source ends if the options say so. With
+/// `exit_with_parent`, it also stops when standard input closes.
 ///
 /// # Errors
 /// The collector cannot start, or its spool cannot be written.

@@ -16,7 +16,8 @@ use tokio::net::TcpStream;
 /// Longest wait for a connection to the peer that a token names.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Reports on standard output.
+/// Checks settings, disk, container engine, credentials, peers and clock, and prints the results on standard
+/// output.
 ///
 /// # Errors
 /// A check has failed.
@@ -37,7 +38,7 @@ pub fn doctor(config: Option<&Path>) -> Result<()> {
     Ok(())
 }
 
-/// `None` if it cannot go on after a failure.
+/// Runs the checks. Returns `None` if a failed check makes the remaining ones impossible.
 async fn examine(checkup: &mut Checkup, options: &CollectorOptions) -> Option<()> {
     checkup.check_disk(&options.spool_dir);
     if let Some(address) = options.metrics.listen {

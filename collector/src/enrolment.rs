@@ -19,28 +19,28 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Pause before a peer that does not answer is asked again for the first certificate.
+/// Pause between two attempts to enrol at a peer that does not answer.
 const ENROL_RETRY: Duration = Duration::from_secs(2);
-/// Between two looks whether the certificate is to be renewed.
+/// Interval between two checks whether the certificate needs renewal.
 const RENEW_CHECK: Duration = Duration::from_secs(600);
 
-/// Why a collector gets no certificate. Each says what to do next.
+/// Why a collector cannot get a certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum EnrolmentError {
-    /// It has neither a certificate nor a token.
+    /// The collector has neither a certificate nor a token.
     #[error(
         "there is neither the certificate {certificate} nor a token in {token}: write one there with `e2l network token create`"
     )]
     NoToken {
-        /// Where the certificate would be.
+        /// The configured path of the certificate.
         certificate: PathBuf,
-        /// Where the token would be.
+        /// The configured path of the token.
         token: PathBuf,
     },
     /// The token's file cannot be read.
     #[error("cannot read the token {0} ({1}): let the collector's user read it")]
     Unreadable(PathBuf, io::Error),
-    /// The file holds something else.
+    /// The token's file does not hold a valid token.
     #[error("cannot use {0}: {1}")]
     Invalid(PathBuf, InvalidToken),
     /// The peer does not know the token.
@@ -59,7 +59,7 @@ pub enum EnrolmentError {
     /// The host's name is unknown.
     #[error("the container engine does not tell its host's name: set the collector's `name`")]
     NoName,
-    /// The engine does not answer.
+    /// The container engine does not answer.
     #[error(transparent)]
     Source(#[from] SourceError),
     /// The directory of key or certificate is not writable.
@@ -88,10 +88,10 @@ pub fn read_token(path: &Path) -> Result<Option<Token>, EnrolmentError> {
     }
 }
 
-/// The token with which this collector must enrol before it can start. `None` if it has a certificate.
+/// Returns the token with which this collector must enrol, or `None` if it has a certificate.
 ///
 /// # Errors
-/// It needs a token, and has none that can be read.
+/// A token is needed, and is missing or unreadable.
 pub fn token_to_use(options: &CollectorOptions) -> Result<Option<Token>, EnrolmentError> {
     if options.identity.is_some() || options.certificate.try_exists().unwrap_or(true) {
         return Ok(None);
@@ -126,7 +126,7 @@ pub async fn enrol_if_needed(options: &CollectorOptions, source: &dyn Source) ->
     }
 }
 
-/// Asks once. The certificate is written last, so an interrupted enrolment is repeated.
+/// Makes one attempt to enrol. The certificate is written last, so an interrupted enrolment is repeated.
 async fn enrol(
     options: &CollectorOptions,
     token: &Token,
@@ -156,7 +156,7 @@ async fn enrol(
     if !is_pinned || !is_issued_for(&reply, member, &key.0) {
         return Err(EnrolmentError::OtherNetwork(token.address.clone()));
     }
-    // One that is there may be mounted read-only.
+    // An existing genesis file is not replaced, because it may be mounted read-only.
     if !options.genesis.exists() {
         replace_file(&options.genesis, &reply.genesis, 0o644)?;
     } else if Some(read_genesis(&options.genesis)?.genesis.digest()) != network {
@@ -175,13 +175,14 @@ async fn enrol(
     Ok(())
 }
 
-/// Whether the answer's authority has issued its certificate, for this member and key.
+/// Returns whether the reply's certificate is for this member and key, and was issued by the reply's
+/// authority.
 fn is_issued_for(reply: &wire::EnrolReply, member: &Member, key: &[u8]) -> bool {
     Certificate::parse(&reply.certificate)
         .is_ok_and(|new| new.member() == member && new.key() == key && new.is_issued_by(&reply.authority))
 }
 
-/// A host's name as a member's: `Web_1.example.org` becomes `web-1-example-org`.
+/// Converts a host name to a member name: `Web_1.example.org` becomes `web-1-example-org`.
 fn name_of_host(host: &str) -> String {
     let name = host
         .to_lowercase()
@@ -189,8 +190,11 @@ fn name_of_host(host: &str) -> String {
     name.trim_matches('-').chars().take(63).collect()
 }
 
-/// Renews an enrolled certificate when half of its time has passed, or when its actor has a newer enrolment authority. If the peers
-/// accept it no more, it enrols again with the token. It writes the file, from which the running collector takes it. It never returns.
+/// Renews an enrolled certificate when half of its validity has passed, or when its actor has a newer
+/// enrolment authority. Never returns.
+///
+/// If the certificate has expired or the peers refuse it, the collector enrols again with the token. The new
+/// certificate is written to its file, which the running collector watches.
 pub async fn keep_renewed(
     client: LedgerClient,
     identity: Arc<CurrentIdentity>,

@@ -1,4 +1,5 @@
-//! What a collector follows while it runs: the network's configuration, which batches are sealed, and its own certificate.
+//! Background tasks that follow the network's configuration, the sealing of batches, and the collector's own
+//! certificate.
 
 use crate::clock::now_nano;
 use crate::saved_changes::SavedChanges;
@@ -13,15 +14,17 @@ use std::time::Duration;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::sleep;
 
-/// Between two questions for changes of the configuration. With the time until an open connection is looked at anew, a
-/// revoked peer is left within 5 s.
+/// Interval between two polls for configuration changes. Together with the periodic check of open
+/// connections, it makes the collector leave a revoked peer within 5 s.
 const ASK_EVERY: Duration = Duration::from_secs(3);
 /// Least time between two searches for peers that have moved. Each opens a connection to every known address.
 const SEARCH_PAUSE: Duration = Duration::from_secs(30);
-/// Between two questions for a seal. One seal covers all earlier batches, and they are kept for days anyway.
+/// Interval between two polls for a sealed block. One seal covers all earlier batches, which are kept for
+/// days anyway.
 const SEAL_EVERY: Duration = Duration::from_secs(600);
 
-/// Learns the changes of the configuration, verifies each, and saves them for the next start. `progress` is told of each. It never returns.
+/// Fetches and verifies configuration changes, saves them for the next start, and notifies `progress` of
+/// each. Never returns.
 pub async fn follow_configuration(
     client: LedgerClient,
     anchor: Arc<Anchor>,
@@ -60,13 +63,15 @@ pub async fn follow_configuration(
     tokio::join!(save, search, ask);
 }
 
-/// Each peer's actor and a client of that peer alone, in turn and without end. One peer alone might show an old state.
+/// Cycles endlessly through the peers, yielding each one's actor and a client for that peer only. Rotating
+/// matters because a single peer might serve an old state.
 pub fn each_in_turn(client: &LedgerClient) -> impl Iterator<Item = (String, LedgerClient)> {
     let peers = std::iter::repeat_with(|| client.peers()).flatten();
     peers.filter_map(|peer| client.only(&peer.actor).map(|one| (peer.actor, one)))
 }
 
-/// Reports which batches are sealed. The submitter's proofs do not show it: they come before the slowest voter has signed.
+/// Tells the pipeline which batches are sealed. The submitter's proofs do not show that: they arrive before
+/// the slowest voter has endorsed the block.
 pub async fn follow_seals(
     client: LedgerClient,
     anchor: Arc<Anchor>,
@@ -85,7 +90,7 @@ pub async fn follow_seals(
     }
 }
 
-/// Takes every new certificate that fits, and has `client` connect with it.
+/// Adopts each valid new certificate from `source`, and makes `client` reconnect with it.
 pub async fn rotate(
     client: LedgerClient,
     identity: Arc<CurrentIdentity>,

@@ -1,4 +1,5 @@
-//! The gaps that a collector records. Readers go by a gap's [kind](GapKind); its reason and its further attributes are for people.
+//! Builds the gap events that a collector records. Readers evaluate only a gap's [kind](GapKind) and times;
+//! its reason and details are for people.
 
 use crate::statement::statement;
 use e2l_ledger::attributes::REFUSED_AT;
@@ -7,21 +8,22 @@ use e2l_ledger::event::{Event, EventError, Observation, Subject};
 use e2l_ledger::{Member, SenderHead, ValidationCode};
 use std::ops::Range;
 
-/// Longest piece of a foreign string in a gap, bytes.
+/// Most bytes of an untrusted string that a gap quotes.
 const MAX_TEXT: usize = 256;
 
-/// The time of a gap in which events of any container may be lost, nanoseconds since the Unix epoch.
+/// Returns the interval of a gap in which events of any container may be lost, in nanoseconds since the Unix
+/// epoch. Returns `None` for other events.
 pub fn unread_time(event: &Event) -> Option<Range<i64>> {
     let is_of_all = matches!(Subject::of(&event.actor_id), Some(Subject::Collector { .. }));
     Gap::of(event).filter(|_| is_of_all)?.lost_time()
 }
 
-/// The spool was lost: events between the last batch on the ledger and now may be missing.
+/// Builds the gap for a lost spool: events between the last batch on the ledger and now may be missing.
 pub fn spool_lost(sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
     after_head(sender, &because(GapKind::Reset, "spool lost"), head, now_nano)
 }
 
-/// The ledger has lost the final batches after `head`.
+/// Builds the gap for final batches after `head` that a resume has dropped.
 pub fn ledger_lost(sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
     after_head(
         sender,
@@ -31,8 +33,10 @@ pub fn ledger_lost(sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
     )
 }
 
-/// The ledger has batches that this spool never signed: it is an older copy. `recorded` events that it had may be on the ledger
-/// already; others, between its last event and now, may be missing. So many were `refused` by the ledger meanwhile.
+/// Builds the gap for a spool that was restored from an older copy. Events within `time` may be missing.
+///
+/// `recorded` counts the spool's events that are sent again, and may be on the ledger already. `refused`
+/// counts the events that the ledger has refused since the copy was made.
 pub fn older_copy(
     sender: &Member,
     head: &SenderHead,
@@ -58,7 +62,7 @@ fn after_head(sender: &Member, gap: &Gap, head: &SenderHead, now_nano: i64) -> E
     with(recorded(&sender.to_string(), gap, now_nano), details)
 }
 
-/// An event of `size` bytes is larger than the network allows.
+/// Builds the gap that replaces an event of `size` bytes, which is larger than the network allows.
 pub fn too_large(event: &Event, size: usize) -> Event {
     let gap = in_place_of(event, cut(&event.actor_id), "event too large");
     // Readers must count the gap where they would have counted the event.
@@ -72,7 +76,8 @@ pub fn too_large(event: &Event, size: usize) -> Event {
     )
 }
 
-/// An event breaks the form that the contract demands. If it has no whole id, the gap is about this collector.
+/// Builds the gap that replaces an event which the events contract would reject. If the event's id is
+/// invalid, the gap is about this collector.
 pub fn malformed(collector: &str, event: &Event, why: &EventError) -> Event {
     let about = match Subject::of(&event.actor_id) {
         Some(Subject::Container(id) | Subject::Service(id)) => id,
@@ -85,7 +90,8 @@ pub fn malformed(collector: &str, event: &Event, why: &EventError) -> Event {
     with(in_place_of(event, about, "malformed event"), details)
 }
 
-/// The ledger has an event and did not execute it, for the reason that this validation code and text give.
+/// Builds the gap that replaces an event which the ledger did not execute, with the validation code and its
+/// explanation.
 pub fn refused(event: &Event, code: ValidationCode, why: &str) -> Event {
     let details = [
         ("event.code", code.to_string()),
@@ -109,7 +115,7 @@ fn in_place_of(event: &Event, id: &str, reason: &str) -> Event {
     with(gap, [("event.type", event.kind.to_string())])
 }
 
-/// The ledger did not execute so many events of this collector, and no peer can say which.
+/// Builds the gap for a number of events that the ledger did not execute, and that no peer can identify.
 pub fn refused_unnamed(sender: &Member, events: u64, now_nano: i64) -> Event {
     let gap = Gap {
         events: Some(events),
@@ -121,7 +127,7 @@ pub fn refused_unnamed(sender: &Member, events: u64, now_nano: i64) -> Event {
     recorded(&sender.to_string(), &gap, now_nano)
 }
 
-/// The spool has reached its bound: events are dropped from now on.
+/// Builds the gap that says that the spool is full, and that events are dropped from `from_nano` on.
 pub fn spool_full(sender: &Member, from_nano: i64) -> Event {
     let gap = Gap {
         from: Some(from_nano),
@@ -130,7 +136,7 @@ pub fn spool_full(sender: &Member, from_nano: i64) -> Event {
     recorded(&sender.to_string(), &gap, from_nano)
 }
 
-/// The spool has room again, and so many events were dropped.
+/// Builds the gap that says that the spool has room again, and how many events were dropped.
 pub fn spool_was_full(sender: &Member, from_nano: i64, to_nano: i64, events: u64) -> Event {
     dropped(
         &sender.to_string(),
@@ -140,7 +146,7 @@ pub fn spool_was_full(sender: &Member, from_nano: i64, to_nano: i64, events: u64
     )
 }
 
-/// So many events were dropped because memory was full of others.
+/// Builds the gap for events that were dropped because the source's queue in memory was full.
 pub fn overrun(collector: &str, time: (i64, i64), events: u64) -> Event {
     dropped(collector, "memory was full", time, events)
 }
@@ -153,12 +159,14 @@ fn dropped(collector: &str, reason: &str, time: (i64, i64), events: u64) -> Even
     recorded(collector, &gap, time.1)
 }
 
-/// Events between two moments may not have been read: of one container or service, or of all that the collector with this id watches.
+/// Builds the gap for an interval in which events may not have been read. `id` names one container or
+/// service, or a collector for all of its containers.
 pub fn unproven(id: &str, reason: &str, time: (i64, i64)) -> Event {
     recorded(id, &during(GapKind::Unread, reason, time), time.1)
 }
 
-/// The disk was full, and events waited in memory. `lost` says that the collector ended before they could be written.
+/// Builds the gap for an interval in which the disk was full and events waited in memory. `lost` means that
+/// the collector ended before it could write them.
 pub fn disk_was_full(sender: &Member, time: (i64, i64), lost: bool) -> Event {
     let gap = match lost {
         true => during(GapKind::Dropped, "disk was full, and the collector ended", time),
@@ -167,8 +175,11 @@ pub fn disk_was_full(sender: &Member, time: (i64, i64), lost: bool) -> Event {
     recorded(&sender.to_string(), &gap, time.1)
 }
 
-/// Peers will never take what was signed in the incarnation before: events that are not on the ledger were recorded anew, by
-/// another component or executable, and some of them are not recorded by it. So many of those that are on the ledger were `refused`.
+/// Builds the gap that says that the peers will never accept the batches of `incarnation`, so that its events
+/// were recorded anew.
+///
+/// `events` were recorded anew, and `left_out` were dropped by the new collector component. `refused` counts
+/// the events on the ledger that were not executed.
 pub fn recorded_anew(
     sender: &Member,
     incarnation: u64,

@@ -1,5 +1,4 @@
-//! What a collector says of itself at intervals, on the ledger: so that every actor can tell a host where nothing happens
-//! from one that nobody watches any more.
+//! Heartbeats: periodic events that let every actor tell an idle host from one that is no longer watched.
 
 use crate::backoff::Backoff;
 use crate::stats::Stats;
@@ -7,12 +6,13 @@ use e2l_ledger::event::report::Heartbeat;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-/// A trouble is said on the ledger once it has lasted for so long: an engine that is started again is none.
+/// How long an alarm must last before a heartbeat reports it. A restart of the container engine is shorter.
 const LASTING: Duration = Duration::from_secs(10);
-/// Least and longest time between two heartbeats that only say that a trouble has come or gone: it may do so again and again.
+/// Shortest and longest pause between two extra heartbeats that only report a change of alarms. It limits a
+/// flapping alarm.
 const APART: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(600));
 
-/// When the next one is due, and what does not change.
+/// The schedule of heartbeats, and the fields that are the same in all of them.
 #[derive(Debug)]
 pub struct Heartbeats {
     every: Option<Duration>,
@@ -22,9 +22,11 @@ pub struct Heartbeats {
 }
 
 impl Heartbeats {
-    /// The first one at the start, then after each `every`; with `None` only the first, which says that no other is promised.
-    /// `source` is where events come from, `started` when the collector was started: by the steady clock, and in nanoseconds
-    /// since the Unix epoch.
+    /// Schedules a heartbeat at the start, and then one after each `every`. With `None` there is only the
+    /// first, which announces that no other is promised.
+    ///
+    /// `source` is the source's name. `started` is the collector's start, by the monotonic clock and in
+    /// nanoseconds since the Unix epoch.
     pub fn new(every: Option<Duration>, source: &str, started: (Instant, i64)) -> Self {
         Self {
             every,
@@ -40,7 +42,8 @@ impl Heartbeats {
         }
     }
 
-    /// How long it is until the next one; `None` if there is none. One comes earlier when a trouble is to be said, or its end.
+    /// Returns the time until the next heartbeat, or `None` if none is scheduled. An alarm that begins or
+    /// ends brings it forward.
     pub fn left(&mut self, stats: &Stats, now: Instant) -> Option<Duration> {
         let news = self.troubles.look(&stats.troubles, now);
         let next = self.next.into_iter().chain(news).min();
@@ -52,13 +55,14 @@ impl Heartbeats {
         self.next = Some(now);
     }
 
-    /// The one that is due. None is made up for those that a busy or sleeping host has missed.
+    /// Builds the heartbeat that is due. Heartbeats that a busy or suspended host has missed are not made up
+    /// for.
     pub fn beat(&mut self, stats: &Stats, (now, now_nano): (Instant, i64)) -> Heartbeat {
         let is_regular = self.next.is_some_and(|next| next <= now);
         if is_regular {
             self.next = self.every.and_then(|every| now.checked_add(every));
         }
-        // Said only when it is to be replaced: nobody needs it before.
+        // The certificate's expiry is reported only once its renewal is due.
         let due = stats.certificate_due > 0 && stats.certificate_due <= now_nano / 1_000_000_000;
         Heartbeat {
             component: Some(stats.component.clone()),
@@ -76,14 +80,15 @@ impl Heartbeats {
     }
 }
 
-/// What of the troubles is on the ledger, and when that is to be corrected. Their reasons are not put there: an engine words them.
+/// Tracks which alarms the last heartbeat reported, and when another heartbeat must correct that. The alarms'
+/// details stay off the ledger, because their text comes from the container engine.
 #[derive(Debug)]
 struct Troubles {
-    /// Those that are there, and since when.
+    /// The active alarms, and when each began.
     since: BTreeMap<String, Instant>,
     said: BTreeSet<String>,
     pauses: Backoff,
-    /// Not before this moment.
+    /// The earliest time of the next extra heartbeat.
     rests: Instant,
 }
 
@@ -97,7 +102,8 @@ impl Troubles {
         }
     }
 
-    /// Notes which are there. When the ledger is to be told; `None` if what it has is right, and stays so.
+    /// Updates the active alarms. Returns when a heartbeat must report a change, or `None` if the ledger is
+    /// up to date.
     fn look(&mut self, troubles: &BTreeMap<String, String>, now: Instant) -> Option<Instant> {
         self.since.retain(|what, _| troubles.contains_key(what));
         for what in troubles.keys() {
@@ -110,7 +116,7 @@ impl Troubles {
         due.map(|due| due.max(self.rests))
     }
 
-    /// Those that last, as the ledger has them from now on.
+    /// Returns the alarms that have lasted long enough, joined by semicolons, and marks them as reported.
     fn say(&mut self, now: Instant, is_regular: bool) -> String {
         if is_regular {
             self.pauses.reset();

@@ -1,13 +1,14 @@
-//! What ran at a moment, signed: so that it can be shown later without trust in anybody's arithmetic over events.
+//! Inventories: periodic signed lists of the running containers. They prove what ran at a moment, without a
+//! replay of all events.
 
 use crate::reconcile::{Container, Phase};
 use e2l_ledger::event::report::{Inventory, RunningContainer};
 use std::time::{Duration, Instant};
 
-/// Containers in one event, some 90 bytes each.
+/// Most containers in one inventory event. Each takes about 90 bytes.
 const PART: usize = 128;
 
-/// When the next one is due.
+/// The schedule of inventories.
 #[derive(Debug, Clone, Copy)]
 pub struct Inventories {
     own: Option<Duration>,
@@ -18,8 +19,8 @@ pub struct Inventories {
 }
 
 impl Inventories {
-    /// The first inventory is due at once: it is the opening balance. Later ones follow the collector's `own` interval, or the one that the
-    /// actors have agreed on if that is shorter.
+    /// Makes the first inventory due at once. Later ones follow the collector's `own` interval, or the
+    /// interval that the actors have agreed on if that is shorter.
     pub fn new(own: Option<Duration>) -> Self {
         Self {
             own,
@@ -29,7 +30,8 @@ impl Inventories {
         }
     }
 
-    /// Whether one is due, by what the actors have agreed on now; then the next one is after another interval.
+    /// Returns whether an inventory is due, and if so schedules the next. `agreed` is the network's current
+    /// interval.
     pub fn is_due(&mut self, agreed: Duration, now: Instant) -> bool {
         self.agreed = agreed;
         let due = self
@@ -45,8 +47,8 @@ impl Inventories {
         self.own.unwrap_or(self.agreed).min(self.agreed)
     }
 
-    /// The containers that have a process, as recorded and just compared with the engine, in parts. `unsettled` containers have
-    /// changed meanwhile, and are compared again.
+    /// Builds an inventory of the `alive` containers, split into parts. `unsettled` counts the containers
+    /// that changed during the comparison with the container engine, and will be compared again.
     pub fn state(&self, alive: &[(&String, &Container)], unsettled: usize) -> Vec<Inventory> {
         let running = |(id, container): &(&String, &Container)| RunningContainer {
             id: (*id).clone(),

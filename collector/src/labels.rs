@@ -24,14 +24,15 @@ const MOST_READ: usize = 1000;
 const MOST_RECORDED: usize = 48;
 /// Bytes of an event that are kept free for its ids, times and facts, and for attributes that the collector adds later.
 const RESERVE: usize = 1536;
-/// Bytes of the lengths around a name and its value.
+/// Bytes of the two length prefixes in an attribute's encoding.
 const AROUND: usize = 8;
-/// Ends a value that was cut.
+/// Suffix of a truncated value.
 const ELLIPSIS: &str = "…";
 /// Compose gives each container this label, and no image that it builds.
 const CONFIG_HASH: &str = "com.docker.compose.config-hash";
 
-/// The entries of all lists of labels that this process has followed, and the keys of its selector. Every source's parser needs them.
+/// The label keys and prefixes that parsers must keep: those of every agreed list that this process has seen,
+/// and those of its selector.
 static WANTED: RwLock<BTreeSet<String>> = RwLock::new(BTreeSet::new());
 
 /// Makes parsers keep these labels from now on, however many others a container has.
@@ -68,7 +69,7 @@ pub fn bound(labels: &mut Labels) -> u64 {
     (count - labels.len()) as u64
 }
 
-/// Adds to the number of labels that these attributes lack.
+/// Adds `count` to the attribute that says how many labels were left out.
 pub fn count_left_out(attributes: &mut Labels, count: u64) {
     if count > 0 {
         let before = attributes.get(LABELS_LEFT_OUT).and_then(|text| text.parse().ok());
@@ -105,7 +106,7 @@ pub fn remove_inherited(attributes: &mut Labels, of_image: &Labels) {
     count_left_out(attributes, removed as u64);
 }
 
-/// The order in which attributes get room. Those that a prefix covers, or nothing, come last.
+/// The priority of an attribute when an event has no room for all. Earlier variants are kept first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     Essential,
@@ -125,7 +126,7 @@ fn rank(name: &str, agreed: &BTreeSet<String>) -> Rank {
     }
 }
 
-/// The network's list of labels.
+/// Filters labels by the list that the actors have agreed on.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LabelFilter {
     agreed: BTreeSet<String>,
@@ -134,7 +135,7 @@ pub struct LabelFilter {
 }
 
 impl LabelFilter {
-    /// Takes the list of the newest configuration, and returns whether it differs from the one before.
+    /// Adopts the list of the newest configuration. Returns whether the list has changed.
     pub fn follow(&mut self, anchor: &Anchor) -> bool {
         if self.agreed == *anchor.newest().labels {
             return false;
@@ -172,7 +173,7 @@ impl LabelFilter {
         count_left_out(&mut event.attributes, left_out as u64);
     }
 
-    /// Notes in an event that it describes its container by this list.
+    /// Adds to a container's event the height from which this list of labels is in force.
     pub fn mark(&self, event: &mut Event) {
         if self.from > 0 && event.kind == EventKind::Container {
             event

@@ -1,19 +1,20 @@
-//! Whether a container was killed for lack of memory, or only one of its processes.
+//! Tells whether an out-of-memory kill ended a container, or only one of its child processes.
 
 use e2l_ledger::attributes::OOM;
 use e2l_ledger::event::Event;
 
-/// Exit code of a container whose own process was killed, or ended as its child did that was.
+/// Exit code of a container whose main process was killed by SIGKILL, or passed on that status of a child.
 const KILLED: i64 = 137;
 
-/// An engine says that the kernel killed a process of a container for lack of memory, whichever it was. That ended the container if
-/// its exit code is that of a killed process. Else another process was killed, which an attribute says that no label can set.
+/// Corrects an event's `oom_killed` fact. Container engines set that flag when the kernel kills any process
+/// of the container. It stays set only if the exit code shows a kill. Otherwise a reserved attribute reports
+/// the kill.
 pub fn judge(event: &mut Event) {
     let Some(facts) = &mut event.facts else { return };
     if facts.oom_killed != Some(true) || facts.exit_code == Some(KILLED) {
         return;
     }
-    // Without an exit code nobody knows what ended it.
+    // Without an exit code, the cause of the container's end is unknown.
     facts.oom_killed = facts.exit_code.map(|_| false);
     let what = match facts.exit_code {
         Some(_) => "another process of the container was killed for lack of memory",

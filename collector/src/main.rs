@@ -11,7 +11,8 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// Many small objects are made on one thread and dropped on another, which the system's allocator is slow at.
+/// Many small objects are allocated on one thread and freed on another, which the system's allocator does
+/// slowly.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
@@ -37,7 +38,8 @@ struct Arguments {
     /// Stop when standard input closes, so that no collector outlives the program that started it.
     #[arg(long)]
     exit_with_parent: bool,
-    /// Compile the component on standard input into this directory, and end: what a collector starts itself for.
+    /// Compile the component on standard input into this directory, and exit. The collector runs this as a
+    /// child process.
     #[arg(long, value_name = "DIR", hide = true)]
     compile_into: Option<PathBuf>,
 }

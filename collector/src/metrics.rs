@@ -1,11 +1,11 @@
-//! What a collector tells those who monitor it: its stats, as metrics.
+//! Exposes the collector's statistics as Prometheus metrics, and its alarms as the health check.
 
 use crate::clock::now_nano;
 use crate::stats::{SharedStats, Stats};
 use e2l_daemon::{Metrics, Monitored, Series};
 use std::collections::BTreeMap;
 
-/// A collector as monitoring sees it.
+/// The source of a collector's metrics and health.
 pub struct Watched(pub SharedStats);
 
 impl Monitored for Watched {

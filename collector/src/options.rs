@@ -127,12 +127,12 @@ impl Default for TestingOptions {
     }
 }
 
-/// Smallest `spool_max_bytes`: a few segments, since only whole ones are freed.
+/// Smallest `spool_max_bytes`: a few segments, because only whole segments are freed.
 const MIN_SPOOL_BYTES: u64 = 32 << 20;
 
-/// Longest interval, seconds.
+/// Largest value of the `*_every_s` settings: a year, in seconds.
 const MAX_EVERY_S: u64 = 31_536_000;
-/// Between two statements of all tasks, where there are no inventories.
+/// Interval at which a Swarm's full task list is recorded again, unless `inventory_every_s` is set.
 const RESTATE_TASKS: Duration = Duration::from_secs(3600);
 /// Smallest `memory_max_bytes`.
 const MIN_MEMORY_BYTES: usize = 1 << 20;
@@ -153,9 +153,9 @@ pub struct BatchOptions {
     pub gather_ms: Option<u64>,
 }
 
-/// The leader gathers as long again, so an event waits for a second at most.
+/// Default of `gather_ms`. The leader gathers for as long again, so an event waits for a second at most.
 const GATHER_MS: u64 = 500;
-/// And longest that they wait for each other where they are read.
+/// Longest time for which a source buffers events before it passes them to the pipeline.
 const GATHER_READ: Duration = Duration::from_millis(50);
 /// Largest `gather_ms`.
 const MAX_GATHER_MS: u64 = 10_000;
@@ -164,14 +164,15 @@ const MAX_GATHER_MS: u64 = 10_000;
 const MAX_WINDOW: usize = 32;
 
 impl BatchOptions {
-    /// Least time between two batches that are not full. A source `is_live` if its events come as they happen.
+    /// Returns the least time between two batches that are not full. `is_live` says that the source delivers
+    /// events as they happen.
     pub fn gather(&self, is_live: bool) -> Duration {
         let usual = if is_live { GATHER_MS } else { 0 };
         Duration::from_millis(self.gather_ms.unwrap_or(usual))
     }
 
-    /// How long an engine's events wait for each other where they are read. Of those that a batch gathers some five come in
-    /// this time at 100 a second, which is where more of them save little.
+    /// Returns how long a source buffers events before it passes them to the pipeline. At 100 events a second
+    /// that groups about five; larger groups save little.
     pub fn gather_read(&self) -> Duration {
         self.gather(true).min(GATHER_READ)
     }
@@ -213,12 +214,13 @@ impl CollectorOptions {
         Ok(options)
     }
 
-    /// Where this collector's identity comes from.
+    /// Returns where this collector's identity comes from: files, or a SPIFFE agent.
     pub fn identity_origin(&self) -> IdentityOrigin {
         IdentityOrigin::of(&self.certificate, &self.key, self.identity.as_ref())
     }
 
-    /// Between two comparisons of the engine's state with what was recorded. Statements rely on one each day.
+    /// Returns the interval between two comparisons of the record with the container engine's state. It is at
+    /// most a day, because billing statements rely on a daily comparison.
     pub fn reconcile_every(&self) -> Duration {
         Duration::from_secs(
             Some(self.testing.reconcile_every_s)
@@ -227,17 +229,17 @@ impl CollectorOptions {
         )
     }
 
-    /// Between two heartbeats on the ledger; `None` for none.
+    /// Returns the interval between two heartbeats, or `None` if there is only the first.
     pub fn heartbeat_every(&self) -> Option<Duration> {
         (self.heartbeat_every_s > 0).then(|| Duration::from_secs(self.heartbeat_every_s))
     }
 
-    /// Between two inventories on the ledger, as this collector wants it; `None`: as the actors have agreed.
+    /// Returns this collector's own interval between two inventories, or `None` to use the network's.
     pub fn inventory_every(&self) -> Option<Duration> {
         (self.testing.inventory_every_s > 0).then(|| Duration::from_secs(self.testing.inventory_every_s))
     }
 
-    /// How a Swarm's manager is asked for its tasks; `None`: it is not.
+    /// Returns how often a Swarm manager is polled for its tasks, or `None` if it is not polled.
     pub fn tasks(&self) -> Option<TaskOptions> {
         (self.testing.tasks_every_s > 0 && !self.containers.is_limited()).then(|| TaskOptions {
             every: Duration::from_secs(self.testing.tasks_every_s),
@@ -245,7 +247,7 @@ impl CollectorOptions {
         })
     }
 
-    /// Whether to end with the source.
+    /// Returns whether the collector exits once its source has ended and all events are final.
     pub fn ends(&self) -> bool {
         let bounded = self.testing.synthetic.events.is_some() || self.testing.synthetic.duration_s.is_some();
         self.exit_when_done || (self.source == SourceSpec::Synthetic && bounded)

@@ -46,39 +46,40 @@ use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-/// Most events of one round.
+/// Most events that one round of the pipeline's loop takes.
 const ROUND: usize = 1024;
 
-/// So few events are written to a disk that was quick the last time without telling the runtime: that costs several switches
-/// between threads, more than the write does.
+/// Fewer events than this are written to a fast disk without `block_in_place`, whose thread switches would
+/// cost more than the write.
 const SMALL: u64 = 64;
 
-/// A disk that writes them within so long is quick.
+/// A disk counts as fast if its last small write took at most this long.
 const QUICK: Duration = Duration::from_millis(5);
 
-/// A round that brought fewer is followed by a pause, if a batch gathers: to be woken for each event costs more than the event.
+/// After a round with fewer events than this, the pipeline sleeps until the next batch is due. Waking for
+/// each event costs more than processing it.
 const FEW: usize = 16;
 
-/// Whether batches are signed and handed on. Nothing is before it is known where the collector stands on the ledger: its spool may
-/// be an older copy, and what it would sign contradict what it has signed.
+/// Whether the pipeline may sign and send batches. It must first compare the spool with the ledger: a spool
+/// that was restored from a copy would sign different batches under numbers that are already used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signing {
-    /// Peers have not said yet where that is, or it is not where the spool stands.
+    /// Nothing is signed: the spool is not compared with the ledger yet, or must begin a new incarnation.
     Waits,
-    /// The spool goes on from there: what it has signed before is handed on first.
+    /// The spool agrees with the ledger. Batches that were signed earlier are being sent again.
     Resends {
-        /// The last batch that was handed on; 0 for none.
+        /// The last batch that was passed to the submitter; 0 for none.
         sent: u64,
     },
-    /// They are.
+    /// New batches are signed and sent.
     Goes,
 }
 
 /// Settings of a pipeline.
 pub struct PipelineOptions {
-    /// Bounds of a batch, as the actors have agreed on them by now.
+    /// Size limits of a batch.
     pub limits: BatchLimits,
-    /// Batches handed on and not final.
+    /// Most batches that are sent and not final yet.
     pub window: u64,
     /// Name of the source.
     pub source: String,
@@ -88,13 +89,14 @@ pub struct PipelineOptions {
     pub repeats: bool,
     /// Whether the source can be made to wait for the ledger.
     pub waits: bool,
-    /// Whether a thread of its own reads the source.
+    /// Whether the source reads on a thread of its own, so that a blocking write does not delay it.
     pub is_read_apart: bool,
-    /// Bytes at which the spool takes no more.
+    /// Size at which the spool counts as full, in bytes.
     pub max_bytes: u64,
 }
 
-/// See the module. Inside a multi-threaded Tokio runtime only: it blocks while it writes.
+/// The task that moves events from the source into the spool, and batches from the spool to the submitter. It
+/// needs a multi-threaded Tokio runtime, because it blocks while it writes.
 pub struct Pipeline {
     pub(crate) spool: Spool,
     pub(crate) identity: Arc<CurrentIdentity>,
@@ -106,44 +108,44 @@ pub struct Pipeline {
     pub(crate) settled: u64,
     pub(crate) stats: SharedStats,
     pub(crate) pace: Pace,
-    /// Since when something waits for a sync.
+    /// When the oldest change that is not synced to disk was made.
     pub(crate) unsynced: Option<Instant>,
-    /// Since when the spool takes no more, and how many events that cost.
+    /// Set while the spool is full and events are dropped.
     pub(crate) full: Option<Full>,
-    /// Since when the disk is full, and when it is tried again.
+    /// Set while the disk is full and events wait in memory.
     pub(crate) full_disk: Option<FullDisk>,
-    /// The last small write took so long that other tasks should not have waited for it.
+    /// Whether the last small write was so slow that the next one must use `block_in_place`.
     pub(crate) disk_is_slow: bool,
-    /// Batches that are cut and not durable.
+    /// Batches that are signed, but not synced to disk yet.
     pub(crate) cut: Vec<Prepared>,
     pub(crate) clocks: Clocks,
-    /// Containers of this round that changed while they were compared.
+    /// How many containers changed during the current comparison with the container engine.
     pub(crate) unsettled: usize,
     /// How many runs were unconfirmed at the last heartbeat or inventory.
     pub(crate) reported_unconfirmed: usize,
-    /// What the actors have agreed on.
+    /// The network's verified configurations.
     pub(crate) anchor: Arc<Anchor>,
-    /// `None` where the source is no engine.
+    /// The schedule of inventories; `None` if the source is not a container engine.
     pub(crate) inventories: Option<Inventories>,
-    /// `None` where the source is no engine.
+    /// The schedule of heartbeats; `None` if the source is not a container engine.
     pub(crate) heartbeat: Option<Heartbeats>,
-    /// `None` where the source is no engine.
+    /// The throttle; `None` if the source is not a container engine.
     pub(crate) throttling: Option<Throttling>,
     /// Which labels are recorded.
     pub(crate) labels: LabelFilter,
     /// Asks the source to inspect containers; `None` before its first comparison.
     pub(crate) inspect_again: Option<mpsc::UnboundedSender<Vec<String>>>,
-    /// What is recorded of each event.
+    /// Applies the collector component, or the built-in rules, to each event.
     pub(crate) recorder: Recorder,
-    /// What comes into force.
+    /// Delivers each collector component that comes into force.
     pub(crate) new_code: mpsc::UnboundedReceiver<NewCode>,
     pub(crate) code: Arc<CurrentCode>,
-    /// The ledger takes no more of this incarnation.
+    /// A pending change to a new incarnation, because the ledger accepts no more of the current one.
     pub(crate) renewal: Option<Renewal>,
     pub(crate) signing: Signing,
-    /// Runs of batches that are proven to be on the ledger, and not forgotten yet.
+    /// Proofs of batches that the spool has not marked as final yet.
     pub(crate) proven: VecDeque<Proven>,
-    /// Whether the ledger executes what it is sent.
+    /// Slows sending down while the ledger does not execute events.
     pub(crate) standstill: Standstill,
 }
 
@@ -152,12 +154,13 @@ pub struct Pipeline {
 pub enum Drained {
     /// The source has ended and everything is final.
     Done,
-    /// The submitter is gone; its own result says why.
+    /// The submitter has ended. Its own result has the reason.
     Abandoned,
 }
 
 impl Pipeline {
-    /// Runs until the source has ended and everything is final. Dropping it loses nothing that it took.
+    /// Runs until the source has ended and all events are final. Dropping the future loses no event that it
+    /// has taken.
     ///
     /// # Errors
     /// The spool cannot be written.
@@ -169,7 +172,7 @@ impl Pipeline {
             let few = taken.len() < FEW;
             self.round(&mut taken)?;
             if !open && self.spool.unfinal() == 0 && self.spool.epoch() >= self.anchor.newest().epoch {
-                // So that the next start knows it too.
+                // Persist the final position for the next start.
                 block_in_place(|| self.commit())?;
                 return Ok(Drained::Done);
             }
@@ -187,7 +190,7 @@ impl Pipeline {
                 None => waits.into_iter().flatten().min(),
             };
             let gathers = few && self.full_disk.is_none() && self.gathers();
-            // While the disk is full the source's events wait in its memory.
+            // While the disk is full, events stay in the source's queue.
             let takes = open && self.full_disk.is_none() && !gathers && !self.holds_source_back();
             tokio::select! {
                 count = self.events.recv_many(&mut taken, ROUND), if takes => open = count > 0,
@@ -199,7 +202,7 @@ impl Pipeline {
                     }
                 },
                 () = sleep(waiting.unwrap_or_default()), if waiting.is_some() => {}
-                // It may have to be said.
+                // A change of alarms may need a heartbeat.
                 () = self.stats.troubled() => {}
             }
             while let Ok(progress) = self.progress.try_recv() {
@@ -213,7 +216,8 @@ impl Pipeline {
         self.options.waits && (self.backlog_is_full() || self.is_over_bound())
     }
 
-    /// What came while a batch gathered belongs to it, and to the sync that is due before.
+    /// Adds to `taken` the events that arrived while the pipeline slept, so that they join the batch or sync
+    /// that is now due.
     fn take_what_waits(&mut self, taken: &mut Vec<Given>) {
         if self.pace.gather.is_zero() || self.gathers() || self.holds_source_back() {
             return;
@@ -232,7 +236,7 @@ impl Pipeline {
             Progress::Sealed(head, epoch) => self.spool.seal(&head, epoch),
             Progress::NotExecuted(why) => self.stands_still(why),
             Progress::Unnamed(events) => self.say_unnamed(events),
-            // The round that follows looks at the configuration.
+            // This only wakes the loop. The next round reads the new configuration.
             Progress::Configured => {}
             Progress::Clock(ahead) => self.peers_ahead(ahead),
             Progress::GivenUp(head) => self.give_up(head, Reason::NotTaken),
@@ -288,10 +292,10 @@ impl Pipeline {
         self.renewal = Some(Renewal::after(head, reason));
     }
 
-    /// Takes events, cuts batches, makes both durable, and only then hands the batches on. Only where it writes much
-    /// to the disk does it tell the runtime that it blocks: that costs another thread, more than most rounds do.
+    /// Runs one round: spools events, signs batches, syncs both to disk, and only then passes the batches to
+    /// the submitter.
     fn round(&mut self, taken: &mut Vec<Given>) -> Result<(), CollectorError> {
-        // On a full disk too: what becomes final makes room.
+        // Do this on a full disk too, because final batches free space.
         self.forget_proven()?;
         self.watch_contract();
         self.resend()?;
@@ -313,7 +317,7 @@ impl Pipeline {
             self.watch_clock();
         }
         match self.recorder.component() {
-            // The actors' code may be slow, and the reading goes on.
+            // The collector component may be slow, and must not hold up the task that reads the source.
             Some(_) if !taken.is_empty() => block_in_place(|| self.take_all(taken)),
             _ => self.take_all(taken),
         }
@@ -334,7 +338,8 @@ impl Pipeline {
         Ok(())
     }
 
-    /// Other tasks wait for a small write to a quick disk, unless the reading is one of them.
+    /// Signs the batches that are due, and syncs the spool. A small write to a fast disk skips
+    /// `block_in_place`, unless that would delay reading the source.
     fn write(&mut self) -> Result<(), CollectorError> {
         let is_small = self.spool.unbatched() < SMALL && self.options.is_read_apart;
         let began = Instant::now();
@@ -355,7 +360,7 @@ impl Pipeline {
                 Some(batch) => {
                     self.cut.push(batch);
                     self.pace.cut = Some(Instant::now());
-                    // What is left begins to wait now.
+                    // The remaining events start their wait for a batch now.
                     self.pace.waiting = None;
                     self.note_waiting();
                 }
@@ -398,7 +403,7 @@ impl Pipeline {
         }
     }
 
-    /// Makes durable, and only then hands on.
+    /// Syncs the spool, and then passes the new batches to the submitter.
     fn commit(&mut self) -> Result<(), CollectorError> {
         match self.spool.commit() {
             Ok(()) => {
@@ -422,7 +427,7 @@ impl Pipeline {
 }
 
 impl Drop for Pipeline {
-    /// What was taken last is not durable yet.
+    /// Syncs the events that are not on disk yet.
     fn drop(&mut self) {
         if self.unsynced.is_some()
             && let Err(error) = self.spool.commit()

@@ -1,4 +1,4 @@
-//! Gives root's powers up before anything is opened.
+//! Drops root privileges before any key or file is opened.
 
 use crate::source::SourceSpec;
 use nix::errno::Errno;
@@ -14,39 +14,41 @@ const DOCKER: &str = "/var/run/docker.sock";
 /// Why a collector does not become the user that its configuration names.
 #[derive(Debug, thiserror::Error)]
 pub enum PrivilegeError {
-    /// Nobody is called so.
+    /// The host has no user of this name.
     #[error(
         "`user` is `{0}`, and this host has no such user: `adduser --system {0}`, or correct the configuration"
     )]
     NoUser(String),
-    /// Only root becomes another.
+    /// The process is not root, so it cannot change its user.
     #[error(
         "`user` is `{name}`, and this program was started as user {found}, who cannot become another: start it as \
          `{name}`, or as root"
     )]
     NotRoot {
-        /// The configured one.
+        /// The configured user.
         name: String,
-        /// Who runs it.
+        /// The user that runs the process.
         found: Uid,
     },
-    /// The system refuses.
+    /// A system call failed.
     #[error("this program cannot become user `{name}`: {what}: {source}")]
     System {
-        /// The configured one.
+        /// The configured user.
         name: String,
-        /// What was tried.
+        /// The step that failed.
         what: &'static str,
-        /// Why not.
+        /// The system call's error.
         source: Errno,
     },
 }
 
-/// Becomes a user for good, in the groups of that user and in that of the engine's socket; does nothing if it is that user
-/// already. Call it before there are other threads, and before keys and files are opened.
+/// Switches permanently to the named user, with that user's groups and the group of the container engine's
+/// socket. Does nothing if the process already runs as that user.
+///
+/// Call it before other threads start, and before keys and files are opened.
 ///
 /// # Errors
-/// There is no such user, or this program is not root's.
+/// The user does not exist, the process is not root, or a system call fails.
 pub fn become_user(name: &str, source: &SourceSpec) -> Result<(), PrivilegeError> {
     let failed = |what| {
         move |source| PrivilegeError::System {
@@ -81,7 +83,8 @@ pub fn is_root() -> bool {
     geteuid().is_root()
 }
 
-/// The group that may open the engine's socket. With Docker Desktop and containerd that is root's.
+/// Returns the group that owns the container engine's socket. With Docker Desktop and containerd that is
+/// root's group.
 fn socket_group(source: &SourceSpec) -> Option<Gid> {
     let socket = match source {
         SourceSpec::Docker => Path::new(DOCKER),

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-/// Pause between two questions.
+/// Pause between two polls of the peers.
 const ASK_EVERY: Duration = Duration::from_secs(5);
 /// Longest wait for one peer.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -51,7 +51,7 @@ impl QuotaWatch {
         self.recorded = self.recorded.saturating_add(bytes);
     }
 
-    /// Bytes of `quota` that will be used when the spool's `backlog` (bytes) is on the ledger.
+    /// Estimates how many bytes of `quota` will be used once the spool's `backlog` (bytes) is on the ledger.
     pub fn used(&mut self, quota: u64, backlog: u64) -> u64 {
         let newest = self.newest.borrow_and_update();
         if newest.has_changed() {
@@ -59,7 +59,7 @@ impl QuotaWatch {
         }
         // No peer has proven the used quota yet.
         let Some(reading) = *newest else { return backlog };
-        // The quota comes back by block time. This host's clock may be wrong.
+        // The quota refills by block time, so extrapolate from the block: this host's clock may be wrong.
         let elapsed = i64::try_from(reading.arrived.elapsed().as_nanos()).unwrap_or(i64::MAX);
         let then = reading.block_time_nano;
         let used = reading.used.after(self.recorded.max(backlog), quota, then);
@@ -67,7 +67,7 @@ impl QuotaWatch {
     }
 }
 
-/// Asks the peers in turn. An idle collector does not ask.
+/// Polls the peers in turn for the use of the quota. An idle collector does not poll.
 async fn follow(
     client: LedgerClient,
     anchor: Arc<Anchor>,
@@ -89,7 +89,7 @@ async fn follow(
     }
 }
 
-/// `None` if the peer proves nothing in time.
+/// Reads the use of the quota from one peer. Returns `None` if the peer proves nothing in time.
 async fn read(peer: &Verifier, key: &StateKey) -> Option<Reading> {
     let answer = timeout(TIMEOUT, peer.state_value(key)).await.ok()?;
     let (value, block) = answer

@@ -1,16 +1,16 @@
-//! Which events were taken last, to know an exact repeat.
+//! Fingerprints of the most recent events, to detect duplicates when a container engine replays its history.
 
 use e2l_ledger::Domain;
 use e2l_ledger::event::Event;
 use std::collections::{HashSet, VecDeque};
 
-/// How many are remembered: sixteen times what an engine replays.
+/// Number of fingerprints that are kept: sixteen times the history that Docker replays.
 const REMEMBERED: usize = 4096;
 
-/// Short digest of what makes an event the same event.
+/// A short digest that identifies an event. See [`fingerprint`].
 pub type Fingerprint = [u8; 16];
 
-/// Digest of type, action, id, engine time and attributes.
+/// Hashes an event's type, action, id, time and attributes.
 pub fn fingerprint(event: &Event) -> Fingerprint {
     let identity = (
         event.kind,
@@ -34,7 +34,7 @@ pub struct Recent {
 }
 
 impl Recent {
-    /// From a list, oldest first.
+    /// Builds the set from a list of fingerprints, oldest first.
     pub fn new(list: impl IntoIterator<Item = Fingerprint>) -> Self {
         let mut recent = Self::default();
         list.into_iter().for_each(|one| {
@@ -43,7 +43,7 @@ impl Recent {
         recent
     }
 
-    /// Remembers one; `false` if it was known already.
+    /// Adds a fingerprint, and evicts the oldest if the set is full. Returns `false` for a duplicate.
     pub fn insert(&mut self, one: Fingerprint) -> bool {
         if !self.known.insert(one) {
             return false;
@@ -57,17 +57,17 @@ impl Recent {
         true
     }
 
-    /// Whether it is remembered.
+    /// Returns whether the set has this fingerprint.
     pub fn contains(&self, one: &Fingerprint) -> bool {
         self.known.contains(one)
     }
 
-    /// The last one.
+    /// Returns the fingerprint that was added last.
     pub fn newest(&self) -> Option<Fingerprint> {
         self.order.back().copied()
     }
 
-    /// Oldest first.
+    /// Lists the fingerprints, oldest first.
     pub fn list(&self) -> Vec<Fingerprint> {
         self.order.iter().copied().collect()
     }

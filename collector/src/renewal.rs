@@ -15,11 +15,11 @@ use std::time::Duration;
 use tokio::task::block_in_place;
 use tokio::time::Instant;
 
-/// Between two attempts to write on a full disk.
+/// Interval between two attempts to write to a full disk.
 const RETRY: Duration = Duration::from_millis(500);
-/// Least pause after a copy of the spool has found no room.
+/// Least pause after the disk had no room for a copy of the spool.
 const COPY_RETRY: Duration = Duration::from_secs(10);
-/// The alarm during that time.
+/// The alarm while the disk has no room for that copy.
 const NO_ROOM: &str = "events wait in the spool until there is room for a copy of it";
 
 /// Why nothing that waits will be taken by the ledger.
@@ -55,15 +55,16 @@ impl Reason {
     }
 }
 
-/// What is not on the ledger is to be recorded anew.
+/// A pending change to a new incarnation, in which all events that are not on the ledger are recorded anew.
 #[derive(Debug, Clone)]
 pub struct Renewal {
-    /// Where the collector stands on the ledger.
+    /// The collector's last batch on the ledger.
     head: SenderHead,
     reason: Reason,
-    /// When it is tried.
+    /// The earliest time of the next attempt.
     due: Instant,
-    /// Set by the first attempt. After a failed attempt the spool no longer shows it.
+    /// The facts for the gap. The first attempt saves them, because a failed attempt erases them from the
+    /// spool.
     loss: Option<Loss>,
 }
 
@@ -77,7 +78,7 @@ struct Loss {
 }
 
 impl Renewal {
-    /// After this place, which is proven to be the collector's last on the ledger.
+    /// Plans a new incarnation after `head`, the collector's proven last batch on the ledger.
     pub fn after(head: SenderHead, reason: Reason) -> Self {
         Self {
             head,
@@ -87,8 +88,8 @@ impl Renewal {
         }
     }
 
-    /// Begins another incarnation in a spool, with all that is not on the ledger, as the recorder has it now and in at most so many
-    /// bytes each.
+    /// Begins a new incarnation with all events that are not on the ledger, and records a gap. Each event
+    /// passes the recorder again, and is fitted into `most` bytes.
     ///
     /// # Errors
     /// As for [`Spool::reopen`]. The old spool is still there then.
@@ -141,7 +142,7 @@ impl Renewal {
                 }
                 Recorded::Bare { .. } => failures += 1,
             }
-            // The limits may be others, too.
+            // The size limit may have changed too.
             labels.fit(event, most);
             true
         };
@@ -193,7 +194,7 @@ impl Renewal {
 }
 
 impl Pipeline {
-    /// Records by what has come into force.
+    /// Switches to the newest collector component that has come into force.
     pub(crate) fn take_new_code(&mut self) {
         while let Ok(new) = self.new_code.try_recv() {
             self.recorder = Recorder::new(new.0);
@@ -210,12 +211,12 @@ impl Pipeline {
         self.renewal.as_ref().map(|_| RETRY)
     }
 
-    /// Begins another incarnation, if the ledger takes no more of this one.
+    /// Begins the pending new incarnation, if an attempt is due.
     pub(crate) fn renew(&mut self) -> Result<(), CollectorError> {
         let Some(mut renewal) = self.renewal.take_if(|renewal| renewal.due <= Instant::now()) else {
             return Ok(());
         };
-        // What is cut is in the old spool, once it is durable.
+        // Batches that were just signed are not sent. The commit keeps their events in the old spool.
         self.cut.clear();
         match block_in_place(|| self.spool.commit()) {
             Ok(()) => {}

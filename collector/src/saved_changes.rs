@@ -9,7 +9,7 @@ use e2l_ledger::proof::Anchor;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// The file of one collector.
+/// The file with the verified configuration changes.
 pub struct SavedChanges {
     path: PathBuf,
     /// Root of the newest configuration in the file.
@@ -67,7 +67,7 @@ fn read(path: &Path, anchor: &Anchor) -> io::Result<()> {
     }
 }
 
-/// Replaces the file, whole or not at all.
+/// Replaces the file atomically.
 fn write(path: &Path, anchor: &Anchor) -> io::Result<()> {
     let content = borsh::to_vec(&anchor.known_changes())?;
     let new = path.with_extension("new");

@@ -26,7 +26,7 @@ impl Selector {
         !self.is_limited() || self.0.iter().any(|filter| filter.matches(label))
     }
 
-    /// The keys of the labels that it selects by.
+    /// Returns the keys of the labels that the filters test.
     pub fn label_keys(&self) -> impl Iterator<Item = String> {
         self.0.iter().filter_map(|filter| match &filter.key {
             Key::Label(key) => Some(key.clone()),
@@ -34,19 +34,20 @@ impl Selector {
         })
     }
 
-    /// The Kubernetes namespaces that have all selected containers. It is empty if they can be in any.
+    /// Returns the Kubernetes namespaces that contain all selected containers. The set is empty if they can
+    /// be in any namespace.
     pub fn namespaces(&self) -> BTreeSet<String> {
         let each = self.0.iter().map(|filter| project_of(filter).map(str::to_owned));
         each.collect::<Option<_>>().unwrap_or_default()
     }
 
-    /// What the collector states on the ledger; `None` if it records all containers.
+    /// Returns the selector's text for heartbeats, or `None` if all containers are recorded.
     pub fn statement(&self) -> Option<String> {
         self.is_limited().then(|| self.to_string())
     }
 }
 
-/// The one project or namespace in which a filter selects.
+/// Returns the project or namespace to which a filter is confined, if there is one.
 fn project_of(filter: &Filter) -> Option<&str> {
     match filter.key {
         Key::Project | Key::Namespace => Some(&filter.value),

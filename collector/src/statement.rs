@@ -1,8 +1,9 @@
-//! What a collector says of itself, as events.
+//! Builds the events in which a collector reports on itself.
 
 use e2l_ledger::event::{Event, EventKind, Observation};
 
-/// A statement: `collector` is `actor/collector/name`, `now_nano` the collector's clock, nanoseconds since the Unix epoch.
+/// Builds an event about the collector itself. `collector` is `actor/collector/name`, and `now_nano` is in
+/// nanoseconds since the Unix epoch.
 pub fn statement(
     collector: &str,
     action: &str,

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 const ESSENTIAL: [&str; 9] = [
     "create", "start", "die", "inspect", "destroy", "pause", "unpause", "update", "rename",
 ];
-/// About what the ledger charges for an event's transaction and writes, bytes.
+/// Estimated bytes of quota that an event's transaction and writes take, besides the event itself.
 const OVERHEAD: u64 = 1 << 10;
 /// Bytes that a container may record at once under [`Pressure::High`].
 const BURST: u64 = 64 << 10;
@@ -49,14 +49,14 @@ impl Pressure {
     }
 }
 
-/// What becomes of an event.
+/// The throttle's decision on an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is recorded.
+    /// The event is recorded.
     Whole,
-    /// It is recorded, and marked as throttled.
+    /// The event is recorded, and marked as throttled.
     Throttled,
-    /// It is only counted.
+    /// The event is only counted.
     Skipped,
 }
 

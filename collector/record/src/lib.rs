@@ -1,13 +1,15 @@
-//! The argument and the answer of `record`, the function of the collectors' component.
+//! The JSON argument and result of `record`, the function of the collector component that decides what is
+//! recorded of an event.
 //!
-//! An answer cannot change an event's subject, its time, or how it was observed.
+//! [`argument`] encodes an event, and [`apply`] applies the component's result to that event. A result cannot
+//! change an event's subject, its time, or how it was observed.
 
 use e2l_ledger::event::labels::RESERVED;
 use e2l_ledger::event::{Event, Facts};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// An event, in the engine's words, and what the collector knows.
+/// The argument of `record`: an event with Docker's field names, and the fields that the collector adds.
 #[derive(Serialize)]
 struct Given<'a> {
     #[serde(rename = "Type")]
@@ -33,7 +35,7 @@ struct GivenActor<'a> {
     attributes: &'a BTreeMap<String, String>,
 }
 
-/// An event as the argument of `record`.
+/// Encodes an event as the JSON argument of `record`.
 pub fn argument(event: &Event) -> Vec<u8> {
     let given = Given {
         kind: event.kind.as_str(),
@@ -49,11 +51,11 @@ pub fn argument(event: &Event) -> Vec<u8> {
         observed: event.observation.as_str(),
         facts: event.facts.as_ref(),
     };
-    // Texts and numbers only: nothing of it can fail.
+    // Serializing strings and numbers cannot fail.
     serde_json::to_vec(&given).unwrap_or_default()
 }
 
-/// What `record` answers.
+/// The JSON result of `record`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Answer {
@@ -62,11 +64,12 @@ struct Answer {
     attributes: Option<BTreeMap<String, String>>,
 }
 
-/// Makes an event what the answer says; `false` if it is not to be recorded. The collector's own attributes stay as they
-/// are, and a component cannot add to them.
+/// Applies the result of `record` to an event. Returns `false` if the event is not to be recorded.
+///
+/// The collector's own attributes stay unchanged, and a component cannot add such attributes.
 ///
 /// # Errors
-/// It is no answer, or makes another kind of event of it. The event is unchanged.
+/// The result is malformed, or changes the action's [`verb`]. The event is then unchanged.
 pub fn apply(answer: &[u8], event: &mut Event) -> Result<bool, String> {
     let answer: Answer = serde_json::from_slice(answer).map_err(|error| error.to_string())?;
     if !answer.recorded {
@@ -91,7 +94,7 @@ pub fn apply(answer: &[u8], event: &mut Event) -> Result<bool, String> {
     Ok(true)
 }
 
-/// What happened, without what the engine adds to it: a command line, a state of health.
+/// Returns an action without the details after its colon, such as a command line or a health status.
 pub fn verb(action: &str) -> &str {
     action.split(':').next().unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! What the collector says itself: clocks, heartbeats, inventories.
+//! The collector's own reports: clock offsets, heartbeats and inventories.
 
 use super::Pipeline;
 use crate::clock::{self, Ahead, Said, SaidOfPeers, Watch, now_nano};
@@ -10,7 +10,7 @@ use e2l_ledger::event::Event;
 use e2l_ledger::event::report::{Heartbeat, Inventory, UnconfirmedRun};
 use std::time::Duration;
 
-/// The clocks that matter.
+/// The state of the host's clock, and the recorded offsets of the container engine's and the peers' clocks.
 #[derive(Debug)]
 pub struct Clocks {
     own: Watch,
@@ -48,7 +48,8 @@ impl Pipeline {
         self.say(event);
     }
 
-    /// Records a step of the host's clock. Nothing depends on it: order is that of sequence numbers.
+    /// Records a step of the host's clock. This is only information: sequence numbers decide the order of
+    /// events.
     pub(super) fn watch_clock(&mut self) {
         let now = now_nano();
         if !self.can_say() {
@@ -65,7 +66,7 @@ impl Pipeline {
         self.say(event);
     }
 
-    /// Until the next heartbeat; `None`: there is none, or no room for it.
+    /// Returns the time until the next heartbeat, or `None` if none is scheduled or the spool has no room.
     pub(super) fn heartbeat_left(&mut self) -> Option<Duration> {
         if !self.can_say() {
             return None;
@@ -100,7 +101,7 @@ impl Pipeline {
         ));
     }
 
-    /// The unconfirmed runs, for a heartbeat or an inventory.
+    /// Lists the unconfirmed runs for a heartbeat or an inventory, and remembers their number.
     fn report_unconfirmed(&mut self) -> Vec<UnconfirmedRun> {
         let runs = Vec::from_iter(self.unconfirmed_runs());
         let (count, list) = (runs.len(), unconfirmed::list(runs));
@@ -132,7 +133,7 @@ impl Pipeline {
         self.full.is_none() && self.full_disk.is_none()
     }
 
-    /// Takes what the collector has to say itself, unless the spool is full.
+    /// Spools one of the collector's own reports, unless the spool or its disk is full.
     pub(super) fn say(&mut self, mut event: Event) {
         if !self.can_say() {
             return;
@@ -142,7 +143,7 @@ impl Pipeline {
         self.stats.change(|stats| stats.taken += 1);
     }
 
-    /// A comparison has come to its end: says what runs, if that is due.
+    /// Records an inventory if one is due. Call it after a complete comparison with the container engine.
     pub(super) fn take_inventory(
         &mut self,
         seen: &reconcile::Inventory,

@@ -1,28 +1,29 @@
-//! When a batch is cut, and when what was taken is made durable. By the steady clock: the host's may be set.
+//! Decides when a batch is signed, and when the spool is synced. It uses the monotonic clock, because the
+//! wall clock can be set.
 
 use super::{Pipeline, Signing};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Longest wait of an event until it is durable, however long a batch may take to fill.
+/// Longest time from spooling an event to syncing it, however long a batch takes to fill.
 const SYNC_WITHIN: Duration = Duration::from_millis(150);
 
-/// What decides when a batch is cut.
+/// The timers that decide when a batch is signed.
 #[derive(Debug, Clone, Copy)]
 pub struct Pace {
-    /// Longest wait for a batch to fill while another is under way, and of an event for its sync.
+    /// Longest wait for a batch to fill while another batch is in flight. It also bounds the wait for a sync.
     pub linger: Duration,
-    /// Least time between two batches that are not full. Each costs a sync, a signature, a round trip and a part of a block,
-    /// whatever is in it; a first event after a while has none before it and waits for nothing.
+    /// Least time between two batches that are not full. Each batch costs a sync, a signature and a round
+    /// trip, whatever its size. The first event after an idle time does not wait.
     pub gather: Duration,
-    /// When a batch was cut last.
+    /// When the last batch was signed.
     pub cut: Option<Instant>,
-    /// Since when events wait for a batch.
+    /// When the oldest event that is in no batch began to wait.
     pub waiting: Option<Instant>,
 }
 
 impl Pace {
-    /// Nothing was cut and nothing waits.
+    /// Starts with no batch signed and no event waiting.
     pub fn new(linger: Duration, gather: Duration) -> Self {
         Self {
             linger,
@@ -32,14 +33,15 @@ impl Pace {
         }
     }
 
-    /// How long what waits since `waiting` may still wait, if no batch is full; `idle`: none is under way.
+    /// Returns how much longer a partial batch may wait. `waiting` is when it began to wait, and `idle` means
+    /// that no batch is in flight.
     fn left(&self, waiting: Instant, idle: bool, now: Instant) -> Duration {
         let lingers = if idle { waiting } else { waiting + self.linger };
         let gathers = self.cut.map_or(waiting, |cut| cut + self.gather);
         lingers.max(gathers).saturating_duration_since(now)
     }
 
-    /// How long what is not durable since `unsynced` may still wait.
+    /// Returns the time until changes that were made at `unsynced` must be synced.
     fn sync_left(&self, unsynced: Instant, now: Instant) -> Duration {
         let within = self.linger.max(self.gather).min(SYNC_WITHIN);
         (unsynced + within).saturating_duration_since(now)
@@ -47,14 +49,14 @@ impl Pace {
 }
 
 impl Pipeline {
-    /// Batches that no peer has called final.
+    /// Returns the number of signed batches that no peer has called final.
     pub(super) fn in_flight(&self) -> u64 {
         self.spool
             .in_flight()
             .min(self.spool.last_batch().saturating_sub(self.settled))
     }
 
-    /// When a batch is full, or what waits has waited long enough.
+    /// Returns whether to sign a batch now: it is full, or its events have waited long enough.
     pub(super) fn is_time_to_cut(&self) -> bool {
         if self.spool.unbatched() == 0 || !self.may_cut() {
             return false;
@@ -62,7 +64,7 @@ impl Pipeline {
         self.batch_left().is_none_or(|left| left.is_zero()) || self.spool.fills(&self.options.limits)
     }
 
-    /// How long what is in no batch may still wait; `None` if nothing is to be waited for.
+    /// Returns the time until the next batch is due, or `None` if no event waits or signing is blocked.
     pub(super) fn batch_left(&self) -> Option<Duration> {
         if !self.may_cut() {
             return None;
@@ -78,13 +80,14 @@ impl Pipeline {
             && self.standstill.may_cut(self.spool.in_flight(), Instant::now())
     }
 
-    /// Whether events may wait outside until the next batch is cut, or the next sync is due: they belong to both.
+    /// Returns whether new events can stay in the channel for now, because neither a batch nor a sync is due
+    /// yet.
     pub(super) fn gathers(&self) -> bool {
         let left = |of: Option<Duration>| of.is_some_and(|left| !left.is_zero());
         !self.pace.gather.is_zero() && left(self.batch_left()) && left(self.sync_left())
     }
 
-    /// Notes since when events wait for a batch.
+    /// Starts or clears the timer of the events that are in no batch.
     pub(super) fn note_waiting(&mut self) {
         if self.spool.unbatched() == 0 {
             self.pace.waiting = None;
@@ -93,7 +96,7 @@ impl Pipeline {
         }
     }
 
-    /// How long what is not durable may still wait for a batch to be cut.
+    /// Returns the time until the next sync is due, or `None` if everything is synced.
     pub(super) fn sync_left(&self) -> Option<Duration> {
         Some(self.pace.sync_left(self.unsynced?, Instant::now()))
     }

@@ -23,7 +23,8 @@ impl Cursor {
 }
 
 impl Pipeline {
-    /// The number of the batch that may be handed on now. It can be one above the last.
+    /// Returns the number of the batch that may be sent again now. One above the last batch means that
+    /// resending is done.
     pub(super) fn next_to_resend(&self) -> Option<u64> {
         let Signing::Resends { sent } = self.signing else {
             return None;
@@ -39,7 +40,7 @@ impl Pipeline {
         is_free.then_some(cursor.sent + 1)
     }
 
-    /// Hands on as many batches as the cursor allows.
+    /// Passes as many signed batches to the submitter as the cursor allows.
     pub(super) fn resend(&mut self) -> Result<(), CollectorError> {
         while let Some(next) = self.next_to_resend() {
             self.signing = match block_in_place(|| self.spool.unfinal_batch(next, &*self.identity.get()))? {

@@ -1,7 +1,8 @@
-//! Events that the ledger has and did not execute: the contract is not in force, the limits are too low, or it rejects them. None is
-//! lost silently: each is brought again, and where that does not help a gap names it.
+//! Handles refused events: those that are on the ledger but were not executed, because no contract is in
+//! force, a limit is too low, or the contract rejects them.
 //!
-//! While nothing is executed, one event at a time is tried, more and more seldom.
+//! No event is lost silently: each is sent again, or named in a gap. While nothing is executed, the collector
+//! tries one event at a time, with growing pauses.
 
 use super::Pipeline;
 use crate::error::CollectorError;
@@ -15,32 +16,34 @@ use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Said while it is so.
+/// The alarm while the ledger refuses events.
 const NOT_EXECUTED: &str =
     "the ledger does not execute this collector's events: they are kept and brought again";
-/// The same.
+/// The alarm while the configuration has no events contract.
 const NO_CONTRACT: &str = "no contract that keeps events is in force: they wait in the spool";
-/// The same.
+/// The alarm after the contract has repeatedly refused a gap.
 const GAP_REFUSED: &str = "the contract rejects what this collector says of missing events: see its log";
 
 /// First and longest pause between two attempts.
 const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
-/// Between two looks at the configuration while there is no contract.
+/// Interval between two checks of the configuration while there is no events contract.
 const LOOK: Duration = Duration::from_secs(1);
-/// An event that is refused so often, while others are executed, is given up: a gap names it.
+/// An event is replaced by a gap when it has been refused this often while other events were executed.
 const TRIES: u32 = 3;
 
-/// Whether the ledger executes what it is sent, and which events it has refused.
+/// The retry state for refused events: the pause between attempts, and how often each event was refused.
 #[derive(Debug, Default)]
 pub struct Standstill {
     pause: Option<Pause>,
-    /// There is no contract to execute anything.
+    /// Whether the configuration has no events contract.
     pub(super) lacks_contract: bool,
-    /// Signed batches hold refused events. Another batch would overtake those.
+    /// Whether batches in flight hold refused events. No new batch is signed then, because it would overtake
+    /// them.
     pub(super) awaits_refused: bool,
-    /// Events that were executed since the start.
+    /// Number of events that were executed since the collector started.
     executed: u64,
-    /// By an event's number: how often it was refused while others were executed, and how many were by then.
+    /// For each sequence number of a refused event: how often it was refused, and the value of `executed` at
+    /// that time.
     refused: HashMap<u64, (u32, u64)>,
 }
 
@@ -53,7 +56,8 @@ struct Pause {
 }
 
 impl Standstill {
-    /// Something was refused under the configuration that is in force from this height on.
+    /// Begins a pause after a refusal, or doubles the last pause. `config_from` is the first height of the
+    /// current configuration.
     pub(super) fn begin(&mut self, config_from: u64, now: Instant) {
         let length = match self.pause {
             Some(pause) if now < pause.until => return,
@@ -67,13 +71,14 @@ impl Standstill {
         });
     }
 
-    /// So many events were executed.
+    /// Counts executed events. Returns whether that ends a pause.
     fn end(&mut self, executed: u64) -> bool {
         self.executed += executed;
         executed > 0 && self.pause.take().is_some()
     }
 
-    /// How often the event of this number has been refused while others were executed, this time included.
+    /// Counts a refusal of the event with this sequence number. Returns how often it was refused while other
+    /// events were executed.
     fn count(&mut self, number: u64) -> u32 {
         match self.refused.remove(&number) {
             // Nothing else was executed since: it need not be the event's fault.
@@ -83,49 +88,50 @@ impl Standstill {
         }
     }
 
-    /// The event has this number now.
+    /// Stores an event's count of refusals under its new sequence number.
     fn keep(&mut self, number: u64, times: u32) {
         self.refused.insert(number, (times, self.executed));
     }
 
-    /// Events of lower numbers are final.
+    /// Forgets the counts of events below this sequence number, which are final.
     fn forget_before(&mut self, number: u64) {
         if !self.refused.is_empty() {
             self.refused.retain(|refused, _| *refused >= number);
         }
     }
 
-    /// Whether a signed batch may be sent, with so many under way.
+    /// Returns whether a signed batch may be sent while `in_flight` others are not final.
     pub(super) fn may_send(&self, in_flight: u64, now: Instant) -> bool {
         let rests = self.pause.is_some_and(|pause| now < pause.until || in_flight > 0);
         !self.lacks_contract && !rests
     }
 
-    /// Whether a batch may be signed, with so many under way.
+    /// Returns whether a new batch may be signed while `in_flight` others are not final.
     pub(super) fn may_cut(&self, in_flight: u64, now: Instant) -> bool {
         !self.awaits_refused && self.may_send(in_flight, now)
     }
 
-    /// Until something may be tried again; `None` where nothing stands still.
+    /// Returns the time until the next attempt, or `None` if there is no pause.
     pub(super) fn left(&self, now: Instant) -> Option<Duration> {
         if self.lacks_contract {
             return Some(LOOK);
         }
         let left = self.pause?.until.saturating_duration_since(now);
-        // Afterwards the answer to the one that is tried is waited for.
+        // After the pause no timer is needed: the peer's answer wakes the pipeline.
         (!left.is_zero()).then_some(left)
     }
 }
 
 impl Pipeline {
-    /// The ledger has not executed something.
+    /// Pauses sending and raises an alarm, because the ledger has refused an event.
     pub(super) fn stands_still(&mut self, why: String) {
         self.standstill.begin(self.anchor.newest_from(), Instant::now());
         self.standstill.awaits_refused = true;
         self.stats.trouble_because(NOT_EXECUTED, Some(why));
     }
 
-    /// Sends nothing that nobody would execute, and tries again at once what another configuration may execute.
+    /// Holds batches back while there is no events contract, and ends a pause at once when the configuration
+    /// changes.
     pub(super) fn watch_contract(&mut self) {
         let config = self.anchor.newest();
         let lacks_contract = config.chaincode(CHAINCODE).is_none();
@@ -142,9 +148,9 @@ impl Pipeline {
         }
     }
 
-    /// Forgets what is proven to be on the ledger, and takes again what was not executed.
+    /// Marks proven batches as final in the spool, and spools their refused events again.
     pub(super) fn forget_proven(&mut self) -> Result<(), CollectorError> {
-        // On a full disk nothing can be taken again: what holds it is kept.
+        // A full disk has no room to spool refused events again, so their batches must stay.
         let has_room = self.full_disk.is_none();
         while let Some(proven) = self
             .proven
@@ -217,7 +223,7 @@ impl Pipeline {
         Ok(())
     }
 
-    /// Events were not executed, and no peer can say which.
+    /// Records a gap for refused events that no peer can identify.
     pub(super) fn say_unnamed(&mut self, events: u64) {
         tracing::error!(
             alarm = true,

@@ -1,4 +1,5 @@
-//! Where there is no room: a spool at its bound, a disk that is full. Both are said before anything can be lost silently.
+//! Handles a spool that has reached its size limit, and a disk that is full. Both are recorded before any
+//! event can be lost silently.
 
 use super::Pipeline;
 use crate::clock::now_nano;
@@ -10,32 +11,34 @@ use e2l_ledger::event::Observation;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Said while it is so.
+/// The alarm while the spool is full.
 const SPOOL_FULL: &str = "the spool is full: events are lost; see spool_max_bytes and the free space";
-/// The same.
+/// The alarm while the disk is full.
 const DISK_FULL: &str = "the spool's disk is full: events wait in memory";
-/// Between two attempts to write to a disk that is full.
+/// Interval between two attempts to write to a full disk.
 const FULL_DISK_RETRY: Duration = Duration::from_millis(500);
 
-/// A disk that is full.
+/// When the disk became full, and when the next write is tried.
 #[derive(Debug, Clone, Copy)]
 pub struct FullDisk {
     since_nano: i64,
     pub(super) retry: Instant,
 }
 
-/// A source that cannot wait, and a spool that takes no more.
+/// The events that were dropped since the spool became full. Only a source that cannot wait loses events.
 #[derive(Debug, Clone, Default)]
 pub struct Full {
     since_nano: i64,
     events: u64,
-    /// The last of them.
+    /// Fingerprints of the last dropped events.
     last: LeftOut,
 }
 
 impl Full {
-    /// Whether it is lost; counted, if it is an event. Gaps are taken all the same: there are few, and nobody says them
-    /// again. What the engine says of its state is compared the next time.
+    /// Returns whether `given` is dropped, and counts it if it is an event.
+    ///
+    /// Gaps are never dropped: they are rare, and nothing would repeat them. The container engine's state is
+    /// dropped, and compared again later.
     pub(super) fn drops(&mut self, given: &Given) -> bool {
         let sourced = match given {
             Given::Event(sourced) => sourced,
@@ -49,7 +52,8 @@ impl Full {
         if let Some(print) = sourced.print {
             self.last.add(print);
         }
-        // It may have waited since before the bound was reached, here or at the engine.
+        // The event may have been queued, here or in the container engine, since before the spool became
+        // full.
         let happened_nano = sourced.since_nano.min(sourced.event.time_nano);
         self.since_nano = self.since_nano.min(happened_nano);
         true
@@ -57,7 +61,8 @@ impl Full {
 }
 
 impl Pipeline {
-    /// What was taken stays in memory and is written when there is room. The reserve says so in case that it never is.
+    /// Keeps unwritten events in memory and schedules a retry. It also notes the full disk in the reserve
+    /// file, so that a restart records a gap.
     pub(super) fn disk_is_full(&mut self, error: &SpoolError) {
         let earlier_run = || self.spool.full_disk().map(|full| full.since_nano);
         let since_nano = self.full_disk.map(|full| full.since_nano).or_else(earlier_run);
@@ -98,7 +103,7 @@ impl Pipeline {
         self.commit()
     }
 
-    /// An earlier run had no room to say it.
+    /// Records a gap if the previous run of the collector ended with a full disk.
     pub(super) fn say_that_disk_was_full(&mut self) -> Result<(), CollectorError> {
         let Some(full) = self.spool.full_disk() else {
             return Ok(());
@@ -112,7 +117,7 @@ impl Pipeline {
         Ok(())
     }
 
-    /// Says whether that is durable.
+    /// Records the gap for a full disk. Returns whether the gap has reached the disk.
     pub(super) fn say_of_full_disk(&mut self, since_nano: i64, lost: bool) -> Result<bool, CollectorError> {
         let now = now_nano();
         let mut gap = gap::disk_was_full(self.spool.sender(), (since_nano, now), lost);
@@ -135,8 +140,8 @@ impl Pipeline {
         self.spool.bytes() >= self.options.max_bytes || self.spool.fills_disk()
     }
 
-    /// Records a gap when the bound is reached, so that a crash does not hide it, and one when there is room again; says
-    /// whether it did.
+    /// Records a gap when the spool becomes full, so that a crash cannot hide the loss, and another when it
+    /// has room again. Returns whether it recorded one.
     pub(super) fn watch_bound(&mut self) -> bool {
         if self.options.waits || self.is_over_bound() == self.full.is_some() {
             return false;

@@ -8,7 +8,7 @@ use e2l_ledger::event::EventKind;
 use e2l_ledger::event::report::{EngineReport, Gap};
 
 impl Pipeline {
-    /// What is left of a source's output for this collector's containers.
+    /// Removes from a source's output everything about containers that the selector does not select.
     pub(super) fn select(&self, mut given: Given) -> Given {
         if !self.options.selector.is_limited() {
             return given;
@@ -46,8 +46,9 @@ impl Pipeline {
         given
     }
 
-    /// A container that is on the ledger stays selected until it is removed. Otherwise its run would never end.
-    /// Labels that may be an image's select nothing. A later comparison finds that container.
+    /// Returns whether a container is recorded. One that is on the ledger stays selected until it is removed,
+    /// or its run would never end. Labels that may be inherited from the image select nothing; a later
+    /// comparison finds that container.
     fn is_selected(&self, id: &str, labels: Option<&Labels>) -> bool {
         self.spool.recorded().container(id).is_some()
             || labels.is_some_and(|labels| {

@@ -1,4 +1,4 @@
-//! What is taken into the spool: events as they came, and what the engine's state says besides.
+//! Spools the source's events, and the events that are inferred from the container engine's state.
 
 use super::Pipeline;
 use crate::clock::now_nano;
@@ -13,7 +13,8 @@ use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Observation};
 
 impl Pipeline {
-    /// Takes what the engine's state says and its stream did not.
+    /// Compares the container engine's state with the record, and spools the events that the stream has
+    /// missed.
     pub(super) fn reconcile(
         &mut self,
         Asked {
@@ -63,7 +64,7 @@ impl Pipeline {
         }
         self.report_confirmed_runs();
         if !plan.again.is_empty() {
-            // Nobody asks again when the collector stops.
+            // This fails only when the collector stops.
             let _ = again.send(plan.again);
         }
         self.inspect_again = Some(again);
@@ -74,7 +75,7 @@ impl Pipeline {
         if self.labels.follow(&self.anchor)
             && let Some(again) = &self.inspect_again
         {
-            // Nobody asks again when the collector stops.
+            // This fails only when the collector stops.
             let _ = again.send(self.spool.recorded().containers().cloned().collect());
         }
     }
@@ -89,7 +90,7 @@ impl Pipeline {
             ended_runs,
             ..
         } = sourced;
-        // The engine repeats what it has told, not what the collector says.
+        // Only the container engine's own events can be repeats, not the collector's reports.
         let is_told = event.observation == Observation::Observed && event.kind != EventKind::Collector;
         let repeats = self.options.repeats && is_told;
         let print = repeats.then(|| print.unwrap_or_else(|| fingerprint(&event)));
@@ -104,7 +105,7 @@ impl Pipeline {
             self.stats.change(|stats| stats.repeats += 1);
             return;
         }
-        // What no engine tells is taken as it comes.
+        // Missed events are inferred only for container engines. Other sources are recorded as they are.
         let missed = match self.options.repeats {
             true => reconcile::before(self.spool.recorded(), &event, ended_runs, now_nano()),
             false => Vec::new(),
@@ -150,7 +151,8 @@ impl Pipeline {
         self.labels.fit(&mut event, self.options.limits.event_bytes);
         event.sequence = 1;
         if event.check().is_err() {
-            // What follows the verb is a command line, or what a component makes of it.
+            // The text after the verb is a command line, or the component's rewrite of it, and may be the
+            // invalid part.
             event.action = recording::verb(&event.action).to_owned();
         }
         if let Err(error) = event.check() {
@@ -164,7 +166,8 @@ impl Pipeline {
     }
 }
 
-/// Makes an event what is recorded of it; of one that is not recorded leaves what the collector itself has to know.
+/// Applies the recording rules to an event, and returns whether it is recorded. Otherwise the event is
+/// stripped to what the collector needs to track its container.
 fn is_recorded(recorder: &mut Recorder, stats: &SharedStats, event: &mut Event) -> bool {
     match recorder.record(event) {
         Recorded::Taken => true,

@@ -7,19 +7,19 @@ use crate::throttle::{self, Pressure, Throttle, Verdict};
 use e2l_ledger::event::Event;
 use std::time::{Duration, Instant};
 
-/// The troubles that are reported while containers are throttled.
+/// The alarms while containers are throttled.
 const QUOTA_LOW: &str = "containers are throttled to save the quota (actor_daily_bytes)";
 const SPOOL_LOW: &str = "containers are throttled to save the spool (spool_max_bytes, or its disk)";
 /// Pause between two reports. Each names the container of the current event, which is most often the noisiest one.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
-/// The trouble ends so long after the last report.
+/// The alarm ends this long after the last report.
 const QUIET: Duration = Duration::from_secs(60);
 
-/// The state of throttling. Only engines are throttled, because other sources can wait.
+/// The state of throttling. Only container engines are throttled, because other sources can wait.
 pub struct Throttling {
     throttle: Throttle,
     quota: QuotaWatch,
-    /// The trouble that names what is scarcer now.
+    /// The alarm for the resource that is scarcer now: quota or spool.
     cause: &'static str,
     reported: Option<Instant>,
 }

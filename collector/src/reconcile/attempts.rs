@@ -10,7 +10,8 @@ use crate::gap;
 use e2l_ledger::attributes::RESTART_COUNT;
 use e2l_ledger::event::{Event, Facts};
 
-/// The events to record, in order. `entry` is `None` for a container of which nothing was recorded.
+/// Returns the missed events of a Kubernetes container, in order. `entry` is `None` if nothing was recorded
+/// of it.
 pub fn missed(
     entry: Option<&Container>,
     seen: &Inspected,
@@ -145,7 +146,7 @@ impl Missed<'_> {
         self.events.push(event);
     }
 
-    /// Records that nothing is known up to a moment.
+    /// Records a gap from the end of the known history to `until`.
     fn gap(&mut self, reason: &str, until: i64) {
         if self.known_until < until {
             self.events

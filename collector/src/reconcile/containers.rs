@@ -1,4 +1,5 @@
-//! Which transitions of a container were missed.
+//! Infers the events that the record of a container lacks, for container engines that report start times
+//! (Docker, Podman).
 
 use super::known::{Container, LOGGED_WITHIN, Moment, RUN};
 use super::{Context, Inspected, Phase, RunMark};
@@ -13,8 +14,8 @@ pub(super) const RUNS_NOT_READ: &str = "runs between were not read";
 /// The reason of a gap in which a run has ended.
 pub(super) const END_NOT_READ: &str = "the end of a run was not read";
 
-/// What is to be recorded so that the record says what inspection says. `entry` is `None` for a container of which
-/// nothing was recorded.
+/// Returns the events that bring a container's record in line with its inspection. `entry` is `None` if
+/// nothing was recorded of it.
 pub fn missed(entry: Option<&Container>, seen: &Inspected, context: &Context) -> Vec<Event> {
     match &seen.mark {
         RunMark::Process(run) => return processes::missed(entry, seen, run.as_deref(), context),
@@ -33,10 +34,10 @@ pub fn missed(entry: Option<&Container>, seen: &Inspected, context: &Context) ->
     missed.events
 }
 
-/// What is to be recorded before a death that the stream tells, if inspection says of it that it ended a run whose start was not
-/// told: after it the start would look like one that came later.
+/// Returns the inferred `start`, and any gap, to record before an observed `die` whose run has no recorded
+/// start. If the `start` came after the `die`, it would look like a later run.
 pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event> {
-    // Runs that have names are told apart by these.
+    // Runs that have a run id are told apart by that id, not by start times.
     let facts = died.facts.as_ref().filter(|_| !died.attributes.contains_key(RUN));
     let Some(started) = facts.and_then(|facts| facts.started_nano) else {
         return Vec::new();
@@ -59,7 +60,7 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
         .collect()
 }
 
-/// What is to be recorded of a container that was no longer there at `gone_nano`.
+/// Returns the gap and the `destroy` event for a container that no longer existed at `gone_nano`.
 pub fn gone(id: &str, entry: &Container, gone_nano: i64, now_nano: i64) -> Vec<Event> {
     let mut events = Vec::new();
     if entry.phase.is_alive() {
@@ -81,7 +82,8 @@ struct Missed<'a> {
 }
 
 impl Missed<'_> {
-    /// Nothing was recorded. One from before the spool matters if it runs, or ran since.
+    /// Infers the events of a container without a record. One that is older than the spool matters only if it
+    /// runs, or has run since the spool began.
     fn unknown(&mut self, context: &Context) {
         let seen = self.seen;
         if seen.created_nano >= context.opened_nano {
@@ -102,14 +104,15 @@ impl Missed<'_> {
 
     fn known(&mut self, entry: &Container) {
         match self.seen.started_nano {
-            // It never ran: what was recorded of it besides was a start that failed.
+            // The container never ran. Any other recorded event was a failed start.
             None => {}
             Some(started) if entry.started.is_some_and(|moment| moment.is(started)) => self.same_run(entry),
             Some(started) => self.later_run(entry, started),
         }
     }
 
-    /// It was not started since: what ended, ended once, and at the time that inspection names.
+    /// Infers the end or the pause of the recorded run. The container was not started again, so the inspected
+    /// end time belongs to that run.
     fn same_run(&mut self, entry: &Container) {
         let seen = self.seen;
         match (entry.phase.is_alive(), seen.phase.is_alive()) {
@@ -128,7 +131,8 @@ impl Missed<'_> {
         }
     }
 
-    /// It was started since. Where that need not have been once, or an end is not known, a gap says so.
+    /// Infers the events of a container that was started again. A gap covers an unknown end, or further runs
+    /// in between.
     fn later_run(&mut self, entry: &Container, started: i64) {
         let since = entry.started.map_or(entry.last_nano, |moment| moment.nano);
         let recorded = |nano: &i64| entry.finished.is_some_and(|moment: Moment| moment.is(*nano));
@@ -143,7 +147,7 @@ impl Missed<'_> {
                 self.put("die", finished, facts);
             }
             (true, _, _) => self.gap(END_NOT_READ, since, started),
-            // One that has ended again may have been started any number of times.
+            // A container that has ended again may have been started any number of times.
             (false, true, Some(_)) | (false, false, _) => {
                 // Its last event may already belong to the new run.
                 let stopped = entry
@@ -202,14 +206,14 @@ impl Missed<'_> {
         self.put("die", found, facts);
     }
 
-    /// Its death was recorded without facts, which are here now.
+    /// Records the facts of the last run, whose `die` was recorded without them.
     fn facts_of_last_run(&mut self) {
         if let Some(finished) = self.seen.finished_nano {
             self.put("inspect", finished, self.run());
         }
     }
 
-    /// Inspection does not say since when a container is paused.
+    /// Infers a `pause` or `unpause`. It gets a gap, because inspection does not report when that happened.
     fn pauses(&mut self, recorded: Phase, since: i64) {
         let action = match (recorded, self.seen.phase) {
             (Phase::Runs, Phase::Paused) => "pause",
@@ -227,7 +231,7 @@ impl Missed<'_> {
         }
     }
 
-    /// What holds from the event on.
+    /// Returns the facts of a `create` or `start` event: image and resource limits.
     fn begun(&self) -> Facts {
         Facts {
             resources: self.seen.resources.clone(),

@@ -1,10 +1,10 @@
-//! What the engine said when it was asked.
+//! A snapshot of the container engine's state: inspected containers and services.
 
 use e2l_ledger::event::Resources;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// What a container does.
+/// A container's life-cycle state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, borsh::BorshSerialize, borsh::BorshDeserialize)]
 pub enum Phase {
     /// It has not run yet, or could not be started.
@@ -18,19 +18,19 @@ pub enum Phase {
 }
 
 impl Phase {
-    /// Whether it has a process.
+    /// Returns whether the container has a process: it runs or is paused.
     pub fn is_alive(self) -> bool {
         matches!(self, Self::Runs | Self::Paused)
     }
 }
 
-/// How an engine tells one run of a container from another.
+/// How a container engine tells one run of a container from another.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RunMark {
-    /// By the moment when it was started, which inspection tells.
+    /// By the start time that inspection reports (Docker, Podman).
     Start,
-    /// By its process, as long as that, or its exit code, is there; `None`: there is none, and whether there was one is not
-    /// told. When it was started is not told either.
+    /// By process id, while the process or its exit code exists (containerd). `None` means that there is no
+    /// process now; whether there was one is unknown.
     Process(Option<String>),
     /// By Kubernetes's restart count. These are the runs that are still known, ascending.
     Attempts(Vec<Attempt>),
@@ -62,7 +62,8 @@ pub struct Exit {
     pub oom_killed: bool,
 }
 
-/// What inspection says of a container. Times are the engine's, nanoseconds since the Unix epoch.
+/// The result of inspecting a container. Times are by the container engine's clock, in nanoseconds since the
+/// Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inspected {
     /// Its id.
@@ -79,30 +80,32 @@ pub struct Inspected {
     pub health_command: Option<String>,
     /// When it was created.
     pub created_nano: i64,
-    /// What it does.
+    /// Its life-cycle state.
     pub phase: Phase,
-    /// Which run this is about.
+    /// How its runs are told apart.
     pub mark: RunMark,
     /// When it was started last.
     pub started_nano: Option<i64>,
-    /// When a process of it ended last: before `started_nano` if it runs.
+    /// When its last run ended. That is before `started_nano` if it runs again.
     pub finished_nano: Option<i64>,
-    /// With which code; means nothing while it runs.
+    /// Exit code of the last run. It is meaningless while the container runs.
     pub exit_code: Option<i64>,
-    /// Whether for lack of memory.
+    /// Whether the kernel killed one of its processes for lack of memory.
     pub oom_killed: Option<bool>,
-    /// What it may use; `None` where that is not told.
+    /// Its CPU and memory limits; `None` if the container engine does not report them.
     pub resources: Option<Resources>,
 }
 
 impl Inspected {
-    /// The time in which all its ended runs lie, nanoseconds since the Unix epoch. It is empty if no run has ended.
+    /// Returns the interval that contains all ended runs, in nanoseconds since the Unix epoch. It is empty if
+    /// no run has ended.
     pub fn ended_runs(&self) -> Range<i64> {
         self.created_nano..self.finished_nano.unwrap_or(self.created_nano)
     }
 }
 
-/// What a manager says of a service. Times are the store's, nanoseconds since the Unix epoch.
+/// The result of inspecting a Swarm service at a manager. Times are those of the Swarm's store, in
+/// nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InspectedService {
     /// Its id.
@@ -115,22 +118,25 @@ pub struct InspectedService {
     pub updated_nano: i64,
 }
 
-/// Answers that were asked for while the stream was read. Every event that was published before the last answer is taken
-/// before this is looked at.
+/// One part of a snapshot of the container engine's state, taken while its event stream was being read.
+///
+/// All events that were published before the last answer are spooled before the snapshot is compared. The
+/// fields about all containers and services are set only in the last part of a round.
 #[derive(Debug, Clone, Default)]
 pub struct Inventory {
-    /// Number of the last event that was read when the asking began. Of whom there are later ones, the answer may be old.
+    /// Stream number of the last event that was read before inspection began. The result may be outdated for
+    /// a container with later events.
     pub asked_at: u64,
     /// Every event before this moment was read, or a gap has named it. By the engine's clock, in nanoseconds since the Unix epoch.
     pub read_nano: Option<i64>,
-    /// Containers that were asked for; `None`: there is no such container.
+    /// The inspected containers by id, with `None` for one that does not exist.
     pub containers: Vec<(String, Option<Inspected>)>,
-    /// All containers that there were when the round began, at its end.
+    /// Ids of all containers that existed when the round began. Set in the round's last part.
     pub listed: Option<BTreeSet<String>>,
-    /// Number of the last event that was read before they were listed.
+    /// Stream number of the last event that was read before the containers were listed.
     pub listed_at: u64,
-    /// Whether every part of the round was answered, at its end.
+    /// Whether every request of the round was answered. Set in the round's last part.
     pub whole: bool,
-    /// All services, on a manager, at a round's end.
+    /// All Swarm services, if the container engine is a manager. Set in the round's last part.
     pub services: Option<Vec<InspectedService>>,
 }

@@ -1,4 +1,4 @@
-//! What was recorded of each container and service: a fold over the recorded events.
+//! The recorded state of each container and service, computed as a fold over the recorded events.
 
 use super::{Inventory, Phase};
 use crate::gap;
@@ -10,38 +10,38 @@ use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
-/// Most containers that are remembered, about 400 bytes each with what they may use.
+/// Most containers that are tracked. Each takes about 400 bytes, with its resource limits.
 const MOST_CONTAINERS: usize = 16_384;
-/// Most services.
+/// Most services that are tracked.
 const MOST_SERVICES: usize = 4096;
-/// Removed ones that are remembered: twice as many as events may come between an inspection and its comparison.
+/// Most removed containers and services that are remembered: twice [`MOST_BETWEEN`].
 const REMOVED: usize = 2 * MOST_BETWEEN as usize;
-/// Most events between them: else it is too old to say anything.
+/// Most events between an inspection and its comparison. An older inspection is discarded.
 const MOST_BETWEEN: u64 = 1024;
-/// The stream's event comes at most so much after the moment that inspection gives, nanoseconds.
+/// Longest delay between the time that inspection reports and the time of the matching event, in nanoseconds.
 pub(super) const LOGGED_WITHIN: i64 = 10_000_000_000;
 
-/// Attribute that tells a container's runs apart, where the moment of the start does not.
+/// Attribute with a run's id, for container engines that do not report start times.
 pub const RUN: &str = "event2ledger.run";
 
-/// Whether this is an id of containerd, which a later container can take.
+/// Returns whether this is a containerd id, which a later container can reuse.
 pub fn is_of_containerd(id: &str) -> bool {
     Subject::of(id).is_some_and(Subject::is_of_containerd)
 }
 
-/// A moment of a run, and how it is known.
+/// The time of a run's start or end, and how precisely it is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Moment {
     /// Nanoseconds since the Unix epoch.
     pub nano: i64,
-    /// From inspection; else it is the time of the stream's event, a little later.
+    /// Whether the time comes from inspection. Otherwise it is the event's time, which is a little later.
     pub exact: bool,
-    /// The stream did not tell.
+    /// Whether the event was inferred, not observed.
     pub inferred: bool,
 }
 
 impl Moment {
-    /// Whether it is the moment that inspection names.
+    /// Returns whether this is the same start or end as the one that inspection reports at `inspected_nano`.
     pub fn is(self, inspected_nano: i64) -> bool {
         if self.exact {
             return self.nano == inspected_nano;
@@ -50,55 +50,56 @@ impl Moment {
     }
 }
 
-/// What was recorded of a container.
+/// The recorded state of a container.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Container {
-    /// What it did after its last event.
+    /// Its life-cycle state after its last event.
     pub phase: Phase,
     /// When it was started last.
     pub started: Option<Moment>,
     /// When it died last.
     pub finished: Option<Moment>,
-    /// The engine's name of its last run, where it has one: a process id, or Kubernetes's restart count.
+    /// The id of its last run, if the container engine has one: a process id, or Kubernetes's restart count.
     pub run: Option<String>,
     /// Engine's time of its last event, nanoseconds since the Unix epoch.
     pub last_nano: i64,
     /// Whether its creation was inferred.
     pub inferred: bool,
-    /// By which list of labels it was last described: see [`LABELS_FROM`].
+    /// The height of the list of labels by which its labels were last recorded: see [`LABELS_FROM`].
     pub labels_from: u64,
     /// Whether it was described without its Kubernetes pod: see [`MISSING`].
     pub lacks_pod: bool,
     /// When the collector last received or inferred an event that describes it, nanoseconds since the Unix epoch.
     pub described_nano: i64,
-    /// Engine's time of its last comparison in this run of the collector; 0 for none.
+    /// When it was last compared with the container engine, by that engine's clock; 0 if not since the
+    /// collector started.
     #[borsh(skip)]
     compared_nano: i64,
     /// See [`Known::unread`].
     #[borsh(skip)]
     unread: Option<Range<i64>>,
-    /// Number of its last event in this run's stream.
+    /// Stream number of its last event since the collector started.
     #[borsh(skip)]
     read: u64,
 }
 
-/// What was recorded of a service.
+/// The recorded state of a Swarm service.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Service {
     /// Time of its last event, nanoseconds since the Unix epoch.
     pub updated_nano: i64,
-    /// Whether that was inferred.
+    /// Whether its last event was inferred.
     pub inferred: bool,
-    /// Whether its creation was.
+    /// Whether its creation was inferred.
     pub created_inferred: bool,
-    /// Time of an event that was told after one had been inferred of a later time.
+    /// Time of an observed event that arrived after a later one had been inferred.
     pub told_late_nano: Option<i64>,
-    /// Number of its last event in this run's stream.
+    /// Stream number of its last event since the collector started.
     #[borsh(skip)]
     read: u64,
 }
 
-/// One that was removed.
+/// A container or service that was removed recently.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Removed {
     id: String,
@@ -106,25 +107,25 @@ struct Removed {
     read: u64,
 }
 
-/// What containers may use, by their ids.
+/// Resource limits by container id.
 pub type Limits = BTreeMap<String, Resources>;
 
-/// See the module.
+/// The recorded state of all containers and services.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Known {
     containers: BTreeMap<String, Container>,
     services: BTreeMap<String, Service>,
-    /// Engine's time of the container's event of its stream that was recorded last.
+    /// Time of the last observed container event, by the container engine's clock.
     read_nano: Option<i64>,
     forgotten: bool,
-    /// The latest change of the services that were forgotten.
+    /// The latest update time among the services that were evicted for lack of room.
     services_forgotten_nano: Option<i64>,
-    /// What each container may use, as it was recorded last. The spool keeps it in a record of its own.
+    /// Each container's last recorded resource limits. The spool stores them in a separate record.
     #[borsh(skip)]
     limits: Limits,
     #[borsh(skip)]
     removed: VecDeque<Removed>,
-    /// Number of the stream's last event in this run.
+    /// Stream number of the last event since the collector started.
     #[borsh(skip)]
     number: u64,
     /// See [`Self::watched_nano`].
@@ -165,7 +166,8 @@ impl Known {
         }
     }
 
-    /// The time span of the collector's gaps since a container was last compared, started or ended. Nanoseconds since the Unix epoch.
+    /// Returns the span of the collector's gaps since a container was last compared, started or ended, in
+    /// nanoseconds since the Unix epoch.
     pub fn unread(&self, id: &str) -> Option<Range<i64>> {
         let unread = self
             .containers
@@ -220,7 +222,7 @@ impl Known {
         self.watched_nano
     }
 
-    /// The event about this id that was noted last was the stream's of this number.
+    /// Sets the stream number of the last event about this container or service.
     pub fn touch(&mut self, id: &str, number: u64) {
         self.number = self.number.max(number);
         if let Some(container) = self.containers.get_mut(id) {
@@ -232,7 +234,7 @@ impl Known {
         }
     }
 
-    /// Whether an event about this id came after the event of this number.
+    /// Returns whether this container or service has had an event after stream number `number`.
     pub fn changed_since(&self, id: &str, number: u64) -> bool {
         let read = match (self.containers.get(id), self.services.get(id)) {
             (Some(container), _) => container.read,
@@ -242,12 +244,13 @@ impl Known {
         read > number
     }
 
-    /// Whether too many events came after the event of this number to tell of whom.
+    /// Returns whether so many events came after stream number `number` that [`Self::changed_since`] is
+    /// unreliable.
     pub fn is_far_beyond(&self, number: u64) -> bool {
         self.number > number.saturating_add(MOST_BETWEEN)
     }
 
-    /// Whether this event of the stream is one that was inferred before.
+    /// Returns whether an observed event duplicates one that was already inferred.
     pub fn has_inferred(&self, event: &Event) -> bool {
         if event.kind == EventKind::Service {
             return self.has_inferred_of_service(event);
@@ -289,17 +292,17 @@ impl Known {
         }
     }
 
-    /// What containers may use, as it was recorded last.
+    /// Returns each container's last recorded resource limits.
     pub fn limits(&self) -> &Limits {
         &self.limits
     }
 
-    /// Takes what was kept of it.
+    /// Restores the resource limits from the spool.
     pub fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;
     }
 
-    /// What is known of a container.
+    /// Returns a container's recorded state.
     pub fn container(&self, id: &str) -> Option<&Container> {
         self.containers.get(id)
     }
@@ -309,7 +312,7 @@ impl Known {
         self.containers.keys()
     }
 
-    /// Those that have a process, and what is known of each.
+    /// Returns the running and paused containers, with their ids.
     pub fn running(&self) -> impl Iterator<Item = (&String, &Container)> {
         self.containers
             .iter()
@@ -324,21 +327,21 @@ impl Known {
             .collect()
     }
 
-    /// The highest engine's time of the last event of a container or service that is there, nanoseconds since the Unix epoch;
-    /// 0 for none.
+    /// Returns the time of the newest event of any existing container or service, in nanoseconds since the
+    /// Unix epoch; 0 for none.
     pub fn newest_nano(&self) -> i64 {
         let containers = self.containers.values().map(|container| container.last_nano);
         let services = self.services.values().map(|service| service.updated_nano);
         containers.chain(services).max().unwrap_or_default()
     }
 
-    /// Engine's time of the container's event of its stream that was recorded last, nanoseconds since the Unix epoch: services'
-    /// events have the time of the Swarm's leader.
+    /// Returns the time of the last observed container event, in nanoseconds since the Unix epoch. Events of
+    /// services do not count, because they have the Swarm leader's time.
     pub fn read_nano(&self) -> Option<i64> {
         self.read_nano
     }
 
-    /// What is known of a service.
+    /// Returns a service's recorded state.
     pub fn service(&self, id: &str) -> Option<&Service> {
         self.services.get(id)
     }
@@ -348,13 +351,13 @@ impl Known {
         self.services.iter()
     }
 
-    /// Whether there were more containers than are remembered.
+    /// Returns whether any container was evicted for lack of room.
     pub fn has_forgotten(&self) -> bool {
         self.forgotten
     }
 
-    /// The latest change of the services that were forgotten for want of room, nanoseconds since the Unix epoch: one that is
-    /// not known and was not changed since may be one of them.
+    /// Returns the latest update time among the evicted services, in nanoseconds since the Unix epoch. An
+    /// unknown service that has not changed since may be one of them.
     pub fn services_forgotten_nano(&self) -> Option<i64> {
         self.services_forgotten_nano
     }
@@ -409,8 +412,8 @@ impl Known {
         self.containers.insert(id.clone(), container);
     }
 
-    /// Forgets those that have been dead for longest, else those that were silent for longest; several at a time, since
-    /// looking for them takes a while.
+    /// Evicts a sixteenth of the containers if the map is full, because finding the oldest is slow. Dead
+    /// containers go first, then those with the oldest last event.
     fn make_room(&mut self) {
         if self.containers.len() < MOST_CONTAINERS {
             return;
@@ -444,7 +447,7 @@ impl Known {
         self.services.insert(id.clone(), Service::new(event, inferred));
     }
 
-    /// Forgets those that were changed longest ago, several at a time.
+    /// Evicts the least recently updated sixteenth of the services if the map is full.
     fn make_room_for_service(&mut self) {
         if self.services.len() < MOST_SERVICES {
             return;
@@ -538,7 +541,7 @@ impl Container {
                     .or(event.attributes.get(RESTART_COUNT))
                     .cloned();
             }
-            // The end of a run, told after another has begun, is not that one's.
+            // Ignore a late `die` of an earlier run.
             "die"
                 if self.run.is_some()
                     && event
@@ -565,7 +568,8 @@ impl Container {
         self.last_nano = event.time_nano;
     }
 
-    /// The start's own event may have come without facts.
+    /// Replaces an approximate start time with the exact one, because the `start` event may have had no
+    /// facts.
     fn correct_start(&mut self, started_nano: Option<i64>) {
         if let Some(nano) = started_nano
             && self.started.is_none_or(|started| !started.exact)

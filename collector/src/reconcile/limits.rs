@@ -1,4 +1,4 @@
-//! Limits that were changed while nobody read, or that could not be read before.
+//! Infers changes of a container's resource limits that the event stream has missed.
 
 use super::known::{Container, Known};
 use super::{Inspected, RunMark, wording};

@@ -1,9 +1,9 @@
-//! What the engine's state says that its stream did not: recorded view + inspection -> events. Pure: no engine, no
-//! clock, no disk.
+//! Infers the events that a container engine's stream has missed. This is pure code, without clock, disk or
+//! network.
 //!
-//! [`Known`] is what was recorded of each container, folded from the recorded events themselves, so that it cannot differ
-//! from them. [`plan`] compares it with an [`Inventory`] that was asked for while the stream was read, and says what is
-//! to be recorded besides. What it says, once recorded, makes the next comparison say nothing.
+//! [`Known`] is the recorded state of each container. It is folded from the recorded events, so it cannot
+//! differ from them. [`plan`] compares it with an [`Inventory`], a snapshot of the container engine's state,
+//! and returns the inferred events and gaps. Once those are recorded, the same comparison finds nothing more.
 
 mod attempts;
 mod containers;
@@ -26,10 +26,10 @@ use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use known::is_of_containerd;
 use std::ops::Range;
 
-/// When the comparison is made and what it may look back to.
+/// The times and settings that a comparison depends on.
 #[derive(Debug, Clone, Copy)]
 pub struct Context {
-    /// When the spool was begun: transitions before it are not this collector's. Nanoseconds since the Unix epoch.
+    /// When the spool was begun, in nanoseconds since the Unix epoch. Earlier events are not inferred.
     pub opened_nano: i64,
     /// When the engine was inspected, by the collector's clock, in nanoseconds since the Unix epoch. Inferred events get this time.
     /// With a later one they would override the events that wait behind the comparison.
@@ -52,12 +52,13 @@ impl Context {
     }
 }
 
-/// What a comparison says.
+/// The result of a comparison.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Plan {
-    /// To be recorded, in this order: inferred events, and gaps where what happened cannot be known.
+    /// The inferred events and gaps to record, in order.
     pub events: Vec<Event>,
-    /// Containers to be inspected again: events of theirs came in between, or they are known and were not listed.
+    /// Containers to inspect again: they had events during the inspection, or are recorded but were not
+    /// listed.
     pub again: Vec<String>,
 }
 
@@ -72,7 +73,8 @@ fn is_relabel_due(seen: &Inspected, entry: &Container, context: &Context) -> boo
     has_new_list || entry.lacks_pod || is_old && seen.phase.is_alive() && entry.phase.is_alive()
 }
 
-/// Compares.
+/// Compares the recorded state with a snapshot of the container engine's state, and returns what the record
+/// lacks.
 pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
     let mut plan = Plan::default();
     if known.is_far_beyond(inventory.asked_at) {

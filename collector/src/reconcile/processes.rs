@@ -1,7 +1,8 @@
-//! Which transitions of a container were missed, where the engine tells its process and not when that was started.
+//! Infers the events that the record of a container lacks, for containerd, which reports a container's
+//! process but not its start time.
 //!
-//! The end of a run is told with its moment as long as the engine keeps it. When a run began, and what became of one whose
-//! process is gone, is not: then the time is that of finding out, and a gap says between which moments it was.
+//! containerd reports an exit time only while it keeps the ended process. A missed start, or the end of a
+//! deleted process, gets the time of discovery, and a gap bounds the true time.
 
 use super::containers::END_NOT_READ;
 use super::known::{Container, RUN};
@@ -10,7 +11,8 @@ use super::{containers, wording};
 use crate::gap;
 use e2l_ledger::event::{Event, Facts};
 
-/// What is to be recorded so that the record says what the engine says. `run` names its process.
+/// Returns the events that bring a container's record in line with its inspection. `run` is its process id,
+/// if it has a process.
 pub fn missed(
     entry: Option<&Container>,
     seen: &Inspected,
@@ -57,7 +59,8 @@ impl Missed<'_> {
             .extend(containers::gone(id, entry, created, self.now_nano));
     }
 
-    /// Nothing was recorded. One from before the spool matters if it runs, or ran since.
+    /// Infers the events of a container without a record. One that is older than the spool matters only if it
+    /// runs, or has run since the spool began.
     fn unknown(&mut self, run: Option<&str>, context: &Context) {
         let seen = self.seen;
         let is_new = seen.created_nano >= context.opened_nano;
@@ -75,7 +78,7 @@ impl Missed<'_> {
         self.last_run(run, seen.created_nano.max(context.opened_nano));
     }
 
-    /// It has no process. If it had one, that has ended, and nothing tells when.
+    /// Handles a container without a process. If the record has it running, it has ended at an unknown time.
     fn without_process(&mut self, entry: &Container) {
         if entry.phase.is_alive() {
             self.gap(END_NOT_READ, entry.last_nano);
@@ -83,7 +86,7 @@ impl Missed<'_> {
         }
     }
 
-    /// It has the process that it was recorded with.
+    /// Infers the end or the pause of the recorded process.
     fn same_run(&mut self, entry: &Container) {
         match (entry.phase.is_alive(), self.seen.phase.is_alive()) {
             (true, false) => self.death(
@@ -100,7 +103,7 @@ impl Missed<'_> {
     fn other_run(&mut self, entry: &Container, run: &str) {
         let recorded = |nano: i64| entry.finished.is_some_and(|finished| finished.is(nano));
         if !self.seen.phase.is_alive() && self.seen.finished_nano.is_some_and(recorded) {
-            // Its start was not recorded, its end was.
+            // The run's end is recorded already, although its start is not.
             return;
         }
         let reason = match entry.phase.is_alive() {
@@ -153,7 +156,7 @@ impl Missed<'_> {
         self.put("die", finished, facts);
     }
 
-    /// Since when a process is frozen is not told.
+    /// Infers a `pause` or `unpause`. It gets a gap, because containerd does not report when that happened.
     fn pauses(&mut self, recorded: Phase, since: i64) {
         let action = match (recorded, self.seen.phase) {
             (Phase::Runs, Phase::Paused) => "pause",

@@ -1,4 +1,5 @@
-//! Which changes of services were missed. Between two of them others may have been: the store keeps the last.
+//! Infers missed changes of Swarm services. A Swarm keeps only the last change, so a gap covers any earlier
+//! ones.
 
 use super::known::Service;
 use super::wording;
@@ -7,7 +8,7 @@ use crate::gap;
 use e2l_ledger::event::Event;
 use std::collections::BTreeSet;
 
-/// What is to be recorded so that the record says what the manager says.
+/// Returns the events that bring the record of all services in line with the manager's list.
 pub fn missed(known: &Known, asked_at: u64, seen: &[InspectedService], context: &Context) -> Vec<Event> {
     let mut events = Vec::new();
     let there: BTreeSet<&str> = seen.iter().map(|service| service.id.as_str()).collect();
@@ -35,7 +36,8 @@ pub fn missed(known: &Known, asked_at: u64, seen: &[InspectedService], context: 
     events
 }
 
-/// `new_from`: what was before that moment of a service that is not known is not to be inferred.
+/// Returns the missed events of one service. For a service without a record, nothing before `new_from` is
+/// inferred.
 fn one(entry: Option<&Service>, seen: &InspectedService, new_from: i64, now_nano: i64) -> Vec<Event> {
     let event = |action, nano| {
         wording::of_service(

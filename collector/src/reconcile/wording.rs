@@ -1,14 +1,15 @@
-//! Inferred events, in the words that the engine would have used.
+//! Builds inferred events in the form that the container engine would have used.
 
 use super::Inspected;
 use e2l_ledger::attributes::CONFLICT;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use std::collections::BTreeMap;
 
-/// Attributes of a death that a start does not have.
+/// Attributes of a `die` event that a `start` event does not have.
 const OF_AN_END: [&str; 3] = ["exitCode", "execDuration", CONFLICT];
 
-/// Of a container: its labels, and over them, so that no label can forge them, image and name.
+/// Builds a container's event from its inspection. `image` and `name` overwrite labels of those keys, so that
+/// no label can forge them.
 pub fn of_container(seen: &Inspected, what: (&str, i64), facts: Facts, now_nano: i64) -> Event {
     let mut attributes = seen.labels.clone();
     attributes.insert("image".to_owned(), seen.image.clone());
@@ -21,7 +22,7 @@ pub fn of_container(seen: &Inspected, what: (&str, i64), facts: Facts, now_nano:
     }
 }
 
-/// Of the run that a death has ended: what the death says of the container, but for the end itself.
+/// Builds the missed `start` of the run that `died` ends, with the attributes of that `die` event.
 pub fn start_of(died: &Event, started_nano: i64, now_nano: i64) -> Event {
     let mut attributes = died.attributes.clone();
     attributes.retain(|name, _| !OF_AN_END.contains(&name.as_str()));
@@ -38,12 +39,13 @@ pub fn start_of(died: &Event, started_nano: i64, now_nano: i64) -> Event {
     }
 }
 
-/// The removal of a container. Its time was not read, so it has the first time at which the container was surely gone.
+/// Builds a container's `destroy` event. The true time is unknown, so it has the first time at which the
+/// container was surely gone.
 pub fn of_gone_container(id: &str, gone_nano: i64, now_nano: i64) -> Event {
     inferred(EventKind::Container, id, ("destroy", gone_nano), now_nano)
 }
 
-/// Of a service and, if it is known, its name.
+/// Builds a Swarm service's event, with the service's name if that is known.
 pub fn of_service((id, name): (&str, Option<&str>), what: (&str, i64), now_nano: i64) -> Event {
     let mut event = inferred(EventKind::Service, id, what, now_nano);
     event.scope = "swarm".to_owned();

@@ -1,4 +1,5 @@
-//! Compilation, in a process of its own: what a compiler needs of memory goes with it.
+//! Compiles the collector component in a child process, so that the compiler's memory is returned when it
+//! ends.
 
 use super::store::CodeError;
 use e2l_runtime::{CachedRuntime, StaticLimits, Trial};
@@ -13,10 +14,10 @@ use tokio::process::Command;
 const MOST_BYTES: u64 = 16_711_680;
 /// Longest compilation.
 const TIMEOUT: Duration = Duration::from_secs(120);
-/// Argument of the program that makes it a compiler.
+/// The command-line flag that makes `e2l-collector` compile a component.
 const ARGUMENT: &str = "--compile-into";
 
-/// Bounds on a component: those of the peers, which have admitted it.
+/// Returns the limits for a component. They are those by which the peers have admitted it.
 pub fn static_limits() -> StaticLimits {
     StaticLimits {
         component_bytes: MOST_BYTES,
@@ -24,11 +25,11 @@ pub fn static_limits() -> StaticLimits {
     }
 }
 
-/// Compiles the component on standard input; its code is found in `directory` from then on. This is all that the process
-/// does.
+/// Compiles the component on standard input, and caches the machine code in `directory`. This is the child
+/// process's only work.
 ///
 /// # Errors
-/// It cannot be read, or is no contract.
+/// The input cannot be read, or is not a valid contract.
 pub fn compile_into(directory: &Path) -> Result<(), CodeError> {
     Trial::default()
         .bound_this_process()
@@ -44,13 +45,13 @@ pub fn compile_into(directory: &Path) -> Result<(), CodeError> {
     Ok(())
 }
 
-/// Has a process compile the component in `file` into `directory`.
+/// Compiles the component in `file` into `directory`, in a child process.
 ///
 /// # Errors
-/// It cannot be started, takes too long, or says that it fails.
+/// The process cannot be started, times out, or fails.
 pub async fn compile(file: &Path, directory: &Path) -> Result<(), CodeError> {
     let input = File::open(file).map_err(CodeError::io("open", file))?;
-    // This very program, also when another one stands under its name by now.
+    // `/proc/self/exe` is this very executable, even if an upgrade has replaced the file.
     let child = Command::new("/proc/self/exe")
         .arg(ARGUMENT)
         .arg(directory)

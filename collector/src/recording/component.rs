@@ -1,20 +1,20 @@
-//! The approved component, ready to be asked.
+//! Runs the collector component in the execution engine.
 
 use super::store::CodeError;
 use e2l_ledger::limits::ARGUMENT_MAX_BYTES;
 use e2l_ledger::{Digest, Limits, Member, RECORD};
 use e2l_runtime::{Admitted, CallContext, CallLimits, NoState, Outcome, Runtime, Session};
 
-/// Why a component gives no answer: one or a few words, which say nothing of the event, and the details.
+/// Why a call of the collector component gave no result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NoAnswer {
-    /// What goes on the ledger.
+    /// A short reason that reveals nothing of the event. It is recorded on the ledger.
     pub kind: &'static str,
-    /// What is logged.
+    /// The details, which are only logged.
     pub detail: String,
 }
 
-/// See the module.
+/// A compiled collector component, ready to be called.
 pub struct Component {
     digest: Digest,
     runtime: Runtime,
@@ -25,10 +25,10 @@ pub struct Component {
 }
 
 impl Component {
-    /// Of this digest, run for a collector under the network's limits.
+    /// Instantiates an admitted component under the network's limits.
     ///
     /// # Errors
-    /// The engine fails.
+    /// The execution engine fails.
     pub fn new(
         digest: Digest,
         (runtime, admitted): (Runtime, Admitted),
@@ -59,15 +59,15 @@ impl Component {
         self.digest
     }
 
-    /// What is asked next finds nothing of what was asked before.
+    /// Resets the component's memory, so that the next call sees nothing of earlier calls.
     pub fn begin_anew(&mut self) {
         self.session.begin_anew();
     }
 
-    /// Asks how an event is recorded.
+    /// Calls the component's `record` function, and returns its result.
     ///
     /// # Errors
-    /// It refuses or fails.
+    /// The component rejects the call or traps, or the execution engine fails.
     pub fn ask(&mut self, argument: &[u8]) -> Result<Vec<u8>, NoAnswer> {
         match self.session.query(NoState, &self.context, RECORD, argument) {
             Ok((Outcome::Accepted { output, .. }, _)) => Ok(output),
@@ -93,7 +93,7 @@ impl Component {
     }
 }
 
-/// A call's, without any write.
+/// Returns the limits of one call: those of a transaction, but without writes.
 fn call_limits(limits: &Limits) -> CallLimits {
     CallLimits {
         output_bytes: ARGUMENT_MAX_BYTES as usize,

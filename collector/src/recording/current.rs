@@ -1,9 +1,10 @@
-//! What code this collector records by now.
+//! The digests of the code that this collector currently records with.
 
 use e2l_ledger::{Digest, NetworkConfig};
 use parking_lot::Mutex;
 
-/// See the module. Shared between what records and what submits.
+/// The digests of the collector component in use and of the executable. The pipeline and the submitter share
+/// them.
 #[derive(Debug)]
 pub struct CurrentCode {
     component: Mutex<Option<Digest>>,
@@ -11,7 +12,7 @@ pub struct CurrentCode {
 }
 
 impl CurrentCode {
-    /// A collector of this executable, by its BLAKE3, that records by a component, or by its own rules.
+    /// Takes the component's digest (`None` for the built-in rules) and the executable's BLAKE3 digest.
     pub fn new(component: Option<Digest>, executable: Digest) -> Self {
         Self {
             component: Mutex::new(component),
@@ -19,7 +20,7 @@ impl CurrentCode {
         }
     }
 
-    /// It records by this component from now on; `None`: by its own rules.
+    /// Sets the digest of the component in use; `None` for the built-in rules.
     pub fn set(&self, component: Option<Digest>) {
         *self.component.lock() = component;
     }
@@ -29,7 +30,8 @@ impl CurrentCode {
         self.executable
     }
 
-    /// Whether batches of now are taken in a block of this time, nanoseconds since the Unix epoch.
+    /// Returns whether a block at `time_nano` (nanoseconds since the Unix epoch) may contain batches that
+    /// this code has recorded.
     pub fn is_taken(&self, config: &NetworkConfig, time_nano: i64) -> bool {
         let component = *self.component.lock();
         config.takes_component(component, time_nano) && config.takes_executable(&self.executable)

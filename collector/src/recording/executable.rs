@@ -3,10 +3,11 @@
 use e2l_ledger::Digest;
 use std::io;
 
-/// BLAKE3 of the program that runs, as `b3sum` prints it. An honest host's word: its owner can make it say anything.
+/// Returns the BLAKE3 digest of the running executable, as `b3sum` prints it. It proves nothing about a
+/// dishonest host, whose owner can report any digest.
 ///
 /// # Errors
-/// It cannot be read.
+/// `/proc/self/exe` cannot be read.
 #[expect(
     clippy::disallowed_methods,
     reason = "a file's digest that other tools know has no domain"

@@ -1,4 +1,4 @@
-//! Keeps to the component that is in force.
+//! Fetches and compiles the collector component whenever the actors approve another one.
 
 use super::component::Component;
 use super::store::{CodeError, CodeStore};
@@ -15,18 +15,18 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-/// Between two looks at the configuration that is known.
+/// Interval between two checks of the known configuration.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Between two attempts to get what is in force.
+/// Pause between two attempts to fetch the component.
 const RETRY: Duration = Duration::from_secs(3);
-/// How long a start waits for peers to say what is in force.
+/// How long the start waits for the peers to report configuration changes.
 const FIRST: Duration = Duration::from_secs(5);
-/// How long each later attempt waits for that.
+/// How long each later attempt waits for those reports.
 const LATER: Duration = Duration::from_secs(30);
-/// Said while it is so.
+/// The alarm while the approved component cannot be used.
 const NOT_IN_USE: &str = "the component in force cannot be used: what is read is recorded by the one before";
 
-/// What to record by from now on; `None`: the rules that are built in.
+/// The collector component to use from now on; `None` for the built-in rules.
 pub struct NewCode(pub Option<Component>);
 
 /// Why the component in force is not in use.
@@ -40,22 +40,22 @@ enum Unusable {
     NotShown(Digest),
 }
 
-/// See the module.
+/// The task that keeps the collector component in line with the network's configuration.
 pub struct CodeFollower {
     client: LedgerClient,
     anchor: Arc<Anchor>,
     store: CodeStore,
     collector: Member,
     stats: SharedStats,
-    /// What is in use, and the limits that it was made ready with.
+    /// Digest of the component in use. `limits` has the limits with which it was instantiated.
     used: Option<Digest>,
     limits: Limits,
-    /// Whether most peers have said since the start how the configuration has changed.
+    /// Whether a majority of the peers has reported configuration changes since the start.
     is_informed: bool,
 }
 
 impl CodeFollower {
-    /// Of a collector whose last event was recorded by `used`.
+    /// Creates the task. `used` is the component that recorded the spool's last event.
     pub fn new(
         client: LedgerClient,
         anchor: Arc<Anchor>,
@@ -75,8 +75,8 @@ impl CodeFollower {
         }
     }
 
-    /// The component to begin with: the one in force, if most peers say soon which that is. Otherwise a spool that was `resumed` goes on
-    /// with the one that it last recorded by, and a new spool waits.
+    /// Returns the component to start with: the approved one, if a majority of the peers answers soon.
+    /// Otherwise an existing spool (`resumed`) keeps its last component, and a new spool waits for the peers.
     pub async fn first(&mut self, resumed: bool) -> Option<Component> {
         loop {
             // Peers that cannot be reached now are asked again while it runs.
@@ -129,7 +129,7 @@ impl CodeFollower {
         false
     }
 
-    /// Gives every component that comes into force to `new`, once it is fetched, checked and compiled.
+    /// Sends each newly approved component to `new`, once it is fetched, verified and compiled.
     pub async fn run(mut self, new: mpsc::UnboundedSender<NewCode>) {
         // Until then the newest known configuration may be older than the component in use.
         while !self.is_informed {
@@ -166,7 +166,7 @@ impl CodeFollower {
         tracing::error!(alarm = true, %error, "the component in force cannot be used yet");
     }
 
-    /// What is in force, checked; from the peers in turn.
+    /// Fetches, verifies and compiles the `wanted` component, trying the peers in turn.
     async fn obtain(&self, wanted: Option<Digest>) -> Result<NewCode, Unusable> {
         let actors: Vec<String> = self.client.peers().map(|peer| peer.actor).collect();
         let mut failed = None;
@@ -174,7 +174,7 @@ impl CodeFollower {
             let verifier = Verifier::new(peer, Arc::clone(&self.anchor));
             match self.obtain_from(&verifier, wanted).await {
                 Ok(code) => return Ok(code),
-                // Of several the first says most: those behind it are asked because of it.
+                // Report the first error: later peers were asked only because of it.
                 Err(error) => failed = failed.or(Some(error)),
             }
         }
@@ -183,7 +183,7 @@ impl CodeFollower {
 
     async fn obtain_from(&self, verifier: &Verifier, wanted: Option<Digest>) -> Result<NewCode, Unusable> {
         let known = wanted.filter(|digest| self.store.has(digest));
-        // What is in use was approved when it came into use.
+        // The component in use was verified when it was adopted, so a stored copy needs no new proof.
         if wanted != self.used || known != wanted {
             let component = verifier.collector_code(known.as_ref()).await?;
             if let Some(component) = component {

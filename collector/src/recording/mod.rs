@@ -1,5 +1,8 @@
-//! What is recorded of an event: decided by the component that the actors have approved, or by the rules that are built in
-//! while there is none (docs/decisions/0016-collector-component.md).
+//! Decides what is recorded of each event (docs/decisions/0016-collector-component.md).
+//!
+//! The [`Recorder`] calls the collector [`Component`] that the actors have approved, or applies the built-in
+//! rules if there is none. The [`CodeFollower`] fetches each newly approved component, and the [`CodeStore`]
+//! keeps and compiles it.
 
 mod compiler;
 mod component;
@@ -21,7 +24,7 @@ pub use recorder::{Recorded, Recorder, strip};
 pub use rules::redact_action;
 pub use store::{CodeError, CodeStore};
 
-/// What is in force, for people.
+/// Names a component for logs and statistics: its digest, or `built in`.
 pub fn code_name(component: Option<e2l_ledger::Digest>) -> String {
     component.map_or_else(|| "built in".to_owned(), |digest| digest.to_string())
 }

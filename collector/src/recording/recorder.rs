@@ -7,31 +7,31 @@ use e2l_ledger::event::labels::RESERVED;
 use e2l_ledger::event::{Event, EventKind};
 use e2l_record::{apply, argument};
 
-/// Attribute of an event that the component gave no answer about: why.
+/// Attribute that says why the component gave no result for an event.
 const FAILED: &str = "event2ledger.component";
 
-/// What becomes of an event.
+/// The outcome of applying the recording rules to an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Recorded {
-    /// It is recorded as it is now.
+    /// The event is recorded, possibly with changes.
     Taken,
-    /// It is not recorded.
+    /// The event is not recorded.
     LeftOut,
-    /// The component gave no answer: it is recorded without what nobody has judged.
+    /// The component failed. The event is recorded without its labels and command line.
     Bare {
         /// What went wrong, for the log.
         why: String,
     },
 }
 
-/// See the module.
+/// Applies the collector component, or the built-in rules, to events.
 #[derive(Default)]
 pub struct Recorder {
     component: Option<Component>,
 }
 
 impl Recorder {
-    /// By a component, or by the rules that are built in.
+    /// Uses this component, or the built-in rules for `None`.
     pub fn new(component: Option<Component>) -> Self {
         Self { component }
     }
@@ -41,15 +41,15 @@ impl Recorder {
         self.component.as_ref().map(Component::digest)
     }
 
-    /// Several events follow. What is recorded of one depends on none that was asked about before.
+    /// Resets the component before a group of events, so that earlier groups cannot influence the results.
     pub fn begin_round(&mut self) {
         if let Some(component) = &mut self.component {
             component.begin_anew();
         }
     }
 
-    /// Makes an event, as its source gave it, what is recorded. What the collector says itself, gaps and inventories among
-    /// it, is nobody else's business.
+    /// Rewrites an event from the source to the form that is recorded. The collector's own reports, such as
+    /// gaps and inventories, pass unchanged.
     pub fn record(&mut self, event: &mut Event) -> Recorded {
         if event.kind == EventKind::Collector {
             return Recorded::Taken;
@@ -82,8 +82,8 @@ fn ask(component: &mut Component, event: &mut Event) -> Result<bool, NoAnswer> {
     })
 }
 
-/// Leaves of an event what the collector itself knows: nobody has said of the rest that it may be on a ledger that forgets
-/// nothing.
+/// Removes an event's command line, and all attributes but the collector's own. No rule has approved those
+/// for the ledger, from which nothing can be erased.
 pub fn strip(event: &mut Event) {
     event.action = redact_action(&event.action);
     event.attributes.retain(|name, _| name.starts_with(RESERVED));

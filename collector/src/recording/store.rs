@@ -1,4 +1,4 @@
-//! Components on this host's disk, and their compiled code: a directory of this collector alone.
+//! Stores collector components and their compiled code in the spool's subdirectory `code`.
 
 use super::compiler::{compile, static_limits};
 use super::component::Component;
@@ -16,44 +16,44 @@ pub enum CodeError {
     /// A file operation failed.
     #[error("cannot {what} {path}: {source}; check the disk and the owner of `spool_dir`")]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         what: &'static str,
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// The process that compiles fails.
+    /// The compiler's process has failed.
     #[error("the component cannot be compiled on this host: {0}; have the actors approve another one")]
     Compiler(String),
-    /// It is no contract.
+    /// The component is not a valid contract.
     #[error("{0}; have the actors approve another component")]
     Admission(#[from] AdmissionError),
-    /// The engine fails.
+    /// The execution engine has failed.
     #[error("{0}; see what this host lacks")]
     Runtime(#[from] RuntimeError),
-    /// Not there.
+    /// The component is not stored on this host, or its file is damaged.
     #[error("component {0} is not on this host yet: a peer must be reached for it")]
     Missing(Digest),
 }
 
 impl CodeError {
-    /// For `map_err`.
+    /// Returns a closure for `map_err` that adds the operation and the path.
     pub(super) fn io(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |source| Self::Io { what, path, source }
     }
 }
 
-/// See the module.
+/// The collector components on this host's disk.
 pub struct CodeStore {
     directory: PathBuf,
-    /// Made when it is first needed: most collectors may never run a component.
+    /// The execution engine. It is created on first use, because most collectors never run a component.
     engine: Mutex<Option<CachedRuntime>>,
 }
 
 impl CodeStore {
-    /// In a spool's directory. Nothing is made before a component comes.
+    /// Opens the store in a spool's directory. No file is created until a component is stored.
     ///
     /// # Errors
     /// The working directory is not known.
@@ -65,12 +65,12 @@ impl CodeStore {
         })
     }
 
-    /// Whether a component is here, unharmed.
+    /// Returns whether the component is stored and matches its digest.
     pub fn has(&self, digest: &Digest) -> bool {
         self.read(digest).is_ok()
     }
 
-    /// Keeps a component, and forgets others, but for those that are named.
+    /// Stores a component, and deletes all other components except `others`.
     ///
     /// # Errors
     /// It cannot be written.
@@ -96,16 +96,16 @@ impl CodeStore {
             let name = path.file_name().and_then(|name| name.to_str());
             let digest = name.and_then(|name| name.strip_suffix(".wasm")?.parse().ok());
             if digest.is_some_and(|digest| !keep(&digest)) {
-                // What stays is only in the way of the disk.
+                // A file that cannot be deleted only wastes space.
                 let _ = std::fs::remove_file(&path);
             }
         }
     }
 
-    /// Gets a component that is here ready: compiled by another process unless its code is here too.
+    /// Loads a stored component. A child process compiles it, unless its machine code is cached.
     ///
     /// # Errors
-    /// It is not here, or cannot be compiled.
+    /// The component is not stored, or cannot be compiled.
     pub async fn load(
         &self,
         digest: Digest,

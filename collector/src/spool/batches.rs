@@ -1,4 +1,4 @@
-//! Batches: cut from taken events, signed once, and rebuilt byte for byte.
+//! Signs events in batches, and rebuilds signed batches byte for byte.
 
 use super::Spool;
 use super::error::SpoolError;
@@ -8,16 +8,16 @@ use e2l_ledger::event::{Event, EventError};
 use e2l_ledger::limits::{ARGUMENT_MAX_BYTES, BATCH_MAX_BYTES, BATCH_MAX_TRANSACTIONS};
 use e2l_ledger::{BatchHeader, Call, Canonical, Digest, Envelope, PackedEnvelope, SignedBatch, Signer};
 
-/// Chaincode that takes events.
+/// Name of the events contract.
 pub const CHAINCODE: &str = "eventdb";
-/// Its function.
+/// The events contract's function that records one event.
 pub const FUNCTION: &str = "createEvent";
 /// Bytes that a call costs beyond its argument (`Call::size`).
 const CALL_BYTES: usize = CHAINCODE.len() + FUNCTION.len() + 12;
 /// Bytes that a batch costs beyond its calls (`SignedBatch::size`).
 const BATCH_BYTES: usize = 512;
 
-/// Bounds of a batch.
+/// Size limits of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchLimits {
     /// Most events.
@@ -29,7 +29,7 @@ pub struct BatchLimits {
 }
 
 impl BatchLimits {
-    /// The format's bounds, with at most `max_events` in a batch.
+    /// Returns the batch format's own limits, with at most `max_events` in a batch.
     pub fn new(max_events: usize) -> Self {
         Self {
             events: max_events.clamp(1, BATCH_MAX_TRANSACTIONS as usize),
@@ -40,7 +40,7 @@ impl BatchLimits {
 }
 
 impl Spool {
-    /// Whether the events that are in no batch fill one.
+    /// Returns whether enough events wait to fill a batch.
     pub fn fills(&self, limits: &BatchLimits) -> bool {
         let (count, bytes) = self.fitting(limits);
         let more = (count as u64) < self.unbatched();
@@ -67,7 +67,8 @@ impl Spool {
         (count, bytes)
     }
 
-    /// Signs the next batch; `None` if there is no event. It may be sent after the next commit.
+    /// Signs the next batch, or returns `None` if no event waits. The batch must not be sent before the next
+    /// commit.
     ///
     /// # Errors
     /// Events cannot be read from disk.
@@ -127,15 +128,20 @@ impl Spool {
         self.batches.push_back(batch);
     }
 
-    /// Every [unfinal batch](Self::unfinal_batch), oldest first. It fails as that does.
+    /// Returns every [unfinal batch](Self::unfinal_batch), oldest first.
+    ///
+    /// # Errors
+    /// As for [`Self::unfinal_batch`].
     pub fn unfinal_batches(&mut self, signer: &dyn Signer) -> Result<Vec<Prepared>, SpoolError> {
         (self.head.final_batch + 1..)
             .map_while(|sequence| self.unfinal_batch(sequence, signer).transpose())
             .collect()
     }
 
-    /// The batch of this number, byte for byte as it was signed; `None` if it is final or not signed. One that was
-    /// signed with an older certificate is signed again: its digest leaves the signature out.
+    /// Rebuilds the batch with this number byte for byte. Returns `None` if it is final or does not exist.
+    ///
+    /// A batch that was signed with an older certificate is signed again. Its digest stays the same, because
+    /// it excludes the signature.
     ///
     /// # Errors
     /// Events cannot be read from disk, or are not those that were signed.
@@ -188,7 +194,7 @@ impl Spool {
         let mut since_nano = Vec::with_capacity(count);
         for event in self.events.range_mut(start..start + count) {
             since_nano.push(event.since_nano);
-            // From here the envelope holds them.
+            // Drop the cached bytes: the envelope holds them from now on.
             self.cached_bytes -= event.bytes.take().map_or(0, |bytes| bytes.len());
         }
         Prepared {
@@ -214,7 +220,7 @@ impl Spool {
             .collect()
     }
 
-    /// The encoding of a stored event, with this sequence number.
+    /// Encodes a stored event with this sequence number.
     fn encoding_at(&self, stored: &StoredEvent, sequence: u64) -> Result<Vec<u8>, SpoolError> {
         if stored.sequence == sequence {
             return self.bytes_of(stored);
@@ -223,7 +229,7 @@ impl Spool {
         Ok(Event { sequence, ..event }.encode())
     }
 
-    /// A stored event.
+    /// Reads and decodes a stored event.
     pub(super) fn event_of(&self, stored: &StoredEvent) -> Result<Event, SpoolError> {
         let corrupt = |error: EventError| SpoolError::Corrupt {
             path: self.directory.path().to_owned(),

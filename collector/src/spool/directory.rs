@@ -1,4 +1,4 @@
-//! A spool's directory, held by one collector.
+//! A spool's directory, locked against other collectors.
 
 use super::error::SpoolError;
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
@@ -15,22 +15,22 @@ pub struct Directory {
     lock: Arc<File>,
 }
 
-/// How often a lock is tried: the process that had it may be ending, or may just be starting another program, which holds all open files for
-/// a moment.
+/// Attempts to take the lock. Its last holder may still be exiting, or may have forked a child that briefly
+/// inherits the file.
 const TRIES: u32 = 20;
 const BETWEEN_TRIES: Duration = Duration::from_millis(50);
 
 impl Directory {
-    /// Free bytes of its disk. `None` if the file system does not say.
+    /// Returns the free bytes of the directory's disk, or `None` if the file system does not report them.
     pub(super) fn free_bytes(&self) -> Option<u64> {
         let disk = nix::sys::statvfs::statvfs(self.path()).ok()?;
         (disk.blocks() > 0).then(|| disk.blocks_available().saturating_mul(disk.fragment_size()))
     }
 
-    /// Makes it if it is not there, and locks it.
+    /// Creates the directory if necessary, and locks it.
     ///
     /// # Errors
-    /// It cannot be made, or another collector holds it.
+    /// The directory cannot be created, or another collector holds the lock.
     pub fn lock(path: &Path) -> Result<Self, SpoolError> {
         let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
         made.map_err(|error| nowhere(path).unwrap_or(error))
@@ -58,7 +58,7 @@ impl Directory {
         Err(SpoolError::Locked(path.to_owned()))
     }
 
-    /// The same directory, under the same lock.
+    /// Returns another handle to the directory, which shares the lock.
     pub fn share(&self) -> Self {
         Self {
             path: self.path.clone(),
@@ -66,13 +66,14 @@ impl Directory {
         }
     }
 
-    /// Where it is.
+    /// Returns the directory's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 }
 
-/// The link on the way to a directory that leads nowhere. What the system says of it is that there is a file.
+/// Returns a clear error if the path contains a dangling symbolic link. The operating system only reports
+/// "file exists".
 fn nowhere(path: &Path) -> Option<io::Error> {
     let link = path
         .ancestors()

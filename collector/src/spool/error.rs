@@ -1,4 +1,4 @@
-//! What can be wrong with a spool.
+//! The errors of a spool.
 
 use std::io;
 use std::path::PathBuf;
@@ -9,11 +9,11 @@ pub enum SpoolError {
     /// A file operation failed.
     #[error("cannot {what} {path}: {source}; check the disk and the owner, then start the collector again")]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         what: &'static str,
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
     /// The disk has no room.
@@ -27,10 +27,10 @@ pub enum SpoolError {
         "the waiting events must be recorded anew, and the disk has no room for that: free as much space as {0} takes"
     )]
     NoRoomForCopy(PathBuf),
-    /// Another collector uses it.
+    /// Another collector holds the spool's lock.
     #[error("the spool {0} is in use by another collector: give every collector a spool of its own")]
     Locked(PathBuf),
-    /// Its content is damaged.
+    /// A file of the spool is damaged.
     #[error(
         "the spool is damaged in {path} at byte {offset}: {why}; restore it, or move the directory away: the \
          collector then opens a new incarnation and records a gap"
@@ -38,12 +38,12 @@ pub enum SpoolError {
     Corrupt {
         /// The file.
         path: PathBuf,
-        /// Where.
+        /// Offset of the damage in the file, in bytes.
         offset: u64,
         /// What is wrong.
         why: String,
     },
-    /// Another release has written it.
+    /// The spool has a format that this release cannot read.
     #[error(
         "the spool's file {path} has format {found}, and event2ledger {release} reads format {own}: run the collector that wrote it \
          until its events are on the ledger, then move the spool away",
@@ -52,31 +52,31 @@ pub enum SpoolError {
     Format {
         /// The file.
         path: PathBuf,
-        /// Its format.
+        /// The file's format version.
         found: String,
-        /// That of this release.
+        /// The format version of this release.
         own: String,
     },
-    /// It belongs to another collector or network.
+    /// The spool belongs to another collector or network.
     #[error("the spool {path} belongs to {found}, this collector is {expected}: correct `spool_dir`")]
     Foreign {
         /// The directory.
         path: PathBuf,
-        /// Whose it is.
+        /// The collector and network that the spool belongs to.
         found: String,
-        /// Who asks.
+        /// This collector and its network.
         expected: String,
     },
 }
 
 impl SpoolError {
-    /// For `map_err`.
+    /// Returns a closure for `map_err` that adds the operation and the path.
     pub(crate) fn io(what: &'static str, path: &std::path::Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |source| Self::Io { what, path, source }
     }
 
-    /// Whether a full disk has caused it.
+    /// Returns whether a full disk has caused this error.
     pub(super) fn is_lack_of_room(&self) -> bool {
         match self {
             Self::Io { source, .. } => is_full(source),
@@ -84,7 +84,7 @@ impl SpoolError {
         }
     }
 
-    /// For `map_err` of what takes room on the disk.
+    /// Like [`Self::io`], but turns "no space left" into [`Self::Full`].
     pub(super) fn writing(what: &'static str, path: &std::path::Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();
         move |source| match is_full(&source) {

@@ -9,20 +9,21 @@ use e2l_ledger::Domain;
 const MAGIC: [u8; 4] = *b"E2Lf";
 /// Bytes before the payload: magic, length, number, checksum.
 pub const HEADER: usize = 4 + 4 + 8 + 16;
-/// Random bytes of a segment, part of every checksum: no event can look like a frame.
+/// A segment's random salt. It enters every checksum, so that an event's content cannot imitate a frame.
 pub type Salt = [u8; 16];
 
-/// A frame that is whole.
+/// A frame whose checksum is correct.
 pub struct Frame<'a> {
     /// Number of the group commit.
     pub group: u64,
-    /// What it holds.
+    /// The encoded records.
     pub payload: &'a [u8],
-    /// Bytes in all.
+    /// Size with the header, in bytes.
     pub size: usize,
 }
 
-/// Puts a frame's header before a payload that was written behind `HEADER` free bytes.
+/// Writes a frame's header into the first [`HEADER`] bytes of `buffer`. The rest of the buffer is the
+/// payload.
 pub fn seal(buffer: &mut [u8], group: u64, salt: &Salt) {
     let (header, payload) = buffer.split_at_mut(HEADER);
     let length = u32::try_from(payload.len()).unwrap_or(u32::MAX);

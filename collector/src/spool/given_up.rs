@@ -18,7 +18,8 @@ impl Spool {
         head.failed > self.head.failed
     }
 
-    /// How many of the first stored events the ledger has surely executed in given-up batches, up to `head`.
+    /// Returns how many of the first stored events the ledger has surely executed, in given-up batches up to
+    /// `head`.
     pub(super) fn events_delivered_by(&self, head: &SenderHead) -> u64 {
         let batch = self
             .find_given_up(head)
@@ -32,7 +33,8 @@ impl Spool {
             .find(|batch| batch.digest == head.digest)
     }
 
-    /// What the incarnation after `head` has to remember. `kept` has the positions of the stored events that it takes over, in order and from 0.
+    /// Lists the given-up batches that the incarnation after `head` must remember. `kept` has the indexes of
+    /// the stored events that this incarnation takes over, ascending.
     pub(super) fn given_up_for(&self, head: &SenderHead, kept: &[u64]) -> Vec<GivenUp> {
         let kept = if self.has_unknown_failures(head) {
             &[]
@@ -55,7 +57,8 @@ impl Spool {
         all
     }
 
-    /// Once this incarnation is on the ledger, no batch of an earlier one can follow.
+    /// Returns the given-up batches that a leader can still order. There are none once a batch of this
+    /// incarnation is final.
     fn still_orderable(&self) -> &[GivenUp] {
         match self.head.final_batch {
             0 => &self.given_up,

@@ -27,7 +27,7 @@ struct KeptSegment {
 }
 
 impl KeptSegment {
-    /// `None` for a file of another kind.
+    /// Parses a kept segment's file name. Returns `None` for any other file.
     fn at(path: PathBuf) -> Option<Self> {
         let name = path.file_name()?.to_str()?.strip_suffix(".kept")?;
         let numbers: Option<Vec<u64>> = name.split('-').map(|number| number.parse().ok()).collect();
@@ -52,7 +52,7 @@ pub struct Kept {
 }
 
 impl Kept {
-    /// Lists those in a directory.
+    /// Lists the kept segments in a directory.
     pub fn list(directory: &Path) -> Result<Self, SpoolError> {
         let mut segments = Vec::new();
         for entry in std::fs::read_dir(directory).map_err(SpoolError::io("read", directory))? {
@@ -66,7 +66,7 @@ impl Kept {
         })
     }
 
-    /// Bytes of their files.
+    /// Returns the total size of the kept segments, in bytes.
     pub fn bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.bytes).sum()
     }
@@ -86,7 +86,8 @@ impl Kept {
         Ok(())
     }
 
-    /// First group and path of an incarnation's segments that may hold something of a later batch than `head`.
+    /// Returns first group and path of each kept segment of `incarnation` that may hold part of a batch after
+    /// `head`.
     pub fn after(&self, head: BatchId, incarnation: u64) -> Vec<(u64, PathBuf)> {
         self.segments
             .iter()
@@ -126,16 +127,16 @@ impl Kept {
     }
 }
 
-/// Bytes of `room` that kept segments may take beside a backlog.
+/// Returns how many bytes of `room` kept segments may take beside a backlog.
 ///
-/// They fill it up to half, so that a rewind throttles no container. They keep an eighth until the backlog needs it, because the
-/// outage before a resume makes a backlog.
+/// They fill it up to half, so that a rewind throttles no container. They keep an eighth until the backlog
+/// needs it, because the outage before a resume makes a backlog.
 pub fn share(room: u64, backlog: u64) -> u64 {
     let wanted = (room / 2).saturating_sub(backlog).max(room / 8);
     wanted.min(room.saturating_sub(backlog + HEADROOM))
 }
 
-/// An operator who needed the room may have deleted the file already.
+/// Deletes a file if it exists. An operator who needed space may have deleted it already.
 fn delete(path: &Path) -> Result<(), SpoolError> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),

@@ -46,12 +46,13 @@ use stored::{StoredBatch, StoredEvent};
 
 /// A new segment begins when the last one has this many bytes besides its checkpoint.
 const SEGMENT_BYTES: u64 = 8 << 20;
-/// Bytes of the disk that a backlog leaves free. Its batches must be written before they can be sent.
+/// Bytes of the disk that a backlog must leave free, because its batches must be written before they can be
+/// sent.
 const HEADROOM: u64 = 4 << 20;
-/// Most bytes of events kept in memory; beyond, they are read from disk when they are sent.
+/// Most bytes of events that are cached in memory. Further events are read from disk when they are sent.
 const MEMORY_BYTES: usize = 64 << 20;
 
-/// Who a spool belongs to.
+/// The network and collector that a spool belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Owner {
     /// Hash of the genesis.
@@ -60,20 +61,20 @@ pub struct Owner {
     pub sender: Member,
 }
 
-/// How a new spool begins.
+/// The starting point of a new spool.
 #[derive(Debug, Clone)]
 pub struct Opening {
     /// Its incarnation, from 1.
     pub incarnation: u64,
     /// The sender's last batch on the ledger.
     pub head: SenderHead,
-    /// The epoch in which that is proven.
+    /// The epoch in which `head` is proven.
     pub epoch: u64,
     /// Now, nanoseconds since the Unix epoch.
     pub opened_nano: i64,
 }
 
-/// See the module.
+/// A collector's write-ahead log of events and signed batches. See the [module](self).
 pub struct Spool {
     directory: Directory,
     segments: VecDeque<Segment>,
@@ -83,51 +84,53 @@ pub struct Spool {
     /// Size limit. The spool itself applies it only to kept segments.
     max_bytes: u64,
     next_group: u64,
-    /// Frame of the next commit, behind room for its header.
+    /// The frame of the next commit. Its first bytes are reserved for the header.
     buffer: Vec<u8>,
     head: Checkpoint,
     recent: Recent,
-    /// From the first that is not final on.
+    /// The events that are not final, oldest first.
     events: VecDeque<StoredEvent>,
-    /// Sequence number of the first of them.
+    /// Sequence number of the first entry of `events`.
     first_stored: u64,
     batches: VecDeque<StoredBatch>,
     given_up: Vec<GivenUp>,
     cached_bytes: usize,
     /// Whether events or batches wait for a commit.
     dirty: bool,
-    /// What the events say of each container and service.
+    /// The state of each container and service, folded from the events.
     known: Known,
     reserve: Reserve,
-    /// What an earlier run recorded of a full disk.
+    /// Set if the previous run ended with a full disk.
     was_full: Option<FullDisk>,
-    /// What batches name as the program that makes them, by its BLAKE3.
+    /// BLAKE3 digest of the executable, which every batch names.
     executable: Digest,
-    /// What was final before events were taken again that are not durable yet.
+    /// The final position that applies on disk while refused events are spooled again but not committed.
+    /// Their segments must not be retired before that commit.
     settled: Option<Settled>,
     /// Sequence number of the last event that was requeued since a batch was cut.
     last_requeued: Option<u64>,
 }
 
-/// How far a spool was final.
+/// The position up to which a spool is final.
 #[derive(Debug, Clone, Copy)]
 struct Settled {
     batch: u64,
     failed: u64,
-    /// Number of the first event that was not.
+    /// Sequence number of the first event that is not final.
     first_stored: u64,
 }
 
 impl Spool {
-    /// Reads the spool in a directory; `Err` gives the directory back, to begin one there.
+    /// Recovers the spool in a directory. If there is none, the inner `Err` returns the directory for
+    /// [`Spool::begin`].
     ///
     /// # Errors
-    /// Outer: damage, another owner, files that cannot be read.
+    /// The spool is damaged, unreadable, or belongs to another collector.
     pub fn open(directory: Directory, owner: &Owner) -> Result<Result<Self, Directory>, SpoolError> {
         recovery::open(directory, owner)
     }
 
-    /// Whether a spool was begun in a directory, or that cannot be told.
+    /// Returns whether a directory holds a spool. An unreadable directory counts as one.
     pub fn exists(path: &std::path::Path) -> bool {
         path.exists() && !segment::list(path).is_ok_and(|segments| segments.is_empty())
     }
@@ -154,7 +157,7 @@ impl Spool {
             recent: Vec::new(),
             recorded_by: [(1, None)].into(),
         };
-        // Segments of a lost spool would be taken for this one's.
+        // Delete the kept segments of a lost spool, or they would pass for this spool's.
         Kept::list(directory.path())?.shrink_to(0)?;
         let (reserve, was_full) = Reserve::open(directory.path())?;
         let mut spool = Self::empty(directory, head, (reserve, was_full));
@@ -177,7 +180,7 @@ impl Spool {
             buffer: vec![0; frame::HEADER],
             recent: Recent::new(head.recent.iter().copied()),
             events: VecDeque::new(),
-            // Events before it are in earlier segments; where those are gone, the events are final.
+            // Earlier events are in earlier segments. If those segments are gone, the events are final.
             first_stored: head.next_event,
             batches: VecDeque::new(),
             given_up: Vec::new(),
@@ -193,12 +196,13 @@ impl Spool {
         }
     }
 
-    /// Batches name this executable from now on, by its BLAKE3.
+    /// Sets the BLAKE3 digest of the executable, which new batches name.
     pub fn set_executable(&mut self, executable: Digest) {
         self.executable = executable;
     }
 
-    /// Kept segments get a share of this, or of the room on the disk if that is less.
+    /// Sets the spool's size limit, in bytes. Kept segments get a share of it, or of the disk's room if that
+    /// is less.
     pub fn set_max_bytes(&mut self, max_bytes: u64) {
         self.max_bytes = max_bytes;
     }
@@ -208,13 +212,15 @@ impl Spool {
         &self.head.sender
     }
 
-    /// Bytes of its files, without the kept segments and the first checkpoint. Even a spool without events needs that one.
+    /// Returns the size of the spool's files in bytes, without the kept segments and the first checkpoint,
+    /// which even an empty spool needs.
     pub fn bytes(&self) -> u64 {
         let all: u64 = self.segments.iter().map(|segment| segment.size).sum();
         all - self.segments.front().map_or(0, |first| first.checkpoint_bytes)
     }
 
-    /// Bytes that wait for the ledger, and how many fit into `max_bytes` and onto the disk. Neither counts the first segment, which may be final.
+    /// Returns the bytes that wait for the ledger, and how many bytes fit within `max_bytes` and on the disk.
+    /// Neither counts the first segment, which may be final.
     pub fn backlog(&self, max_bytes: u64) -> (u64, u64) {
         let backlog = (self.bytes() + self.buffer.len() as u64).saturating_sub(SEGMENT_BYTES);
         let free = (backlog > 0).then(|| self.free_bytes()).flatten();
@@ -235,17 +241,17 @@ impl Spool {
         Some(self.directory.free_bytes()?.saturating_add(self.kept.bytes()))
     }
 
-    /// The events that were taken last, where the source can repeat; oldest first.
+    /// Returns the fingerprints of the most recent events, oldest first.
     pub fn recent(&self) -> Vec<Fingerprint> {
         self.recent.list()
     }
 
-    /// What the events so far say of each container and service.
+    /// Returns the recorded state of each container and service.
     pub fn recorded(&self) -> &Known {
         &self.known
     }
 
-    /// The event about this id that was taken last was the stream's of this number.
+    /// Sets the stream number of the last event about this container or service.
     pub fn touch(&mut self, id: &str, number: u64) {
         self.known.touch(id, number);
     }
@@ -285,18 +291,19 @@ impl Spool {
         self.events.len() as u64
     }
 
-    /// Since when the oldest event that is not final waits, nanoseconds since the Unix epoch; `None` if none does.
+    /// Returns when the oldest unfinal event began to wait, in nanoseconds since the Unix epoch; `None` if
+    /// all are final.
     pub fn oldest_unfinal_nano(&self) -> Option<i64> {
         let oldest = self.incarnations().find_map(|part| part.events.front());
         oldest.map(|event| event.since_nano)
     }
 
-    /// Whether this event was taken before.
+    /// Returns whether a recent event had this fingerprint.
     pub fn knows(&self, fingerprint: &Fingerprint) -> bool {
         self.recent.contains(fingerprint)
     }
 
-    /// How far the recording of this name was read, lines.
+    /// Returns how many lines of the named replay source were read; 0 if the spool has read another source.
     pub fn position(&self, source: &str) -> u64 {
         self.head
             .position
@@ -305,20 +312,22 @@ impl Spool {
             .map_or(0, |at| at.lines)
     }
 
-    /// Notes how far a recording is read.
+    /// Notes how many lines of a replay source were read.
     pub fn set_position(&mut self, position: Position) {
         self.put(&Record::Position(position.clone()));
         self.head.position = Some(position);
     }
 
-    /// This event is not to be taken, now or later. Durable after the next commit.
+    /// Remembers the fingerprint of a dropped event, so that a repeat of it is dropped too. Durable after the
+    /// next commit.
     pub fn leave_out(&mut self, fingerprint: Fingerprint) {
         self.put(&Record::LeftOut { fingerprint });
         self.recent.insert(fingerprint);
         self.dirty = true;
     }
 
-    /// Takes an event; gives it its sequence number. Durable after the next commit.
+    /// Appends an event, and sets its sequence number. Durable after the next commit. `since_nano` is when
+    /// its latency began.
     pub fn take(&mut self, event: &mut Event, fingerprint: Option<Fingerprint>, since_nano: i64) {
         event.sequence = self.head.next_event;
         let place = self.next_place();
@@ -332,7 +341,7 @@ impl Spool {
         self.known.note(event);
     }
 
-    /// Puts the record of an event; returns the event's encoding.
+    /// Buffers an event's record, and returns the event's encoding.
     fn put_event(&mut self, record: Record) -> Vec<u8> {
         self.put(&record);
         match record {
@@ -344,7 +353,7 @@ impl Spool {
         }
     }
 
-    /// Segment and offset of the encoding of an event that is put next.
+    /// Returns the segment and file offset at which the next event's encoding will lie.
     fn next_place(&self) -> (u64, u64) {
         let segment = self.segments.back().map_or(0, |segment| segment.first_group);
         let base = self.segments.back().map_or(0, |segment| segment.size);
@@ -380,13 +389,14 @@ impl Spool {
         }
     }
 
-    /// Calls of this collector that have failed on the ledger up to the last final batch, of all incarnations.
+    /// Returns how many of this collector's calls have failed on the ledger up to the last final batch, over
+    /// all incarnations.
     pub fn failed(&self) -> u64 {
         self.head.failed
     }
 
-    /// Every batch up to this one is final, and so many of the collector's calls have failed up to there. They and their events
-    /// leave memory.
+    /// Marks all batches up to `batch` as final, and drops them and their events from memory. `failed` is the
+    /// ledger's count of this collector's failed calls at that batch.
     pub fn finalize(&mut self, batch: u64, failed: u64) {
         if batch <= self.head.final_batch {
             return;
@@ -410,7 +420,7 @@ impl Spool {
         (self.head.final_batch, self.head.failed) = (batch, failed);
     }
 
-    /// How far everything is final, and what was to be taken again is durable.
+    /// Returns the final position up to which segments may be retired.
     fn settled(&self) -> Settled {
         self.settled.unwrap_or(Settled {
             batch: self.head.final_batch,
@@ -419,17 +429,18 @@ impl Spool {
         })
     }
 
-    /// Whether there is anything worth a sync: events, batches, or a segment that is final as a whole. What is
-    /// final is written along with the next; if that is lost, peers answer the same batches once more.
+    /// Returns whether a commit is worth a sync: there are new events or batches, or a whole segment has
+    /// become final. A new final position alone is not, because after a crash the peers would just confirm
+    /// the same batches again.
     pub fn wants_commit(&self) -> bool {
         self.dirty || (self.segments.len() > 1 && self.segments.front().is_some_and(|s| self.is_final(s)))
     }
 
-    /// Makes everything so far durable, sets final segments aside, and evicts kept ones.
+    /// Writes and syncs all buffered records, renames final segments to kept ones, and evicts kept segments.
     ///
     /// # Errors
-    /// [`SpoolError::Full`]: nothing is lost, try again later. Else the disk refuses: stop, and recover by opening the spool
-    /// again.
+    /// After [`SpoolError::Full`] nothing is lost, and the call can be repeated. After any other error, stop
+    /// and open the spool again.
     pub fn commit(&mut self) -> Result<(), SpoolError> {
         while self.buffer.len() > frame::HEADER {
             match self.write_group() {
@@ -444,7 +455,7 @@ impl Spool {
             .is_some_and(|segment| segment.size >= segment.checkpoint_bytes + SEGMENT_BYTES)
         {
             match self.rotate() {
-                // The last one takes more until there is room for another.
+                // The last segment keeps growing until the disk has room for another.
                 Err(SpoolError::Full { .. }) => self.buffer.truncate(frame::HEADER),
                 done => done?,
             }
@@ -452,10 +463,10 @@ impl Spool {
         self.trim()
     }
 
-    /// Records in the reserve that the disk is full, and evicts segments that are final, which makes room.
+    /// Notes a full disk in the reserve file, and retires final segments to free space.
     ///
     /// # Errors
-    /// Not even that can be written.
+    /// The reserve file cannot be written.
     pub fn record_full_disk(&mut self, since_nano: i64) -> Result<(), SpoolError> {
         let settled = self.settled();
         self.reserve.record(FullDisk {
@@ -466,7 +477,7 @@ impl Spool {
         self.trim()
     }
 
-    /// The disk is no longer full, and what is to be said of it is durable.
+    /// Clears the note of a full disk. Call it once the gap for that time is durable.
     ///
     /// # Errors
     /// The reserve cannot be written.
@@ -475,7 +486,7 @@ impl Spool {
         self.reserve.clear()
     }
 
-    /// What an earlier run recorded of a full disk, and had no room to say.
+    /// Returns the note of a full disk that the previous run has left in the reserve file.
     pub fn full_disk(&self) -> Option<FullDisk> {
         self.was_full
     }
@@ -498,7 +509,7 @@ impl Spool {
         Ok(())
     }
 
-    /// Begins a segment with a checkpoint. Nothing is in the buffer.
+    /// Begins a new segment with a checkpoint. The buffer must be empty.
     fn rotate(&mut self) -> Result<(), SpoolError> {
         let mut segment = Segment::create(self.directory.path(), self.next_group)?;
         self.head.recent = self.recent.list();

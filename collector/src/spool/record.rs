@@ -1,4 +1,4 @@
-//! What a spool's files hold.
+//! The records in a spool's files.
 
 use crate::recent::Fingerprint;
 use crate::reconcile::{Known, Limits};
@@ -6,64 +6,66 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{BatchHeader, Digest, Member, Signature};
 use std::collections::VecDeque;
 
-/// One entry. Entries of one group commit share a frame.
+/// One entry of the log. The records of one commit share a frame.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Record {
     /// Starts every segment, so that older ones can be deleted.
     Checkpoint(Checkpoint),
-    /// An event that was taken: its sequence number and canonical encoding.
+    /// A spooled event.
     Event {
         /// Position in the incarnation, from 1.
         sequence: u64,
         /// `Event::encode()`.
         bytes: Vec<u8>,
-        /// To know a repeat; `None` where the source does not repeat.
+        /// The fingerprint that detects a repeat; `None` if the source never repeats events.
         fingerprint: Option<Fingerprint>,
     },
     /// A batch that was signed. Its calls are the events from `first_event` on.
     Batch {
-        /// As signed.
+        /// The signed header.
         header: BatchHeader,
-        /// By the collector.
+        /// The collector's signature.
         signature: Signature,
         /// Sequence number of its first event.
         first_event: u64,
     },
     /// Every batch up to this one is final, and no later one. After a resume the number can go down.
     Final {
-        /// Its sequence number.
+        /// Number of the last final batch.
         batch: u64,
-        /// Calls of this collector that have failed on the ledger up to there, of all incarnations.
+        /// The collector's failed calls on the ledger up to that batch, over all incarnations.
         failed: u64,
     },
-    /// How far a recording was read.
+    /// How far a replay source was read.
     Position(Position),
-    /// What the events so far say of each container and service. Follows a checkpoint.
+    /// The recorded state of each container and service. Follows a checkpoint.
     Known(Known),
-    /// An event that was left out, because it had been inferred before: not to be taken later.
+    /// An event that was dropped, for example because it had been inferred before. A repeat of it is dropped
+    /// too.
     LeftOut {
-        /// What it is known by.
+        /// The event's fingerprint.
         fingerprint: Fingerprint,
     },
-    /// An event that the component in force does not record: what the collector itself has to know of it.
+    /// An event that the collector component does not record. It only updates the container's recorded state.
     Unrecorded {
-        /// `Event::encode()`, without attributes of others.
+        /// `Event::encode()`, with only the collector's own attributes.
         bytes: Vec<u8>,
-        /// To know a repeat.
+        /// The fingerprint that detects a repeat.
         fingerprint: Option<Fingerprint>,
     },
-    /// Events from the next one on are recorded by this component; `None`: by the rules that are built in.
+    /// The collector component that records the following events; `None` for the built-in rules.
     Component(Option<Digest>),
-    /// Follows the events that were recorded anew: what all that came before says of each container and service.
+    /// The recorded state of each container and service, after the events that a new incarnation has copied.
     Reopened(Known),
-    /// An event that the ledger did not execute, and that is brought again: what it says is known already.
+    /// A refused event that is spooled again. It does not update the container's recorded state a second
+    /// time.
     Again {
         /// Position in the incarnation, from 1.
         sequence: u64,
         /// `Event::encode()`.
         bytes: Vec<u8>,
     },
-    /// What containers may use, as the events so far say. Follows what they say besides.
+    /// The containers' resource limits. Follows `Known` or `Reopened`.
     Limits(Limits),
     /// The batches that the collector gave up before this incarnation.
     GivenUp(Vec<GivenUp>),
@@ -74,7 +76,7 @@ pub enum Record {
         /// `Event::encode()`.
         bytes: Vec<u8>,
     },
-    /// The ledger did not execute this event of a batch, and the collector has dealt with that.
+    /// Marks an event that the ledger did not execute. The collector has spooled a copy or a gap for it.
     Refused {
         /// Number of the batch.
         batch: u64,
@@ -94,32 +96,32 @@ pub struct GivenUp {
     pub events: u64,
 }
 
-/// How far a recording was read.
+/// How far a replay source was read.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Position {
     /// Name of the source.
     pub source: String,
-    /// Lines that are taken.
+    /// Number of lines that were read.
     pub lines: u64,
 }
 
-/// Bytes of an event record before the event's own: variant, sequence, length.
+/// Bytes of an event's record before its encoding: variant tag, sequence number and length.
 pub const EVENT_PREFIX: u64 = 1 + 8 + 4;
 
-/// Everything that later records build on.
+/// The spool's state at the start of a segment, on which the following records build.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Checkpoint {
     /// Hash of the genesis.
     pub network: Digest,
     /// The collector.
     pub sender: Member,
-    /// Of this spool, from 1.
+    /// This spool's incarnation, from 1.
     pub incarnation: u64,
     /// Incarnation and number of the batch on the ledger that this incarnation follows.
     pub follows: (u64, u64),
     /// The epoch in which the final batches are proven.
     pub epoch: u64,
-    /// When the spool was made; older events are not this collector's business.
+    /// When the spool was begun, in nanoseconds since the Unix epoch. Earlier events are not recorded.
     pub opened_nano: i64,
     /// Sequence number of the next event.
     pub next_event: u64,
@@ -127,16 +129,17 @@ pub struct Checkpoint {
     pub next_unbatched: u64,
     /// Sequence number of the last batch; 0 before the first.
     pub head_sequence: u64,
-    /// Its digest, or that of the last incarnation's last batch.
+    /// Digest of the last batch. Before the first, that of the batch which this incarnation follows.
     pub head_digest: Digest,
-    /// Last batch of the final prefix.
+    /// Number of the last final batch. All earlier ones are final too.
     pub final_batch: u64,
-    /// Calls of this collector that have failed on the ledger up to there, of all incarnations.
+    /// The collector's failed calls on the ledger up to `final_batch`, over all incarnations.
     pub failed: u64,
-    /// Where the recording stands.
+    /// How far a replay source was read.
     pub position: Option<Position>,
     /// Fingerprints of the last events, oldest first.
     pub recent: Vec<Fingerprint>,
-    /// By what the events are recorded that are in no batch, in order: first event, and the component.
+    /// The collector components that recorded the events which are in no batch yet: each entry has the first
+    /// sequence number of a range, and its component.
     pub recorded_by: VecDeque<(u64, Option<Digest>)>,
 }

@@ -1,4 +1,5 @@
-//! By what the events of a spool were recorded: a batch names one component, and holds what that one has recorded.
+//! Tracks which collector component recorded each event. A batch names one component, and holds only that
+//! component's events.
 
 use super::Spool;
 use super::record::Record;
@@ -7,7 +8,7 @@ use e2l_ledger::Digest;
 use e2l_ledger::event::Event;
 
 impl Spool {
-    /// The component that the last event was recorded by, or the next will be; `None`: the rules that are built in.
+    /// Returns the digest of the collector component that records new events; `None` for the built-in rules.
     pub fn component(&self) -> Option<Digest> {
         self.head.recorded_by.back().and_then(|(_, component)| *component)
     }
@@ -22,8 +23,8 @@ impl Spool {
         self.dirty = true;
     }
 
-    /// This event is not recorded. Only what the collector's own knowledge needs of it stays: `event` is without what
-    /// others have put in it. Durable after the next commit.
+    /// Updates a container's recorded state from an event that is not sent to the ledger. `event` must be
+    /// stripped of its labels. Durable after the next commit.
     pub fn pass_over(&mut self, event: &Event, fingerprint: Option<Fingerprint>) {
         self.put(&Record::Unrecorded {
             bytes: event.encode(),
@@ -38,18 +39,18 @@ impl Spool {
 
     pub(super) fn note_component(&mut self, component: Option<Digest>) {
         let first = self.head.next_event;
-        // What was in force for no event at all does not matter.
+        // Replace an entry that covers no event.
         if self.head.recorded_by.back().is_some_and(|(at, _)| *at == first) {
             self.head.recorded_by.pop_back();
         }
         if self.head.recorded_by.back().map(|(_, component)| *component) != Some(component) {
             self.head.recorded_by.push_back((first, component));
         }
-        // All before it may be in batches.
+        // All earlier events may already be in batches.
         self.forget_recorded_by();
     }
 
-    /// By what the next batch's events were recorded.
+    /// Returns the component that recorded the events of the next batch.
     pub(super) fn next_component(&self) -> Option<Digest> {
         self.head
             .recorded_by
@@ -57,7 +58,7 @@ impl Spool {
             .and_then(|(_, component)| *component)
     }
 
-    /// How many events that are in no batch were recorded by the same as the first of them.
+    /// Returns how many waiting events in a row were recorded by the same component as the first one.
     pub(super) fn recorded_alike(&self) -> usize {
         let end = self
             .head
@@ -67,7 +68,7 @@ impl Spool {
         usize::try_from(end - self.head.next_unbatched).unwrap_or(usize::MAX)
     }
 
-    /// Forgets by what events were recorded that are in batches.
+    /// Drops the entries whose events are all in batches.
     pub(super) fn forget_recorded_by(&mut self) {
         let next = self.head.next_unbatched;
         while self

@@ -1,4 +1,4 @@
-//! Reading a spool after a start.
+//! Recovers a spool by replaying its segments.
 
 use super::directory::Directory;
 use super::error::SpoolError;
@@ -23,7 +23,8 @@ pub fn open(directory: Directory, owner: &Owner) -> Result<Result<Spool, Directo
     check_owner(&spool, owner)?;
     spool.kept = Kept::list(directory.path())?;
     spool.note_final(spool.head.final_batch, spool.head.failed);
-    // With the disk full, what is final could not be noted where it belongs, and segments were deleted all the same.
+    // On a full disk, only the reserve file could take the final position, and final segments were still
+    // deleted.
     if let Some(full) = spool.was_full {
         spool.finalize(full.final_batch, full.failed);
     }
@@ -35,7 +36,7 @@ pub fn open(directory: Directory, owner: &Owner) -> Result<Result<Spool, Directo
 pub fn read(directory: &Directory, files: &[(u64, PathBuf)]) -> Result<Option<Spool>, SpoolError> {
     let mut spool = None;
     for (index, (number, path)) in files.iter().enumerate() {
-        // No write to a kept segment was torn.
+        // Only the last live segment can end in a torn write. A kept segment cannot.
         let last = index + 1 == files.len() && *path == segment::path_of(directory.path(), *number);
         match Segment::open(path.clone(), *number)? {
             Some((segment, bytes)) => read_segment(&mut spool, directory, segment, &bytes, last)?,
@@ -53,7 +54,8 @@ fn no_checkpoint<T>() -> Result<T, SpoolError> {
     })
 }
 
-/// A segment without a whole header was being made when the collector died; nothing was in it.
+/// Deletes a last segment with an incomplete header. The collector crashed while creating it, so it holds
+/// nothing.
 fn drop_torn(directory: &Path, path: &Path, last: bool) -> Result<(), SpoolError> {
     if !last {
         return Err(SpoolError::Corrupt {
@@ -88,7 +90,7 @@ fn read_segment(
         }
     };
     let Some((_, checkpoint, offset)) = groups.first() else {
-        // Its checkpoint was never durable: the segment was being made.
+        // The collector crashed while creating the segment, before its checkpoint was synced.
         if !last {
             return Err(segment.corrupt(segment::HEADER as u64, "it is empty, and it is not the last"));
         }
@@ -195,7 +197,7 @@ fn begin_segment(
     Ok(())
 }
 
-/// What a checkpoint in the middle says that the records before it do not.
+/// Checks a later segment's checkpoint against the replayed records. Returns the mismatch, if there is one.
 fn contradiction(spool: &Spool, checkpoint: &Checkpoint, group: u64) -> Option<String> {
     if group != spool.next_group {
         return Some(format!(
@@ -251,7 +253,7 @@ fn apply(spool: &mut Spool, record: Record, group: u64, segment: u64, at: u64) -
                 digest,
             );
         }
-        // A later record may take it back, so no batch is forgotten yet.
+        // A later record may lower the final position after a resume, so no batch is dropped yet.
         Record::Final { batch, failed } => (spool.head.final_batch, spool.head.failed) = (batch, failed),
         Record::Refused { batch, index } => spool.note_refused(batch, index),
         Record::Epoch(epoch) => spool.head.epoch = epoch,
@@ -269,7 +271,7 @@ fn apply(spool: &mut Spool, record: Record, group: u64, segment: u64, at: u64) -
             spool.note_requeued(sequence, (segment, at + EVENT_PREFIX), bytes, event.received_nano);
         }
         Record::Position(position) => spool.head.position = Some(position),
-        // Of a later segment it says what the events before it have said.
+        // Only the first segment's snapshot is needed. Later ones repeat what the replayed events have built.
         Record::Known(known) if spool.segments.len() == 1 => spool.known = known,
         Record::Known(_) => {}
         Record::LeftOut { fingerprint } => {
@@ -288,7 +290,7 @@ fn apply(spool: &mut Spool, record: Record, group: u64, segment: u64, at: u64) -
     Ok(())
 }
 
-/// An event that must be the next.
+/// Decodes an event, and checks that it has the next sequence number.
 fn next_event(spool: &Spool, sequence: u64, bytes: &[u8]) -> Result<Event, String> {
     let expected = spool.head.next_event;
     if sequence != expected {
@@ -297,7 +299,8 @@ fn next_event(spool: &Spool, sequence: u64, bytes: &[u8]) -> Result<Event, Strin
     Event::decode(bytes).map_err(|error| error.to_string())
 }
 
-/// Segments leave the spool only when all in them is final: whatever is not final must be there.
+/// Checks that all unfinal events and batches were found. Segments are retired only when they are wholly
+/// final.
 fn check_complete(spool: &Spool) -> Result<(), SpoolError> {
     let batches = spool.batches.iter().map(|batch| batch.first_event);
     let needed = batches

@@ -1,8 +1,9 @@
-//! A new incarnation for what peers will never take: everything that is not on the ledger is recorded anew, in a spool that
-//! takes the place of the one before in one step.
+//! Begins a new incarnation: copies all events that are not on the ledger into a new spool, which atomically
+//! replaces the old one.
 //!
-//! It is written in a directory of its own. Once it is durable the file `reopened` says so: from then on a start
-//! goes on with it, and before that with the old one. The old segments are kept, for their final batches.
+//! The new spool is written in a subdirectory. Once it is durable, the marker file `reopened` is created. A
+//! start uses the new spool if the marker exists, and otherwise the old one. The old segments are kept, for
+//! their final batches.
 
 use super::directory::Directory;
 use super::error::SpoolError;
@@ -17,23 +18,24 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Directory of a spool that is being written.
+/// Subdirectory in which the new spool is written.
 const NEW: &str = "reopening";
-/// File that says that it is whole: the number of its first group, and the incarnation that it replaces.
+/// Marker file that says that the new spool is complete. It holds the new spool's first group, and the
+/// incarnation that it replaces.
 const WHOLE: &str = "reopened";
-/// Events between two commits.
+/// Number of copied events between two commits.
 const GROUP: u64 = 1024;
 
-/// How a spool is begun anew.
+/// The parameters of a new incarnation.
 pub struct Reopening<'a> {
     /// The collector's last batch on the ledger, as the peers have proven.
     pub head: &'a SenderHead,
     /// The component by which events are recorded from now on.
     pub component: Option<Digest>,
-    /// What this spool knows of containers and services is not so any more: what runs is to be recorded again, and what was before
-    /// this moment is not the new spool's business. Nanoseconds since the Unix epoch.
+    /// If set, the new spool forgets the recorded containers and services, so that running ones are recorded
+    /// again. Events before this time (nanoseconds since the Unix epoch) are not inferred.
     pub forgets_before: Option<i64>,
-    /// The new incarnation is a later one than this, too: its numbers are used.
+    /// An incarnation number that is already in use elsewhere. The new incarnation is higher.
     pub above: u64,
     /// A gap to put before the first of the collector's own waiting events. Readers begin a loss at the report before its gap,
     /// so that event would hide the loss.
@@ -41,9 +43,10 @@ pub struct Reopening<'a> {
 }
 
 impl Spool {
-    /// Begins an incarnation after `reopening.head`. `anew` makes of each event that is not on the ledger what is recorded of
-    /// it now, or says that nothing is; `statement` makes what is said of it all, from how many were recorded and how many
-    /// were not. The new spool takes no time that the old one would not.
+    /// Begins a new incarnation after `reopening.head`, with the events that are not on the ledger.
+    ///
+    /// `anew` rewrites each such event, and returns `false` to leave it out. `statement` builds the closing
+    /// gap from the numbers of copied and left-out events.
     ///
     /// # Errors
     /// As for [`Spool::commit`]. The old spool is still there then.
@@ -53,7 +56,8 @@ impl Spool {
         mut anew: impl FnMut(&mut Event) -> bool,
         statement: impl FnOnce(u64, u64) -> Event,
     ) -> Result<(), SpoolError> {
-        // Only the batches still hold the refused events. A spool that forgets its containers finds their states by comparing.
+        // Keep batches with unidentified refused events, because only they still hold those events. A spool
+        // that forgets its containers does not need them: it finds their states by comparing.
         if !self.has_unknown_failures(reopening.head) || reopening.forgets_before.is_some() {
             self.finalize(self.reached_by(reopening.head), reopening.head.failed);
         }
@@ -85,7 +89,7 @@ impl Spool {
         self.read_again()
     }
 
-    /// Replaces this spool with the one that the files hold.
+    /// Reloads this spool from its files.
     pub(super) fn read_again(&mut self) -> Result<(), SpoolError> {
         let (owner, executable, max_bytes) = (self.owner(), self.executable, self.max_bytes);
         let path = self.directory.path().to_owned();
@@ -125,7 +129,7 @@ impl Spool {
             None => self.known.clone(),
         };
         new.known = known.clone();
-        // Names of segments tell old and new apart.
+        // Continue the group numbers, so that file names tell old segments from new ones.
         new.next_group = self.next_group;
         new.rotate()?;
         let mut preface = reopening.preface.clone();
@@ -156,7 +160,8 @@ impl Spool {
         let now_nano = said.received_nano;
         new.take(&mut said, None, now_nano);
         new.put(&Record::GivenUp(self.given_up_for(reopening.head, &kept)));
-        // An older copy also forgets the events above. Readers end each run that is not recorded again after the gap.
+        // A spool that forgets its containers also forgets the events copied above. Readers end each run that
+        // is not recorded again after the gap.
         let limits = known.limits().clone();
         new.put(&Record::Reopened(known));
         new.put(&Record::Limits(limits));
@@ -176,7 +181,7 @@ impl Spool {
         Checkpoint {
             network: self.head.network,
             sender: self.head.sender.clone(),
-            // A number is never used twice, though nothing of this incarnation may have come on the ledger.
+            // Never reuse an incarnation number, even if none of its batches has reached the ledger.
             incarnation: last.saturating_add(1),
             follows: (head.incarnation, head.sequence),
             epoch: self.head.epoch,
@@ -194,7 +199,8 @@ impl Spool {
     }
 }
 
-/// Puts a spool that is whole in the place of the old one, and removes one that is not.
+/// Finishes or undoes an interrupted reopening: a complete new spool replaces the old one, and an incomplete
+/// one is deleted.
 ///
 /// # Errors
 /// Files cannot be moved.

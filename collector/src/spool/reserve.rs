@@ -1,4 +1,5 @@
-//! A block of the disk that is taken beforehand, so that a full disk can be recorded on a full disk.
+//! The reserve file: one preallocated block, in which the collector can note a full disk even though the disk
+//! is full.
 
 use super::error::SpoolError;
 use e2l_ledger::Domain;
@@ -8,25 +9,26 @@ use std::path::{Path, PathBuf};
 
 /// Name of the file.
 const NAME: &str = "reserve";
-/// Starts what is recorded.
+/// First bytes of a note.
 const MAGIC: [u8; 8] = *b"E2Lfull1";
-/// Magic, moment, batch, failed calls, checksum.
+/// Size of a note in bytes: magic, time, batch, failed calls, checksum.
 const RECORD: usize = 8 + 8 + 8 + 8 + 16;
-/// Bytes of the file: a block of most file systems.
+/// Size of the file in bytes: one block of most file systems.
 const BYTES: usize = 4096;
 
-/// What is recorded of a full disk.
+/// The note of a full disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FullDisk {
-    /// Since when, nanoseconds since the Unix epoch.
+    /// When the disk became full, in nanoseconds since the Unix epoch.
     pub since_nano: i64,
     /// Every batch up to this one is final.
     pub final_batch: u64,
-    /// Calls of this collector that have failed on the ledger up to there.
+    /// The collector's failed calls on the ledger up to `final_batch`.
     pub failed: u64,
 }
 
-/// See the module. Its bytes are overwritten in place, which takes no room where the file system does not copy on write.
+/// The open reserve file. It is overwritten in place, which needs no space unless the file system copies on
+/// write.
 #[derive(Debug)]
 pub struct Reserve {
     path: PathBuf,
@@ -34,7 +36,8 @@ pub struct Reserve {
 }
 
 impl Reserve {
-    /// Opens the reserve of a directory, or takes it. Says what an earlier run recorded.
+    /// Opens or allocates a directory's reserve file. Also returns the note that the previous run has left,
+    /// if any.
     ///
     /// # Errors
     /// It cannot be read, or there is no room for it.
@@ -50,7 +53,7 @@ impl Reserve {
             .map_err(SpoolError::writing("open", &path))?;
         let reserve = Self { path, file };
         let mut bytes = [0; RECORD];
-        // One that is shorter was being taken: nothing is recorded in it.
+        // A shorter file was still being allocated, and holds no note.
         let found = reserve.file.read_exact_at(&mut bytes, 0).is_ok();
         let recorded = found.then(|| read(&bytes)).flatten();
         let taken = reserve
@@ -63,10 +66,10 @@ impl Reserve {
         Ok((reserve, recorded))
     }
 
-    /// Records that the disk is full.
+    /// Writes the note of a full disk.
     ///
     /// # Errors
-    /// Even that cannot be written.
+    /// The file cannot be written.
     pub fn record(&self, full: FullDisk) -> Result<(), SpoolError> {
         let mut bytes = Vec::with_capacity(RECORD);
         bytes.extend(MAGIC);
@@ -78,7 +81,7 @@ impl Reserve {
         self.write(&bytes)
     }
 
-    /// The disk is no longer full, and the spool says so.
+    /// Erases the note of a full disk.
     ///
     /// # Errors
     /// It cannot be written.

@@ -1,4 +1,5 @@
-//! Events that are on the ledger and were not executed: they are taken again, before the batch that held them is forgotten.
+//! Spools refused events again, before their batch is marked as final. A refused event is on the ledger, but
+//! was not executed.
 
 use super::Spool;
 use super::error::SpoolError;
@@ -9,14 +10,14 @@ use e2l_ledger::event::Event;
 /// An event that the ledger has, and did not execute.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Returned {
-    /// As it was stored. Its sequence number in the batch may be higher.
+    /// The event as it was stored. Its sequence number in the batch may be higher.
     pub event: Event,
     /// When its latency began, nanoseconds since the Unix epoch.
     pub since_nano: i64,
 }
 
 impl Spool {
-    /// The event at this place of a batch that is signed and not final yet, counted from 0; `None` if there is none.
+    /// Returns the event at `index` (from 0) of a signed, unfinal batch, or `None` if there is none.
     ///
     /// # Errors
     /// It cannot be read from disk.
@@ -58,7 +59,7 @@ impl Spool {
 
     /// Puts an event that the ledger did not execute behind all others, with a new sequence number. Durable after the next commit.
     pub fn take_again(&mut self, event: &mut Event, since_nano: i64) {
-        // Until then the batch that held it must not be forgotten on disk.
+        // The segment with the original must not be retired before this copy is committed.
         self.settled = Some(self.settled());
         event.sequence = self.head.next_event;
         let place = self.next_place();
@@ -117,7 +118,7 @@ impl Spool {
         self.events.insert(index as usize, stored);
     }
 
-    /// Moves all events from this sequence number on up by one.
+    /// Frees a sequence number, by moving it and all later ones up by one.
     fn free_sequence(&mut self, sequence: u64) {
         let ends = self.segments.iter_mut().map(|segment| &mut segment.last_event);
         // The first component also covers what is inserted at the front.

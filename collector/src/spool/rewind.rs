@@ -1,4 +1,4 @@
-//! After a resume has dropped final batches, the kept ones wait for the ledger again.
+//! Restores kept segments after a resume has dropped their final batches, so that these are sent again.
 
 use super::error::SpoolError;
 use super::kept::Kept;
@@ -56,12 +56,13 @@ impl Spool {
         })
     }
 
-    /// Whether a waiting batch holds an event that the ledger has refused before. Only a rewind brings such a batch back.
+    /// Returns whether a waiting batch holds an event that the ledger has refused before. Only a rewind
+    /// brings such a batch back.
     pub(super) fn holds_refused(&self) -> bool {
         self.events.iter().any(|event| event.is_refused)
     }
 
-    /// The earlier incarnations that wait for a reopening, and then this one.
+    /// Returns the earlier incarnations that a rewind has loaded, oldest first, and then this one.
     pub(super) fn incarnations(&self) -> impl Iterator<Item = &Self> {
         self.earlier.iter().chain([self])
     }
@@ -78,7 +79,8 @@ impl Spool {
         previous == self.head.head_digest
     }
 
-    /// The number before that of the first batch that the ledger lacks and whose events are all here.
+    /// Returns the final position to rewind to: just before the first batch that the ledger lacks and whose
+    /// events are all stored.
     fn last_before_resend(&self, head: &SenderHead) -> u64 {
         let can_resend =
             |batch: &&StoredBatch| !head.covers(&batch.header) && batch.first_event >= self.first_stored;
@@ -86,7 +88,7 @@ impl Spool {
         first.map_or(self.head.head_sequence, |first| first.header.sequence - 1)
     }
 
-    /// The earlier incarnations, oldest first. Each has only its lost batches and their events.
+    /// Loads the earlier incarnations, oldest first. Each has only its lost batches and their events.
     fn read_earlier(&mut self, head: &SenderHead) -> Result<Vec<Self>, SpoolError> {
         let (mut earlier, mut last) = (Vec::new(), self.head.follows);
         while last > (head.incarnation, head.sequence)

@@ -12,18 +12,18 @@ const MAGIC: [u8; 8] = *b"E2Lspl01";
 /// Bytes before the first frame.
 pub const HEADER: usize = 8 + 16;
 
-/// A segment that exists.
+/// An open segment file.
 #[derive(Debug)]
 pub struct Segment {
     /// Number of its first group.
     pub first_group: u64,
-    /// Where it is.
+    /// The file's path.
     pub path: PathBuf,
-    /// Its salt.
+    /// The salt of its frames' checksums.
     pub salt: Salt,
-    /// Bytes that are good.
+    /// Length of its valid content, in bytes.
     pub size: u64,
-    /// How many of them are its header and its checkpoint. That grows with the number of containers.
+    /// Length of its header and checkpoint, in bytes. That grows with the number of containers.
     pub checkpoint_bytes: u64,
     /// Last event in it; 0 for none.
     pub last_event: u64,
@@ -32,7 +32,7 @@ pub struct Segment {
     file: File,
 }
 
-/// What the bytes of a segment are.
+/// The result of checking a segment's frames.
 pub enum Content {
     /// The frames are good up to this byte, and nothing is behind it but a torn write.
     Good(usize),
@@ -41,7 +41,7 @@ pub enum Content {
 }
 
 impl Segment {
-    /// Makes an empty one. It is durable only with the first group.
+    /// Creates an empty segment. Recovery deletes it unless its first frame was appended.
     pub fn create(directory: &Path, first_group: u64) -> Result<Self, SpoolError> {
         let path = path_of(directory, first_group);
         let salt: Salt = rand::random();
@@ -58,7 +58,7 @@ impl Segment {
             .and_then(|()| file.sync_all().map_err(SpoolError::writing("sync", &path)))
             .and_then(|()| sync_directory(directory));
         if let Err(error) = written {
-            // What is left of it would be cut off by the next start; the name is wanted before.
+            // Remove the partial file now, because a retry needs the same name.
             let _ = std::fs::remove_file(&path);
             return Err(error);
         }
@@ -74,7 +74,7 @@ impl Segment {
         })
     }
 
-    /// Opens one; `None` if its own creation was torn. Returns its bytes too.
+    /// Opens a segment, and returns it with its whole content. Returns `None` if its header is incomplete.
     pub fn open(path: PathBuf, first_group: u64) -> Result<Option<(Self, Vec<u8>)>, SpoolError> {
         let opened = OpenOptions::new().read(true).write(true).open(&path);
         let file = opened.map_err(SpoolError::io("open", &path))?;
@@ -112,7 +112,7 @@ impl Segment {
         )))
     }
 
-    /// Walks over the frames; `each` gets a payload and the byte at which it starts.
+    /// Calls `each` with the group number, payload and payload offset of every valid frame.
     pub fn walk<'a>(
         &self,
         bytes: &'a [u8],
@@ -160,7 +160,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Reads bytes.
+    /// Reads `length` bytes at `offset`.
     pub fn read(&self, offset: u64, length: u32) -> Result<Vec<u8>, SpoolError> {
         let mut bytes = vec![0; length as usize];
         self.file
@@ -174,7 +174,7 @@ impl Segment {
         std::fs::remove_file(&self.path).map_err(SpoolError::io("delete", &self.path))
     }
 
-    /// The error for a damaged place.
+    /// Builds the error for damage at `offset`.
     pub fn corrupt(&self, offset: u64, why: impl Into<String>) -> SpoolError {
         SpoolError::Corrupt {
             path: self.path.clone(),
@@ -184,12 +184,12 @@ impl Segment {
     }
 }
 
-/// Where the segment of this number is.
+/// Returns the path of the segment that begins with this group.
 pub fn path_of(directory: &Path, first_group: u64) -> PathBuf {
     directory.join(format!("{first_group:020}.seg"))
 }
 
-/// First groups of the segments in a directory, ascending.
+/// Lists the first group of each segment in a directory, ascending.
 pub fn list(directory: &Path) -> Result<Vec<u64>, SpoolError> {
     let entries = std::fs::read_dir(directory).map_err(SpoolError::io("read", directory))?;
     let mut found = Vec::new();

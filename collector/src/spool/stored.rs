@@ -1,9 +1,9 @@
-//! What is in the spool and not final yet, as memory knows it.
+//! The in-memory forms of the events and batches that are not final yet.
 
 use bytes::Bytes;
 use e2l_ledger::{BatchHeader, Canonical, DecodeError, Digest, PackedEnvelope, Signature, Signer};
 
-/// An event: where it lies, and its bytes while there is room for them.
+/// An unfinal event: its position on disk, and possibly a cached copy.
 #[derive(Debug, Clone)]
 pub struct StoredEvent {
     /// The sequence number in its encoding. It is outdated once an event was requeued before this one.
@@ -14,20 +14,20 @@ pub struct StoredEvent {
     pub offset: u64,
     /// Bytes of its encoding.
     pub length: u32,
-    /// Its encoding.
+    /// Its encoding, if that is cached.
     pub bytes: Option<Bytes>,
     /// When its latency began, nanoseconds since the Unix epoch.
     pub since_nano: i64,
-    /// The ledger did not execute it. A copy or a gap stands for it, later in the spool.
+    /// Whether the ledger has refused it. A copy or a gap later in the spool replaces it.
     pub is_refused: bool,
 }
 
 /// A batch that was signed.
 #[derive(Debug, Clone)]
 pub struct StoredBatch {
-    /// As signed.
+    /// The signed header.
     pub header: BatchHeader,
-    /// By the collector.
+    /// The collector's signature.
     pub signature: Signature,
     /// Sequence number of its first event.
     pub first_event: u64,
@@ -59,11 +59,11 @@ pub struct Prepared {
 }
 
 impl Prepared {
-    /// Signs it with this key, unless it is: a peer takes what is signed with the key that the connection shows. It stays the
-    /// same batch, for its digest leaves the signature out.
+    /// Signs the batch again if `signer` has another certificate, because a peer accepts only signatures by
+    /// the connection's certificate. The digest stays the same: it excludes the signature.
     ///
     /// # Errors
-    /// Its bytes are no packed envelope.
+    /// The packed envelope cannot be decoded.
     pub fn sign_with(&mut self, signer: &dyn Signer) -> Result<(), DecodeError> {
         let certificate = signer.certificate().digest();
         if self.certificate == certificate {

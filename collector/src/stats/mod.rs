@@ -1,4 +1,4 @@
-//! What a collector measures of itself.
+//! The collector's statistics and alarms, which feed metrics, heartbeats and the stats file.
 
 mod histogram;
 
@@ -15,30 +15,30 @@ use std::path::Path;
 use std::sync::Arc;
 use tokio::sync::Notify;
 
-/// Time between two answers that counts as a pause, nanoseconds.
+/// Least time between two final batches that counts as a pause, in nanoseconds.
 const PAUSE_NANO: i64 = 50_000_000;
 /// Most pauses that are kept.
 const PAUSES: usize = 256;
 
-/// The measurements, as the stats file has them in JSON.
+/// The collector's statistics, in the JSON form of the stats file. Counters start at 0 with each process.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Stats {
-    /// Events that are in the spool, since the start.
+    /// Events that were written to the spool.
     pub taken: u64,
-    /// Events that became final, since the start.
+    /// Events that became final.
     pub events: u64,
-    /// Batches that became final, since the start.
+    /// Batches that became final.
     pub batches: u64,
-    /// Repeats that were left out.
+    /// Duplicate events that were dropped.
     pub repeats: u64,
-    /// Events that were inferred from the engine's state, since the start.
+    /// Events that were inferred from the container engine's state.
     pub inferred: u64,
-    /// Gaps that were recorded, since the start.
+    /// Gaps that were recorded.
     pub gaps: u64,
-    /// How far the engine's clock was ahead when it was asked last, milliseconds.
+    /// How far the container engine's clock was ahead at the last comparison, in milliseconds.
     pub engine_ahead_ms: i64,
-    /// How far the clock of the peers' leader was ahead, milliseconds: of the last batch that became final, within half the
-    /// time that it took.
+    /// How far the leader's clock was ahead at the last final batch, in milliseconds. The error is up to half
+    /// that batch's latency.
     pub peers_ahead_ms: i64,
     /// Events of services that another manager's collector had reported first (`WITNESS`).
     pub witnessed: u64,
@@ -46,17 +46,18 @@ pub struct Stats {
     pub refused_codes: BTreeMap<String, u64>,
     /// Batches that a peer refused, by reason. Most are sent again.
     pub refusals: BTreeMap<String, u64>,
-    /// Streams to peers beyond the first.
+    /// Submit streams that were opened after the first.
     pub reconnects: u64,
     /// Events that are not final yet.
     pub spooled: u64,
-    /// Since when the oldest of them waits, nanoseconds since the Unix epoch; 0 for none.
+    /// When the oldest unfinal event began to wait, in nanoseconds since the Unix epoch; 0 for none.
     pub oldest_unfinal_nano: i64,
     /// When the first batch was sent, nanoseconds since the Unix epoch; 0 before.
     pub first_sent_nano: i64,
-    /// From the moment an event was meant to happen, or was read, until it was known to be final.
+    /// Percentiles of the time from reading an event, or from its scheduled time, until it was known to be
+    /// final.
     pub latency_us: Latency,
-    /// The same in buckets, to be merged with other collectors'.
+    /// The same latencies in buckets, which can be merged with those of other collectors.
     pub histogram: Histogram,
     /// When a batch last became final, nanoseconds since the Unix epoch; 0 before.
     pub last_final_nano: i64,
@@ -68,25 +69,25 @@ pub struct Stats {
     pub component: String,
     /// BLAKE3 of the collector's executable.
     pub executable: String,
-    /// Events that the component does not record, since the start.
+    /// Events that the collector component did not record.
     pub left_out: u64,
-    /// Events of throttled containers that were only counted, since the start.
+    /// Events of throttled containers that were only counted.
     pub skipped: u64,
-    /// Health probes that were only counted, since the start.
+    /// Health probes that were only counted.
     pub probes: u64,
     /// How much of their quota the actor's collectors have used, in percent. This collector's backlog is included.
     pub quota_used_percent: u64,
-    /// Events that the component gave no answer about, since the start.
+    /// Events on which the collector component failed.
     pub component_failures: u64,
-    /// Events that were recorded anew, because peers did not take what was signed; since the start.
+    /// Events that were copied into a new incarnation.
     pub recorded_anew: u64,
-    /// Events that were brought again, or named in a gap, because the ledger did not execute them; since the start.
+    /// Events that the ledger did not execute, and that were sent again or named in a gap.
     pub brought_again: u64,
-    /// Last second of the validity of the collector's certificate, since the Unix epoch.
+    /// When the collector's certificate expires, in seconds since the Unix epoch.
     pub certificate_expires: i64,
-    /// From when on it should be replaced, likewise.
+    /// When the certificate is due for renewal, in seconds since the Unix epoch.
     pub certificate_due: i64,
-    /// What keeps it from recording what happens, each with the reason, which may be empty.
+    /// The active alarms, each with its details, which may be empty.
     pub troubles: BTreeMap<String, String>,
     /// When this was written, nanoseconds since the Unix epoch.
     pub written_nano: i64,
@@ -95,7 +96,7 @@ pub struct Stats {
 }
 
 impl Stats {
-    /// A batch has become final, whose events' latency began at these moments.
+    /// Counts a final batch. `since_nano` has the time at which each event's latency began.
     pub fn batch_is_final(&mut self, since_nano: &[i64], now_nano: i64) {
         self.events += since_nano.len() as u64;
         self.batches += 1;
@@ -112,7 +113,7 @@ impl Stats {
         }
     }
 
-    /// What keeps it from recording what happens, each in one sentence.
+    /// Formats each active alarm with its details.
     pub fn sentences(&self) -> Vec<String> {
         let troubles = self.troubles.iter();
         let sentences = troubles.map(|(what, why)| match why.as_str() {
@@ -139,22 +140,22 @@ pub struct SharedStats {
 }
 
 impl SharedStats {
-    /// Changes them.
+    /// Updates the statistics under their lock.
     pub fn change(&self, change: impl FnOnce(&mut Stats)) {
         change(&mut self.stats.lock());
     }
 
-    /// The collector has this certificate now.
+    /// Stores the expiry of the collector's current certificate.
     pub fn certificate_ends(&self, expiry: Expiry) {
         self.change(|stats| (stats.certificate_expires, stats.certificate_due) = (expiry.ends, expiry.due));
     }
 
-    /// Something keeps the collector from recording what happens, or does no longer.
+    /// Raises or clears the alarm `what`.
     pub fn trouble(&self, what: &str, there: bool) {
         self.trouble_because(what, there.then(String::new));
     }
 
-    /// The same, with the reason; `None`: it does no longer.
+    /// Raises the alarm `what` with details, or clears it for `None`.
     pub fn trouble_because(&self, what: &str, why: Option<String>) {
         let mut has_changed = false;
         self.change(|stats| {
@@ -169,12 +170,12 @@ impl SharedStats {
         }
     }
 
-    /// Waits until a trouble has come or gone, since this was waited for last. For one task only.
+    /// Waits until an alarm has been raised or cleared since the last call. Only one task may call this.
     pub async fn troubled(&self) {
         self.troubled.notified().await;
     }
 
-    /// As they are now, with percentiles.
+    /// Returns a snapshot, with the latency percentiles filled in.
     pub fn get(&self) -> Stats {
         let mut stats = self.stats.lock().clone();
         stats.latency_us = stats.histogram.latency();
@@ -182,7 +183,7 @@ impl SharedStats {
         stats
     }
 
-    /// Writes them; the file is whole at every moment.
+    /// Writes a snapshot as JSON, replacing the file atomically.
     ///
     /// # Errors
     /// The file cannot be written.

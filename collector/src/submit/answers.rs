@@ -1,4 +1,4 @@
-//! What peers answer about a batch: that it is final, or why they do not take it.
+//! Handles a peer's answer to a batch: that it is final, or why the peer refuses it.
 
 use super::outcome::{Failure, Unproven, failures};
 use super::proving::Called;
@@ -15,19 +15,19 @@ use std::time::Duration;
 /// Longest pause that a peer can ask for. An honest peer asks for no more.
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
-/// A batch that is not final yet, as far as is known here.
+/// A batch that the submitter does not know to be final.
 pub(super) struct Unfinal {
     pub(super) batch: Prepared,
-    /// Its events that were not executed, as the peer has proven.
+    /// The batch's refused events, as the peer has proven them.
     pub(super) failures: Vec<Failure>,
-    /// A peer has called it final.
+    /// Whether the current peer has called the batch final.
     pub(super) settled: bool,
-    /// One has done so at some time: it is in the statistics.
+    /// Whether the batch is already counted in the statistics.
     pub(super) recorded: bool,
 }
 
 impl Unfinal {
-    /// Nothing has been heard of it.
+    /// Wraps a batch that has no answer yet.
     pub(super) fn new(batch: Prepared) -> Self {
         Self {
             batch,
@@ -39,7 +39,8 @@ impl Unfinal {
 }
 
 impl Submitter {
-    /// A peer calls a batch final; tells how far the prefix reaches. `Some`: the answer is not to be believed.
+    /// Handles a peer's answer that a batch is final, and reports the settled prefix to the pipeline. Returns
+    /// `Some` if the answer cannot be trusted.
     pub(super) fn settle(&mut self, sequence: u64, done: &wire::Final) -> Option<Ended> {
         let unfinal = self
             .unfinal
@@ -103,7 +104,8 @@ impl Submitter {
             Reason::Unavailable | Reason::Unspecified => Ended::NextPeer(why, Some(pause)),
             Reason::OtherCode => Ended::OtherCode(why),
             Reason::Conflict => Ended::Refused(Refusal::Conflict(why)),
-            // The connection was made with the new one, or the batch was ordered with the old one.
+            // The connection and the batch may use different certificates, because the certificate has just
+            // changed.
             Reason::Unauthentic if self.identity.has_changed().unwrap_or(false) => Ended::NewIdentity,
             Reason::Unauthentic | Reason::Forbidden | Reason::Malformed | Reason::WrongNetwork => {
                 let remedy = refusal_remedy(reason);
@@ -113,7 +115,8 @@ impl Submitter {
     }
 }
 
-/// Counts what became of a batch's events. That they failed is proven; that one was another's too is the peer's word.
+/// Adds a final batch to the statistics. Its refused events are proven, but `WITNESS` codes rest on the
+/// peer's word.
 fn record(unfinal: &Unfinal, done: &wire::Final, stats: &SharedStats) {
     let witnessed = done
         .codes

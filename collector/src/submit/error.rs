@@ -1,6 +1,6 @@
 //! Why a collector cannot go on submitting.
 
-/// The peers take nothing from this collector. The spool is kept.
+/// The peers accept no batch from this collector. The spool is kept.
 #[derive(Debug, thiserror::Error)]
 pub enum SubmitError {
     /// The ledger holds other batches under this collector's numbers.

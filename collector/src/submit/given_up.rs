@@ -1,4 +1,4 @@
-//! Batches that name other code than the actors have approved: peers will never take them.
+//! Gives up batches that name code which the actors no longer approve. The peers will never accept those.
 
 use super::{Progress, Refusal, Submitter, Unfinal};
 use crate::clock::now_nano;
@@ -10,11 +10,12 @@ use e2l_ledger::{InForce, SenderHead};
 use e2l_reader::{SenderPlace, learn_changes};
 
 impl Submitter {
-    /// A peer says that the actors have approved other code than a batch names. It may be behind, or this collector may.
+    /// Handles a peer's refusal of a batch's component or executable. Either the peer's configuration is
+    /// outdated, or this collector's is, or the batch must be given up.
     pub(super) async fn resolve_code(&mut self, peer: usize, why: &str) {
         let client = self.peers.client(peer).clone();
         tracing::warn!(peer = self.peers.actor(peer), %why, "asking what the actors have approved");
-        // What it cannot show is asked of the others, all the time.
+        // Errors are ignored: a background task keeps asking the other peers.
         let _ = learn_changes(&client, &self.anchor).await;
         let verifier = self.proving.verifier(&client);
         match verifier.sender_head_at(self.proving.sender()).await {
@@ -38,7 +39,7 @@ impl Submitter {
                     "peers take no more of what was signed: it is recorded anew"
                 );
                 self.forget(self.last_incarnation(), &head);
-                // Nobody listens only when the collector stops.
+                // This fails only when the collector stops.
                 let _ = self.progress.send(Progress::GivenUp(head));
             }
             Ok(_) => self.peers.is_behind(peer),
@@ -52,15 +53,15 @@ impl Submitter {
         }
     }
 
-    /// Nothing of this incarnation, or an earlier one, is submitted any more: the next follows this place on the ledger.
+    /// Drops all batches up to `incarnation`. The next incarnation follows `head`.
     pub(super) fn forget(&mut self, incarnation: u64, head: &SenderHead) {
         self.given_up = self.given_up.max(incarnation);
         self.unfinal.clear();
         self.proving.reset(head.failed);
     }
 
-    /// Whether something that waits will not be taken in any later block than this one, while what is recorded now would be.
-    /// A block's time never lies before that of the one below: what has run out stays so, unless the actors decide anew.
+    /// Returns whether no block after `block` can accept some waiting batch, while the collector's current
+    /// code would be accepted. Block times never decrease, so an approval that has expired stays expired.
     fn is_given_up(&self, block: &FinalHeader) -> bool {
         let config = self.anchor.newest();
         let time_nano = self.time_after(block);
@@ -108,7 +109,7 @@ impl Submitter {
             })
     }
 
-    /// The earliest time that a block after this one can have, nanoseconds since the Unix epoch.
+    /// Returns the earliest time that a block after `block` can have, in nanoseconds since the Unix epoch.
     fn time_after(&self, block: &FinalHeader) -> i64 {
         // While all batches are refused there may be no newer block, so use the clock too.
         // The peers' clocks are at most `clock_drift_ms` behind this one.

@@ -1,4 +1,4 @@
-//! Where the collector stands on the ledger.
+//! Asks the peers for the collector's *head*: its last batch on the ledger.
 
 use super::error::SubmitError;
 use super::pause_after_refusals;
@@ -16,17 +16,19 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// How long the other peers have to answer once most have: a batch may wait at one of them alone.
+/// How long the remaining peers may take to answer once a majority has. A batch may be waiting at only one of
+/// them.
 pub const THE_REST: Duration = Duration::from_secs(2);
-/// How long a batch may wait at a peer beyond what the actors have agreed, before it is taken for one that never comes on the ledger.
+/// How long a batch may wait at a peer beyond the block timeout, before the collector assumes that it will
+/// never be ordered.
 const ON_ITS_WAY: Duration = Duration::from_secs(60);
 /// Most incarnations that a waiting batch may be ahead of the ledger. The ledger accepts twice as many. Somebody with a former key of this
 /// collector could otherwise name an incarnation that no batch can follow.
 const FARTHEST: u64 = 512;
-/// Pause before it is looked whether it has come there.
+/// Pause before the peers are asked again whether a waiting batch has been ordered.
 pub(super) const LOOK: Duration = Duration::from_secs(1);
 
-/// When what waits at peers now is waited for no more.
+/// Returns the deadline for a batch that waits at a peer now to reach the ledger.
 pub(super) fn on_its_way_until(anchor: &Anchor) -> Instant {
     let agreed = Duration::from_millis(anchor.newest().limits.block_timeout_ms);
     Instant::now() + agreed + ON_ITS_WAY
@@ -42,10 +44,11 @@ pub fn epoch_of(anchor: &Anchor, header: &Header) -> u64 {
     }
 }
 
-/// Like [`newest_place`], for a collector that does not remember what it has signed. It first waits for its batches that peers still hold.
+/// Like [`newest_place`], but first waits until the peers hold no unordered batch of this collector. A
+/// collector without a spool needs that, because it does not know what it has signed.
 ///
 /// # Errors
-/// Waiting [is hopeless](Standings::is_hopeless).
+/// The peers [refuse permanently](Standings::is_hopeless).
 pub async fn settled_place(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
@@ -70,8 +73,8 @@ pub async fn settled_place(
     }
 }
 
-/// The newest of what peers say, and its epoch. Each place comes with the epoch and height of its proof. The newest block decides,
-/// because old keys can forge a head at an old height.
+/// Picks the newest of the peers' answers, and returns it with its epoch. Each answer comes with the epoch
+/// and height of its proof. The newest block decides, because old keys can forge a head at an old height.
 fn newest(places: Vec<((u64, u64), SenderPlace)>) -> (SenderPlace, u64) {
     let order = |head: &SenderHead| (head.incarnation, head.sequence);
     let (heads, waiting): (Vec<_>, Vec<_>) = places
@@ -84,13 +87,13 @@ fn newest(places: Vec<((u64, u64), SenderPlace)>) -> (SenderPlace, u64) {
         .unwrap_or_default();
     let is_near = |waiting: &SenderHead| waiting.incarnation <= head.incarnation.saturating_add(FARTHEST);
     let waiting = waiting.into_iter().flatten().filter(is_near).max_by_key(order);
-    // At a peer that is behind there may wait what is on the ledger already.
+    // A lagging peer may still hold a batch that is already on the ledger.
     let waiting = waiting.filter(|waiting| order(waiting) > order(&head));
     (SenderPlace { head, waiting }, epoch)
 }
 
-/// Asks the peers until a majority of those that vote has answered with proof: one alone may be behind. Waits for as long as it
-/// takes. Returns the place, and the epoch in which it is proven.
+/// Returns the collector's head and its epoch, once a majority of the voters has proven one. A single peer
+/// may be behind. There is no timeout.
 ///
 /// # Errors
 /// Most peers refuse this collector, and no other can be reached.
@@ -114,7 +117,7 @@ pub async fn newest_place(
                 rest.get_or_insert_with(|| Instant::now() + THE_REST);
             }
             let answer = match rest {
-                // Not for the slowest of them.
+                // Do not wait long for the slowest peer.
                 Some(rest) => timeout(rest - Instant::now(), answers.next()).await,
                 None => Ok(answers.next().await),
             };
@@ -164,7 +167,7 @@ pub async fn newest_place(
     }
 }
 
-/// The actors whose peers vote now, of those that the client knows. If it knows none of them, all that it knows.
+/// Returns the current voters among the client's peers, or all of its peers if none of them votes.
 pub fn voting_actors(client: &LedgerClient, anchor: &Anchor) -> Vec<String> {
     let config = anchor.newest();
     let votes = |actor: &str| config.voters().any(|(voter, _)| voter.name == actor);

@@ -42,37 +42,37 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// A stream on which nothing is answered for so long is given up, though it looks alive.
+/// Timeout for an answer on a submit stream, even if the connection looks alive.
 const SILENCE: Duration = Duration::from_secs(30);
-/// A batch gets one more second of silence for each so many bytes, for a slow line.
+/// Slowest expected upload rate, in bytes a second. A large batch extends the timeout accordingly.
 const SLOWEST_LINE: usize = 16 << 10;
 /// A stream that begins with more bytes than this gets its connection for itself.
 const LARGE_UPLOAD: usize = 128 << 10;
-/// How long a certificate that holds no more is kept to, before the peers are asked again.
+/// How long to wait for a new certificate while the present one is invalid, before the peers are asked again.
 const NEW_IDENTITY: Duration = Duration::from_secs(10);
 /// Pause between two attempts while most peers refuse.
 const REFUSED_PAUSE: Duration = Duration::from_secs(2);
-/// Rest of a peer that does not prove what it has called final.
+/// How long a peer is not used after it has failed to prove a batch that it called final.
 const DISTRUST: Duration = Duration::from_secs(60);
 
-/// How far the ledger has the batches, all before the named one included.
+/// A message to the pipeline about the ledger. A message about a batch covers all earlier batches too.
 #[derive(Debug)]
 pub enum Progress {
-    /// A peer has called this batch final: the next may be sent.
+    /// A peer has called this batch final, without proof so far. The window advances.
     Settled(u64),
-    /// They are proven: they need not be sent again.
+    /// Batches are proven to be final, and need not be sent again.
     Proven(Proven),
     /// A sealed block of this epoch proves this head.
     Sealed(SenderHead, u64),
-    /// The ledger does not execute what it is sent: why.
+    /// The ledger has refused an event, for this reason.
     NotExecuted(String),
-    /// So many events were not executed, and no peer can say which.
+    /// The ledger has refused this many events, and no peer can say which.
     Unnamed(u64),
     /// A block's time shows how far its leader's clock is ahead.
     Clock(Ahead),
     /// A new configuration of the network is known.
     Configured,
-    /// Nothing of what waits will ever be taken: this is the last batch of its incarnation, and it is proven.
+    /// No batch after this proven head will ever be accepted, because the actors no longer approve its code.
     GivenUp(SenderHead),
     /// Where the collector stands on the ledger: the spool knows whether it has left it there.
     Stands {
@@ -89,27 +89,28 @@ pub enum Progress {
     },
 }
 
-/// How a stream ended.
+/// Why a submit stream ended.
 enum Ended {
-    /// Everything is final and no more comes.
+    /// All batches are final, and the pipeline has ended.
     Done,
-    /// Go on at the next peer.
+    /// The peer has failed, for this reason. Try another, and leave this one alone for at least the given
+    /// time.
     NextPeer(String, Option<Duration>),
-    /// Go on at the same peer after a pause.
+    /// The peer is busy. Try it again after this pause.
     SamePeer(Duration),
-    /// See where the ledger stands before going on.
+    /// The peer says that a batch does not follow the collector's head. Fetch the head before going on.
     Gap(String),
-    /// See what code the actors have approved before going on.
+    /// The peer says that the actors have approved other code. Fetch the configuration before going on.
     OtherCode(String),
-    /// This peer will never take it; the others may.
+    /// This peer refuses permanently. Other peers may still accept the batch.
     Refused(Refusal),
-    /// The ledger has batches that the spool never signed: what waits was given up.
+    /// The pipeline has dropped the pending batches, for a new incarnation or epoch.
     Renewed,
-    /// It does not prove what it has called final.
+    /// The peer does not prove a batch that it has called final.
     Unproven(String),
-    /// The ledger counts so many more events that were not executed than it has named.
+    /// The ledger counts this many more refused events than the peer has named.
     Hides(u64, String),
-    /// It may rest on a change of the configuration that is not known here yet.
+    /// The peer's proof may depend on a configuration change that this collector does not know yet.
     Unknown(String),
     /// The preferred peer may be back.
     Return,
@@ -119,17 +120,17 @@ enum Ended {
     NewEpoch,
 }
 
-/// See the module.
+/// The task that sends batches to the peers until they are proven to be final.
 pub struct Submitter {
     peers: Peers,
     batches: mpsc::UnboundedReceiver<Prepared>,
     progress: mpsc::UnboundedSender<Progress>,
     unfinal: VecDeque<Unfinal>,
     proving: Proving,
-    /// The peer that has called final what is not proven.
+    /// Index of the peer whose unproven answers the submitter currently relies on.
     word_of: Option<usize>,
     identity: watch::Receiver<Arc<Identity>>,
-    /// The one that the connections show.
+    /// The identity that the open connections use.
     shown: Arc<Identity>,
     anchor: Arc<Anchor>,
     window: usize,
@@ -138,11 +139,11 @@ pub struct Submitter {
     code: Arc<CurrentCode>,
     /// The last incarnation that is given up; 0 for none.
     given_up: u64,
-    /// By how many events that were not executed and not named: the peers that said so.
+    /// For each count of unnamed refused events: the peers whose answers left that many unnamed.
     hidden: BTreeMap<u64, BTreeSet<usize>>,
     client: LedgerClient,
     asks: Asks,
-    /// Since when batches wait at the peer in use, and none was proven.
+    /// Since when batches have waited at the current peer without any being proven.
     waiting_since: Instant,
     /// The spool's epoch.
     epoch: u64,
@@ -151,8 +152,8 @@ pub struct Submitter {
 }
 
 impl Submitter {
-    /// Sends what comes from `batches`, at most `window` at a time, in the name of `identity`, and tells `progress`
-    /// how far it is. `failed` calls of the collector have failed before, and the spool is in `epoch`.
+    /// Creates a submitter that sends `batches`, at most `window` at a time, and reports to `progress`.
+    /// `failed` and `epoch` are the spool's count of failed calls and its epoch.
     pub fn new(
         client: &LedgerClient,
         (anchor, identity): (Arc<Anchor>, &CurrentIdentity),
@@ -238,7 +239,8 @@ impl Submitter {
         }
     }
 
-    /// Waits a while if a new certificate or an absent peer may end this refusal, and otherwise returns it. Events go on into the spool.
+    /// Pauses if a new certificate or an absent peer may end this refusal, and otherwise returns it as the
+    /// error. Events are still spooled meanwhile.
     async fn wait_out(&mut self, refused: SubmitError) -> Result<(), SubmitError> {
         let checked = self.shown.certificate().check(&self.anchor.newest(), now_nano());
         let Err(why) = checked else {
@@ -252,13 +254,13 @@ impl Submitter {
             alarm = true, %why,
             "this collector's certificate holds no more: nothing is submitted until it has a new one"
         );
-        // It may hold in a configuration that is learned meanwhile.
+        // The timeout matters too: a configuration that is learned meanwhile may accept the certificate.
         let _ = tokio::time::timeout(NEW_IDENTITY, self.identity.changed()).await;
         self.peers.begin_anew();
         Ok(())
     }
 
-    /// Shows and signs with the certificate that is in use now.
+    /// Switches connections and signatures to the newest certificate.
     fn show_newest_identity(&mut self) {
         let newest = self.identity.borrow_and_update().clone();
         if newest.certificate().digest() != self.shown.certificate().digest() {
@@ -282,12 +284,13 @@ impl Submitter {
         self.peers.refuses(peer, refusal);
     }
 
-    /// Everything that was sent is proven.
+    /// Returns whether all batches that were sent are proven.
     fn is_idle(&self) -> bool {
         self.unfinal.is_empty() && self.proving.is_empty()
     }
 
-    /// What it has called final may be known to nobody: all of it is sent again to another.
+    /// Leaves a peer that does not prove its answers. Its unproven batches are sent to another peer, because
+    /// they may never have been ordered.
     fn distrust(&mut self, peer: usize, why: &str) {
         tracing::error!(
             alarm = true, peer = self.peers.actor(peer), %why,
@@ -295,12 +298,14 @@ impl Submitter {
         );
         self.take_back();
         self.peers.failed(peer, Some(DISTRUST));
-        // The proof may need the outcomes of batches that the spool holds back, until it hears that the ledger has them.
+        // The proof may need the outcomes of batches that the spool holds back until it hears that the ledger
+        // has them.
         self.asks = Asks::One;
     }
 
-    /// Another peer may name them. When most cannot, nobody can: the ledger forgets nothing, but an answer may have been lost with an
-    /// older spool.
+    /// Handles a peer that names fewer refused events than the ledger counts. Another peer may name them. If
+    /// a majority cannot, the events are reported as unnamed: their batch may have been lost with an older
+    /// spool.
     fn note_hidden(&mut self, peer: usize, unnamed: u64, why: &str) {
         let said_by = self.hidden.entry(unnamed).or_default();
         said_by.insert(peer);
@@ -310,11 +315,11 @@ impl Submitter {
         self.hidden.clear();
         self.take_back();
         self.proving.accept_unnamed(unnamed);
-        // Nobody listens only when the collector stops.
+        // This fails only when the collector stops.
         let _ = self.progress.send(Progress::Unnamed(unnamed));
     }
 
-    /// Nothing is taken on one peer's word when another is asked.
+    /// Marks all unproven batches as unanswered, so that the next peer gets them again.
     fn take_back(&mut self) {
         for unfinal in &mut self.unfinal {
             unfinal.settled = false;
@@ -327,7 +332,8 @@ impl Submitter {
         }
     }
 
-    /// Tells the spool what is proven. `Some`: the proof shows that the spool is an older copy, or may be of another epoch.
+    /// Passes a proof to the pipeline. Returns `Some` if the stream must end, because the spool disagrees
+    /// with the proof or the epoch has changed.
     async fn proven(&mut self, peer: usize, proven: Proven) -> Option<Ended> {
         if self.has_epoch_ended() {
             return Some(Ended::NewEpoch);
@@ -344,7 +350,7 @@ impl Submitter {
         self.peers.worked(peer);
         self.waiting_since = Instant::now();
         self.hidden.clear();
-        // Nobody listens only when the collector stops.
+        // This fails only when the collector stops.
         let _ = self.progress.send(Progress::Proven(proven));
         None
     }
@@ -401,7 +407,7 @@ impl Submitter {
         for unfinal in &mut self.unfinal {
             Self::sign(&mut unfinal.batch, &self.shown);
         }
-        // Room for all that is sent before the first answer is taken.
+        // The stream must hold all batches that are sent before the first answer is read.
         let depth = self.window.max(self.unfinal.len()) * 2 + 2;
         let opened = self.peers.client(peer).submit_stream(depth).await;
         let mut stream = match opened {
@@ -455,7 +461,8 @@ impl Submitter {
                         Ok(None) => return Ended::NextPeer("it ended the stream".to_owned(), None),
                         Err(error) => return Self::failed(error),
                     }
-                    // Other answers are no sign of life, or a peer could keep this collector with them.
+                    // Only an answer that settles a batch resets the timeout. Otherwise a peer could stall
+                    // the collector with useless answers.
                     if self.unfinal.len() < unanswered {
                         heard = Instant::now();
                     }
@@ -497,7 +504,7 @@ impl Submitter {
         Ended::Done
     }
 
-    /// How long a peer may take to answer the oldest batch.
+    /// Returns how long a peer may take to answer the oldest batch.
     fn allowed_silence(&self) -> Duration {
         let bytes = self.unfinal.front().map_or(0, |oldest| oldest.batch.packed.len());
         SILENCE + Duration::from_secs((bytes / SLOWEST_LINE) as u64)

@@ -1,4 +1,4 @@
-//! What a peer says became of a batch's events. That some were not executed it has to prove.
+//! Verifies which events of a final batch the ledger has refused. The peer must prove each refusal.
 
 use crate::spool::Prepared;
 use e2l_ledger::proof::{Anchor, OutcomeProof, ProofError};
@@ -17,38 +17,39 @@ pub struct Failure {
     pub index: u32,
     /// Height of its block, and its index in that block.
     pub place: (u64, u32),
-    /// Why.
+    /// The validation code.
     pub code: ValidationCode,
-    /// The same in words of the contract or the peers.
+    /// The explanation by the contract or the peers.
     pub why: String,
 }
 
-/// Why an answer is not believed.
+/// Why a peer's answer about a final batch is rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum Unproven {
     /// The answer names another number of events.
     #[error("it answers about {answered} events of a batch of {sent}")]
     Count {
-        /// Of the answer.
+        /// Number of events in the answer.
         answered: usize,
-        /// Of the batch.
+        /// Number of events in the batch.
         sent: usize,
     },
-    /// No proof, or none of this form.
+    /// The proof is missing or cannot be decoded.
     #[error("it says that events were not executed, and does not prove it: {0}")]
     Malformed(#[from] DecodeError),
-    /// A proof that does not hold.
+    /// The proof does not verify.
     #[error("it says that events were not executed, and what should prove it does not hold: {0}")]
     Proof(#[from] ProofError),
-    /// A proof about something else.
+    /// The proof is about another batch.
     #[error("it says that events were not executed, and proves something about another batch")]
     OtherBatch,
 }
 
-/// The events of a batch that were not executed.
+/// Returns the events of a batch that were not executed.
 ///
 /// # Errors
-/// The peer does not prove what it says. A change may be unknown here: see [`ProofError::may_be_outdated`].
+/// The peer does not prove its answer. The cause may be a configuration change that is unknown here: see
+/// [`ProofError::may_be_outdated`].
 pub fn failures(batch: &Prepared, done: &wire::Final, anchor: &Anchor) -> Result<Vec<Failure>, Unproven> {
     let (answered, sent) = (done.codes.len(), batch.since_nano.len());
     if answered != sent {

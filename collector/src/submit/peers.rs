@@ -1,4 +1,4 @@
-//! Which peer to use: the preferred one unless it failed a moment ago.
+//! Chooses the peer to submit to: the most preferred one that has not failed recently.
 
 use super::SILENCE;
 use super::standing::{Refusal, Standings};
@@ -8,9 +8,10 @@ use e2l_transport::ClientError;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// First and longest rest of a peer that failed.
+/// First and longest backoff for a peer that has failed.
 const REST: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
-/// The same of one that refuses: it may be mended, or the only one left.
+/// First and longest backoff for a peer that refuses. It is still retried: it may be repaired, or be the only
+/// one left.
 const REFUSAL_REST: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(60));
 
 struct Peer {
@@ -19,9 +20,9 @@ struct Peer {
     rest: Backoff,
     refusal_rest: Backoff,
     until: Instant,
-    /// How long batches have waited at it in vain.
+    /// How long batches have waited at this peer without being proven.
     wasted: Duration,
-    /// Until then it is used only if all others rest, or are avoided for longer.
+    /// Until this time the peer is used only if all others are backing off, or are avoided for longer.
     avoided_until: Instant,
 }
 
@@ -32,7 +33,7 @@ pub struct Peers {
 }
 
 impl Peers {
-    /// Those of a client.
+    /// Takes the peers of a client, in its order.
     pub fn new(client: &LedgerClient) -> Self {
         let peers = client.peers().filter_map(|peer| {
             Some(Peer {
@@ -50,9 +51,10 @@ impl Peers {
         Self { all, standings }
     }
 
-    /// Takes over the client's peers if one has moved, joined or left. Returns whether that was so: the indexes are then other ones.
+    /// Adopts the client's peers if one has moved, joined or left. Returns whether that happened, which
+    /// invalidates all indexes.
     ///
-    /// An actor keeps its rests and the time that it has wasted. Otherwise it could clear them by moving its peer.
+    /// An actor keeps its backoff and its wasted time. Otherwise it could clear them by moving its peer.
     pub fn follow(&mut self, client: &LedgerClient) -> bool {
         if client
             .peers()
@@ -77,7 +79,8 @@ impl Peers {
         true
     }
 
-    /// The peer to use next, and until when it rests. Peers that do not rest come first, and among them those that are not avoided.
+    /// Returns the index of the peer to use next, and the end of its backoff. Peers without a backoff come
+    /// first, and among them those that are not avoided.
     pub fn choose(&self) -> Option<(usize, Instant)> {
         let now = Instant::now();
         let peers = self.all.iter().enumerate();
@@ -85,8 +88,9 @@ impl Peers {
         best.map(|(index, peer)| (index, peer.until))
     }
 
-    /// Batches have waited at a peer for this time, and none was proven. When that adds up to [`SILENCE`], the peer is avoided until
-    /// all others have had as much time. So a peer that proves nothing cannot keep this collector from the others.
+    /// Adds time that batches have waited at a peer without being proven. When the sum reaches [`SILENCE`],
+    /// the peer is avoided until all others have had as much time. So a peer that proves nothing cannot keep
+    /// this collector from the others.
     pub fn has_wasted(&mut self, index: usize, time: Duration) {
         let round = SILENCE.saturating_mul(u32::try_from(self.all.len()).unwrap_or(u32::MAX));
         let peer = &mut self.all[index];
@@ -96,46 +100,47 @@ impl Peers {
         }
     }
 
-    /// A client of that peer alone.
+    /// Returns a client for this peer only.
     pub fn client(&self, index: usize) -> &LedgerClient {
         &self.all[index].client
     }
 
-    /// How many there are.
+    /// Returns the number of peers.
     pub fn count(&self) -> usize {
         self.all.len()
     }
 
-    /// Its actor.
+    /// Returns the name of a peer's actor.
     pub fn actor(&self, index: usize) -> &str {
         &self.all[index].address.actor
     }
 
-    /// It does not serve, and rests for a while, at least `least`.
+    /// Marks a peer as unavailable, and backs off from it for at least `least`.
     pub fn failed(&mut self, index: usize, least: Option<Duration>) {
         self.rest(index, least);
         self.standings.is_away(index);
     }
 
-    /// It serves, and lacks what came before: it rests for a while.
+    /// Backs off from a peer that answers, but lacks the collector's earlier batches.
     pub fn is_behind(&mut self, index: usize) {
         self.rest(index, None);
         self.standings.does_not_refuse(index);
     }
 
-    /// It would take more a little later.
+    /// Notes that a peer is only busy, which is not a refusal.
     pub fn is_busy(&mut self, index: usize) {
         self.standings.does_not_refuse(index);
     }
 
-    /// It refuses for good. One alone may be wrong, or lie: it rests, and the others are asked.
+    /// Notes a permanent refusal, and backs off from the peer. The others are still asked, because one peer
+    /// may be wrong or lie.
     pub fn refuses(&mut self, index: usize, refusal: Refusal) {
         let peer = &mut self.all[index];
         peer.until = Instant::now() + peer.refusal_rest.fail();
         self.standings.refuses(index, refusal);
     }
 
-    /// It serves: its next rest is short again.
+    /// Notes that a peer has proven a batch, and resets its backoff.
     pub fn worked(&mut self, index: usize) {
         let peer = &mut self.all[index];
         peer.rest.reset();
@@ -145,14 +150,14 @@ impl Peers {
         self.standings.accepted();
     }
 
-    /// Makes new connections for what is called from now on.
+    /// Makes later calls use new connections.
     pub fn renew(&self) {
         for peer in &self.all {
             peer.client.renew();
         }
     }
 
-    /// Nobody rests, and nobody refuses: what they refused is not what comes now.
+    /// Clears all backoffs and refusals. Call it when the certificate or the batches have changed.
     pub fn begin_anew(&mut self) {
         for peer in &mut self.all {
             peer.rest.reset();
@@ -167,12 +172,13 @@ impl Peers {
         self.standings.is_hopeless()
     }
 
-    /// Who refuses and why, if a majority refuses and every other peer is away.
+    /// Returns each refusing actor with its reason, if a majority refuses and every other peer is
+    /// unavailable.
     pub fn most_refuse(&self) -> Option<Vec<(&str, &Refusal)>> {
         self.standings.most_refuse()
     }
 
-    /// When the preferred peer may be tried again, if another is in use.
+    /// Returns when to try the preferred peer again, or `None` if it is the one in use.
     pub fn return_at(&self, used: usize) -> Option<Instant> {
         let preferred = self.all.first().filter(|_| used > 0)?;
         Some(
@@ -190,7 +196,8 @@ impl Peers {
     }
 }
 
-/// Whether neither waiting nor asking this peer again would help.
+/// Returns whether an error is a permanent refusal, which neither waiting nor retrying at this peer would
+/// cure.
 pub fn is_final(error: &ClientError) -> bool {
     use e2l_transport::wire::refusal::Reason;
     match error {

@@ -1,5 +1,5 @@
-//! What a peer has called final, until it is proven: a peer that says so may have told nobody, and it may hide that events were
-//! not executed.
+//! Obtains proofs for the batches that a peer has called final. Without a proof, the peer could have kept a
+//! batch to itself, or hidden that events were refused.
 
 use super::outcome::Failure;
 use crate::spool::Prepared;
@@ -14,25 +14,25 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
-/// Between two proofs: one covers every batch before it.
+/// Interval between two proofs. One proof covers all earlier batches.
 const EVERY: Duration = Duration::from_secs(1);
-/// Between two questions when the answer proves too little, or many batches wait.
+/// Shorter interval after an answer that proves too little, or while many batches wait.
 const AGAIN: Duration = Duration::from_millis(100);
-/// How long a peer may owe the proof of what it has called final.
+/// How long a peer may take to prove a batch that it has called final.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why nothing is proven.
+/// Why a peer has not proven the batches that it called final.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Owing {
     /// The peer cannot prove anything at present.
     Unable(String),
-    /// What it has called final is not.
+    /// The peer's claim is false, or its proof is invalid.
     Lie(String),
     /// The ledger counts more events that were not executed than the peer has named.
     Hides {
-        /// So many more.
+        /// How many refused events the peer has not named.
         unnamed: u64,
-        /// The same in words.
+        /// An explanation for the log.
         why: String,
     },
 }
@@ -53,21 +53,21 @@ pub struct Proven {
     pub last: u64,
     /// How many events they have.
     pub events: u64,
-    /// Those that were not executed, in order.
+    /// Their events that were not executed, in order.
     pub failures: Vec<Failure>,
-    /// The place on the ledger that proves them. It may lie above the last of them.
+    /// The proven head. It may be a later batch than `last`.
     pub head: SenderHead,
 }
 
-/// See the module.
+/// The queue of batches that a peer has called final and has not proven yet.
 pub struct Proving {
     sender: Member,
     anchor: Arc<Anchor>,
-    /// In order, without a gap.
+    /// Consecutive batches, oldest first.
     batches: VecDeque<Called>,
     /// Calls of this collector that have failed up to the last batch that was proven.
     failed: u64,
-    /// So many wait no longer than they must.
+    /// With this many batches waiting, a proof is requested early.
     many: usize,
     asked: Option<BoxFuture<'static, Result<SenderHead, Owing>>>,
     due: Instant,
@@ -76,7 +76,8 @@ pub struct Proving {
 }
 
 impl Proving {
-    /// Nothing to prove yet, and so many calls have failed. It hurries when `many` batches wait.
+    /// Starts with an empty queue. `failed` is the collector's count of failed calls so far. Proofs are
+    /// requested early when `many` batches wait.
     pub fn new(sender: Member, anchor: Arc<Anchor>, many: usize, failed: u64) -> Self {
         let now = Instant::now();
         Self {
@@ -92,7 +93,7 @@ impl Proving {
         }
     }
 
-    /// Proofs of one peer's word.
+    /// Returns a verifier for this client's answers.
     pub fn verifier(&self, client: &LedgerClient) -> Verifier {
         Verifier::new(client.clone(), Arc::clone(&self.anchor))
     }
@@ -120,12 +121,12 @@ impl Proving {
         self.batches.is_empty()
     }
 
-    /// Whether so much waits that no more is to be sent.
+    /// Returns whether so many batches wait for a proof that no more may be sent.
     pub fn is_full(&self) -> bool {
         self.batches.len() >= 2 * self.many
     }
 
-    /// A peer has called this batch final, and all before it.
+    /// Queues a batch that a peer has called final, as it has all earlier ones.
     pub fn push(&mut self, called: Called) {
         self.batches.push_back(called);
         if self.batches.len() >= self.many {
@@ -133,35 +134,34 @@ impl Proving {
         }
     }
 
-    /// A stream begins: nothing is owed yet.
+    /// Cancels a pending request and restarts the timeout, for a new stream.
     pub fn begin(&mut self) {
         self.asked = None;
         self.owed_since = None;
     }
 
-    /// All batches that are not proven, in order: they are to be sent again, to a peer that has not called them final.
+    /// Removes and returns all unproven batches in order, to be sent to another peer.
     pub fn take_back(&mut self) -> impl DoubleEndedIterator<Item = Prepared> {
         std::mem::take(&mut self.batches)
             .into_iter()
             .map(|called| called.batch)
     }
 
-    /// So many more calls have failed than any peer can name: what is lost with them is said otherwise.
+    /// Counts failed calls that no peer can name. The caller reports them in a gap.
     pub fn accept_unnamed(&mut self, unnamed: u64) {
         self.failed += unnamed;
     }
 
-    /// Forgets what was called final. So many calls have failed before the next batch.
+    /// Empties the queue, and sets the count of failed calls before the next batch.
     pub fn reset(&mut self, failed: u64) {
         self.batches.clear();
         self.failed = failed;
     }
 
-    /// Waits until more is proven, and returns what is. Nothing is lost when it is
-    /// dropped before it returns.
+    /// Waits until more batches are proven, and returns them. It is cancel-safe.
     ///
     /// # Errors
-    /// The peer has owed the proof for too long: what it said last.
+    /// The peer's answer contradicts the ledger, or the peer has given no proof within [`TIMEOUT`].
     pub async fn next(&mut self, client: &LedgerClient) -> Result<Proven, Owing> {
         loop {
             if self.batches.is_empty() {
@@ -208,19 +208,19 @@ async fn proven_head(verifier: Verifier, sender: Member) -> Result<SenderHead, O
     })
 }
 
-/// What a head says of batches that were called final.
+/// How far a proven head covers the batches that were called final.
 #[derive(Debug, PartialEq, Eq)]
 enum Covered {
-    /// These are on the ledger, and it is known which of their events were not executed.
+    /// These batches are on the ledger, and all their refused events are known.
     All(Proven),
-    /// It proves too little: why.
+    /// The head proves too little, for this reason.
     Not(String),
 }
 
-/// Takes out what a head covers. `failed` calls had failed before these batches.
+/// Removes from `batches` those that a head proves. `failed` counts the failed calls before these batches.
 ///
 /// # Errors
-/// What the peer has said of them is not so.
+/// The head contradicts the peer's answers.
 fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Result<Covered, Owing> {
     let is_covered = |called: &&Called| {
         called.batch.incarnation == head.incarnation && called.batch.sequence <= head.sequence
@@ -245,7 +245,7 @@ fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Resu
     };
     match head.failed.checked_sub(failed + named) {
         Some(0) => {}
-        // Batches that stand above may hold the others: their answers are still to come.
+        // The unnamed failures may be in later batches, whose answers are still to come.
         Some(_) if last < head.sequence => return Ok(Covered::Not(why())),
         Some(unnamed) => return Err(Owing::Hides { unnamed, why: why() }),
         None => return Err(Owing::Lie(why())),

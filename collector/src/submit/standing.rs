@@ -1,22 +1,22 @@
-//! What the peers think of what is to be submitted.
+//! Tracks which peers refuse this collector, to decide whether it should wait or exit.
 
 use e2l_transport::ClientError;
 use e2l_transport::wire::refusal::Reason;
 use std::fmt;
 
-/// Why a peer refuses for good.
+/// Why a peer refuses permanently.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Refusal {
-    /// It knows another batch of this number.
+    /// The peer knows another batch of this number.
     Conflict(String),
-    /// It does not accept this collector's certificate.
+    /// The peer does not accept this collector's certificate.
     Certificate(String),
-    /// Anything else.
+    /// Any other reason.
     Other(String),
 }
 
 impl Refusal {
-    /// Of an error that is final.
+    /// Classifies a permanent error.
     pub fn of(error: &ClientError) -> Self {
         match error {
             ClientError::Refused {
@@ -42,40 +42,40 @@ impl fmt::Display for Refusal {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 enum Standing {
-    /// Not asked since somebody accepted something, or it would take the batch later.
+    /// The peer has not refused since a batch was last accepted.
     #[default]
     Open,
-    /// It could not be reached, or does not serve.
+    /// The peer cannot be reached, or does not serve.
     Away,
     Refuses(Refusal),
 }
 
-/// Where each peer stands since one last accepted something.
+/// Each peer's last response since a batch was last accepted.
 #[derive(Debug)]
 pub struct Standings(Vec<(String, Standing)>);
 
 impl Standings {
-    /// Of these actors' peers.
+    /// Starts with no response from the peers of these actors.
     pub fn new(actors: impl Iterator<Item = String>) -> Self {
         Self(actors.map(|actor| (actor, Standing::Open)).collect())
     }
 
-    /// One refuses.
+    /// Notes that a peer refuses permanently.
     pub fn refuses(&mut self, index: usize, refusal: Refusal) {
         self.0[index].1 = Standing::Refuses(refusal);
     }
 
-    /// One cannot be reached.
+    /// Notes that a peer cannot be reached.
     pub fn is_away(&mut self, index: usize) {
         self.0[index].1 = Standing::Away;
     }
 
-    /// One can be reached, and does not refuse.
+    /// Notes that a peer answers and does not refuse.
     pub fn does_not_refuse(&mut self, index: usize) {
         self.0[index].1 = Standing::Open;
     }
 
-    /// One accepted something: whoever refused it was wrong.
+    /// Clears all refusals, because a peer has accepted a batch.
     pub fn accepted(&mut self) {
         self.0
             .iter_mut()

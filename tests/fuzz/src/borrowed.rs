@@ -1,5 +1,5 @@
-//! Decoders of programs, without the programs: their modules, as they are. Linking the programs would build TLS and gRPC
-//! here, to fuzz a few hundred lines.
+//! Includes the source files of the programs' decoders. Linking the programs themselves would build TLS and
+//! gRPC here, to fuzz a few hundred lines.
 #![allow(dead_code)]
 
 /// The errors of the modules for packages.

@@ -1,4 +1,4 @@
-//! What a collector's spool keeps of containers and services, as it is.
+//! Includes the collector's recorded state of containers and services, which the spool's records contain.
 #![allow(dead_code)]
 
 #[path = "../../../collector/src/reconcile/inventory.rs"]
