@@ -1,50 +1,69 @@
-//! The sidecar beside a container engine: reads its events, keeps them in a spool, signs them in batches and
-//! brings those to the ledger.
+//! The collector: reads a container engine's events, keeps them in a spool, signs them in batches, and
+//! submits those to the ledger. A slow network fills the spool, and never slows the container engine down.
 //!
-//! [`source`] gives events and the engine's state, [`reconcile`] finds what is missing, [`spool`] makes them durable, the pipeline cuts batches, [`submit`] brings them to
-//! peers until they are final. A slow network fills the spool, never the engine.
+//! A [`Collector`] runs three tasks:
+//!
+//! ```text
+//! source ──events──► pipeline ──batches──► submitter ──► peers
+//!                      │   ▲                   │
+//!                    spool └───── proofs ──────┘
+//! ```
+//!
+//! Each module uses only those above it:
+//!
+//! | module | owns |
+//! |---|---|
+//! | `base` | clock, statistics and alarms |
+//! | `events` | gaps, labels, selectors and fingerprints |
+//! | [`reconcile`] | the events that are inferred from the container engine's state |
+//! | [`source`] | reading each container engine |
+//! | [`spool`] | the log on disk, and [what to do](spool::decide) when it disagrees with the ledger |
+//! | [`recording`] | the rules that decide what is recorded of an event |
+//! | [`submit`] | sending batches until they are proven to be final |
+//! | `pipeline` | the task that owns the spool |
+//! | `options`, `daemon` | settings, enrolment and start |
+//!
+//! # Example
+//!
+//! This runs a collector until the process ends. It needs a container engine and a network.
+//!
+//! ```no_run
+//! use e2l_collector::{Collector, CollectorOptions};
+//!
+//! # async fn example() -> anyhow::Result<()> {
+//! let options = CollectorOptions::load(Some("collector.toml".as_ref()))?;
+//! let collector = Collector::open(options).await?;
+//! collector.run(std::future::pending()).await?;
+//! # Ok(())
+//! # }
+//! ```
 
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
 mod backoff;
-mod causes;
-mod clock;
-mod collector;
+mod base;
 mod daemon;
-mod doctor;
-mod enrolment;
-mod error;
-mod followers;
-mod gap;
-mod heartbeat;
-mod inventory;
-mod labels;
-mod lack_of_memory;
-mod metrics;
+mod events;
 mod options;
 mod pipeline;
-pub mod privileges;
-mod quota_watch;
-mod recent;
 pub mod reconcile;
 pub mod recording;
-mod renewal;
-mod saved_changes;
-mod selector;
 pub mod source;
 pub mod spool;
-mod statement;
-mod stats;
 pub mod submit;
-mod throttle;
-mod unconfirmed;
 
-pub use collector::Collector;
-pub use daemon::collect;
-pub use doctor::doctor;
-pub use error::CollectorError;
+pub use base::histogram::{Histogram, Latency};
+pub use base::stats::{SharedStats, Stats};
+pub use daemon::{Collector, CollectorError, collect, doctor, privileges};
+pub use events::recent::{Fingerprint, fingerprint};
 pub use options::{BatchOptions, CollectorOptions};
-pub use recent::{Fingerprint, fingerprint};
 pub use recording::redact_action;
-pub use stats::{Histogram, Latency, SharedStats, Stats};
+
+// BEGIN old paths for source/
+use base::{causes, clock, stats};
+use events::{gap, labels, recent};
+mod statement {
+    pub use crate::events::own_event as statement;
+}
+// END old paths for source/

@@ -1,6 +1,6 @@
 //! A collector's settings: `collector.toml`, and the variables `E2L_COLLECTOR_*`.
 
-use crate::selector::Selector;
+use crate::events::selector::Selector;
 use crate::source::{ContainerdOptions, ReplayPace, SourceSpec, SyntheticOptions, TaskOptions};
 use e2l_daemon::{MetricsOptions, SettingsError, load_settings};
 use e2l_identity::{IdentityOrigin, WorkloadOptions};

@@ -31,7 +31,7 @@ fn read(engine: &FakeEngine) -> (SharedStats, mpsc::Receiver<Given>) {
 async fn troubles(stats: &SharedStats, wanted: impl Fn(&str) -> bool) -> String {
     let found = async {
         loop {
-            let said = stats.get().sentences().join("; ");
+            let said = stats.get().alarm_messages().join("; ");
             if wanted(&said) {
                 return said;
             }
@@ -39,7 +39,7 @@ async fn troubles(stats: &SharedStats, wanted: impl Fn(&str) -> bool) -> String 
         }
     };
     let found = timeout(TIMEOUT, found).await;
-    found.unwrap_or_else(|_| panic!("the troubles are {:?}", stats.get().sentences()))
+    found.unwrap_or_else(|_| panic!("the troubles are {:?}", stats.get().alarm_messages()))
 }
 
 /// The next event of a container.

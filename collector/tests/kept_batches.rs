@@ -1,7 +1,9 @@
 //! Final batches stay in the spool, make way when room is short, and come back after a resume.
 
 use crate::support::{Collector, event};
-use e2l_collector::spool::{BatchLimits, Prepared, Reopening, Rewound, Spool, Verdict};
+use e2l_collector::spool::{
+    Action, BatchLimits, Cause, LedgerView, Prepared, Reopening, Rewound, Spool, decide,
+};
 use e2l_ledger::event::Event;
 use e2l_ledger::{Canonical, Envelope, PackedEnvelope, SenderHead};
 use std::fs::File;
@@ -76,6 +78,20 @@ fn sent(spool: &mut Spool, collector: &Collector) -> Vec<String> {
     batches.into_iter().map(id).collect()
 }
 
+/// What the collector does about a majority's head in this epoch, after it has entered the epoch if it may.
+fn action(spool: &Spool, head: &SenderHead, epoch: u64) -> Action {
+    let ledger = LedgerView {
+        head: head.clone(),
+        epoch,
+        is_majority: true,
+        ..LedgerView::default()
+    };
+    match decide(spool.situation(&ledger)) {
+        Action::EnterEpoch => action(spool, head, spool.epoch()),
+        other => other,
+    }
+}
+
 fn reopen(spool: &mut Spool, head: &SenderHead, gap: &str) {
     let reopening = Reopening {
         preface: None,
@@ -93,11 +109,14 @@ fn only_a_higher_epoch_makes_a_lower_head_a_loss() {
     let mut spool = collector.begin();
     let [a, b, c] = ["a", "b", "c"].map(|id| head(&sign(&mut spool, &collector, id, 0)));
     spool.finalize(2, 0);
-    assert_eq!(spool.compare(&a, 0, true), Verdict::Agrees);
-    assert_eq!(spool.compare(&a, 1, true), Verdict::Lost);
-    assert_eq!(spool.compare(&b, 1, true), Verdict::Agrees);
+    assert_eq!(action(&spool, &a, 0), Action::Continue);
+    assert_eq!(action(&spool, &a, 1), Action::Rewind);
+    assert_eq!(action(&spool, &b, 1), Action::Continue);
     let unsigned = SenderHead { sequence: 4, ..c };
-    assert_eq!(spool.compare(&unsigned, 1, true), Verdict::Diverges);
+    assert_eq!(
+        action(&spool, &unsigned, 1),
+        Action::Renew(Cause::OlderCopy { above: 0 })
+    );
 
     // The epoch and the last final batch outlast a restart, and an incarnation that has nothing final yet.
     spool.enter_epoch(1);
@@ -105,9 +124,9 @@ fn only_a_higher_epoch_makes_a_lower_head_a_loss() {
     drop(spool);
     let mut spool = collector.open().unwrap();
     reopen(&mut spool, &b, "gap");
-    assert_eq!(spool.compare(&a, 1, true), Verdict::Agrees);
-    assert_eq!(spool.compare(&a, 2, true), Verdict::Lost);
-    assert_eq!(spool.compare(&b, 2, true), Verdict::Agrees);
+    assert_eq!(action(&spool, &a, 1), Action::Continue);
+    assert_eq!(action(&spool, &a, 2), Action::Rewind);
+    assert_eq!(action(&spool, &b, 2), Action::Continue);
 }
 
 #[test]
@@ -211,7 +230,7 @@ fn what_follows_an_evicted_or_damaged_segment_is_sent_in_a_new_incarnation() {
         // After a crash the loss is found again.
         drop(spool);
         let mut spool = collector.open().unwrap();
-        assert_eq!(spool.compare(&head, 1, true), Verdict::Lost);
+        assert_eq!(action(&spool, &head, 1), Action::Rewind);
         assert_eq!(spool.rewind(&head).unwrap(), Rewound::Incomplete);
         reopen(&mut spool, &head, "gap");
         // The first segment had 34 events.
@@ -280,9 +299,9 @@ fn an_event_that_was_refused_and_taken_again_is_sent_once_after_a_rewind() {
     // After a crash the loss is found again.
     drop(spool);
     let mut spool = collector.open().unwrap();
-    assert_eq!(spool.compare(&nothing, 1, true), Verdict::Lost);
+    assert_eq!(action(&spool, &nothing, 1), Action::Rewind);
     assert_eq!(spool.rewind(&nothing).unwrap(), Rewound::EventsOnly);
     reopen(&mut spool, &nothing, "gap");
-    assert_eq!(spool.compare(&nothing, 1, true), Verdict::Agrees);
+    assert_eq!(action(&spool, &nothing, 1), Action::Continue);
     assert_eq!(sent(&mut spool, &collector), ["refused", "gap"]);
 }

@@ -76,11 +76,11 @@ pub fn apply(answer: &[u8], event: &mut Event) -> Result<bool, String> {
         return Ok(false);
     }
     let (Some(action), Some(attributes)) = (answer.action, answer.attributes) else {
-        return Err("an event that is recorded has `action` and `attributes`".to_owned());
+        return Err("a result with `recorded: true` needs `action` and `attributes`".to_owned());
     };
     if verb(&action) != verb(&event.action) {
         return Err(format!(
-            "it makes `{}` of `{}`",
+            "it returns the action `{}` for the action `{}`",
             verb(&action),
             verb(&event.action)
         ));

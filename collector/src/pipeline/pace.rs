@@ -73,11 +73,11 @@ impl Pipeline {
         Some(self.pace.left(waiting, self.in_flight() == 0, Instant::now()))
     }
 
-    /// Whether another batch may be signed now.
+    /// Returns whether another batch may be signed now.
     fn may_cut(&self) -> bool {
         self.signing == Signing::Goes
             && self.in_flight() < self.options.window
-            && self.standstill.may_cut(self.spool.in_flight(), Instant::now())
+            && self.retries.may_cut(self.spool.in_flight(), Instant::now())
     }
 
     /// Returns whether new events can stay in the channel for now, because neither a batch nor a sync is due

@@ -1,8 +1,9 @@
-//! Sends the batches that were signed before a start or a resume. There may be gigabytes of them, so a cursor reads them from the
-//! spool as the ledger takes them. Nothing new is signed until it has reached the last one.
+//! Sends the batches that were signed before a start or a resume. There may be gigabytes of them, so a cursor
+//! reads them from the spool as the ledger takes them. Nothing new is signed until it has reached the last
+//! one.
 
-use super::{Pipeline, Signing, Standstill};
-use crate::error::CollectorError;
+use super::{Pipeline, Retries, Signing};
+use crate::spool::SpoolError;
 use tokio::task::block_in_place;
 use tokio::time::Instant;
 
@@ -16,9 +17,9 @@ struct Cursor {
 
 impl Cursor {
     /// Batches that the ledger has already are never held back: no proof is complete without their outcomes.
-    fn may_advance(self, window: u64, standstill: &Standstill, now: Instant) -> bool {
+    fn may_advance(self, window: u64, retries: &Retries, now: Instant) -> bool {
         self.sent < self.settled
-            || (self.sent < self.settled + 2 * window && standstill.may_send(self.sent - self.proven, now))
+            || (self.sent < self.settled + 2 * window && retries.may_send(self.sent - self.proven, now))
     }
 }
 
@@ -36,16 +37,16 @@ impl Pipeline {
             sent: sent.max(proven),
         };
         let is_free = cursor.sent == self.spool.last_batch()
-            || cursor.may_advance(self.options.window, &self.standstill, Instant::now());
+            || cursor.may_advance(self.options.window, &self.retries, Instant::now());
         is_free.then_some(cursor.sent + 1)
     }
 
     /// Passes as many signed batches to the submitter as the cursor allows.
-    pub(super) fn resend(&mut self) -> Result<(), CollectorError> {
+    pub(super) fn resend(&mut self) -> Result<(), SpoolError> {
         while let Some(next) = self.next_to_resend() {
             self.signing = match block_in_place(|| self.spool.unfinal_batch(next, &*self.identity.get()))? {
                 Some(batch) => {
-                    self.hand_on(batch);
+                    self.pass_to_submitter(batch);
                     Signing::Resends { sent: next }
                 }
                 None => Signing::Goes,
@@ -61,13 +62,13 @@ mod tests {
     use std::time::Duration;
 
     /// Where the cursor stops, with a window of 8.
-    fn stop([proven, settled, sent]: [u64; 3], standstill: &Standstill, now: Instant) -> u64 {
+    fn stop([proven, settled, sent]: [u64; 3], retries: &Retries, now: Instant) -> u64 {
         let mut cursor = Cursor {
             proven,
             settled,
             sent,
         };
-        while cursor.may_advance(8, standstill, now) {
+        while cursor.may_advance(8, retries, now) {
             cursor.sent += 1;
         }
         cursor.sent
@@ -75,28 +76,28 @@ mod tests {
 
     #[test]
     fn the_cursor_stays_two_windows_ahead_of_what_is_settled() {
-        let (mut standstill, now) = (Standstill::default(), Instant::now());
-        assert_eq!(stop([100, 100, 100], &standstill, now), 116);
+        let (mut retries, now) = (Retries::default(), Instant::now());
+        assert_eq!(stop([100, 100, 100], &retries, now), 116);
         // This holds back only new batches.
-        standstill.awaits_refused = true;
-        assert_eq!(stop([100, 103, 116], &standstill, now), 119);
+        retries.awaits_refused = true;
+        assert_eq!(stop([100, 103, 116], &retries, now), 119);
     }
 
     #[test]
     fn without_a_contract_only_what_the_ledger_has_is_sent() {
-        let (mut standstill, now) = (Standstill::default(), Instant::now());
-        standstill.lacks_contract = true;
-        assert_eq!(stop([100, 100, 100], &standstill, now), 100);
-        assert_eq!(stop([100, 140, 100], &standstill, now), 140);
+        let (mut retries, now) = (Retries::default(), Instant::now());
+        retries.lacks_contract = true;
+        assert_eq!(stop([100, 100, 100], &retries, now), 100);
+        assert_eq!(stop([100, 140, 100], &retries, now), 140);
     }
 
     #[test]
     fn after_a_pause_one_batch_is_tried() {
-        let (mut standstill, now) = (Standstill::default(), Instant::now());
-        standstill.begin(0, now);
+        let (mut retries, now) = (Retries::default(), Instant::now());
+        retries.begin(0, now);
         let later = now + Duration::from_secs(1);
-        assert_eq!(stop([100, 100, 100], &standstill, now), 100);
-        assert_eq!(stop([100, 100, 100], &standstill, later), 101);
-        assert_eq!(stop([100, 101, 101], &standstill, later), 101, "it is not proven");
+        assert_eq!(stop([100, 100, 100], &retries, now), 100);
+        assert_eq!(stop([100, 100, 100], &retries, later), 101);
+        assert_eq!(stop([100, 101, 101], &retries, later), 101, "it is not proven");
     }
 }

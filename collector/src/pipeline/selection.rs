@@ -1,7 +1,8 @@
-//! Applies the collector's [`Selector`](crate::selector::Selector). Nothing of another container reaches the spool, so no later step can name it.
+//! Applies the collector's [`Selector`](crate::events::selector::Selector). Nothing of another container
+//! reaches the spool, so no later step can name it.
 
 use super::Pipeline;
-use crate::labels::Labels;
+use crate::events::labels::Labels;
 use crate::source::{Given, LeftOut};
 use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_ledger::event::EventKind;
@@ -23,7 +24,7 @@ impl Pipeline {
                         // The source has counted the events of all containers.
                         event.attributes = Gap { events: None, ..gap }.attributes();
                     } else if let Some(engine) = EngineReport::of(event) {
-                        let selector = self.options.selector.statement();
+                        let selector = self.options.selector.description();
                         event.attributes = EngineReport { selector, ..engine }.attributes();
                     }
                 // A Swarm service's events have no labels that would say whose it is.

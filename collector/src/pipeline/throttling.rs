@@ -1,16 +1,17 @@
 //! Measures the pressure on quota and spool, and applies the [`Throttle`].
 
 use super::Pipeline;
-use crate::quota_watch::QuotaWatch;
-use crate::stats::SharedStats;
-use crate::throttle::{self, Pressure, Throttle, Verdict};
+use super::quota::QuotaWatch;
+use super::throttle::{self, Pressure, Throttle, Verdict};
+use crate::base::stats::SharedStats;
 use e2l_ledger::event::Event;
 use std::time::{Duration, Instant};
 
 /// The alarms while containers are throttled.
 const QUOTA_LOW: &str = "containers are throttled to save the quota (actor_daily_bytes)";
 const SPOOL_LOW: &str = "containers are throttled to save the spool (spool_max_bytes, or its disk)";
-/// Pause between two reports. Each names the container of the current event, which is most often the noisiest one.
+/// Pause between two reports. Each names the container of the current event, which is most often the noisiest
+/// one.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 /// The alarm ends this long after the last report.
 const QUIET: Duration = Duration::from_secs(60);

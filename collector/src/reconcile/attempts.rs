@@ -1,12 +1,13 @@
 //! Infers the runs of a Kubernetes container that the record lacks.
 //!
-//! Kubernetes numbers a container's runs, and remembers about the last two. So a missed run is either recorded with its times, or a
-//! hole in the numbers shows that it is hidden. A gap then covers the time in which it may have run.
+//! Kubernetes numbers a container's runs, and remembers about the last two. So a missed run is either
+//! recorded with its times, or a hole in the numbers shows that it is hidden. A gap then covers the time in
+//! which it may have run.
 
 use super::containers::{END_NOT_READ, RUNS_NOT_READ};
 use super::known::Container;
-use super::{Attempt, Context, Inspected, wording};
-use crate::gap;
+use super::{Attempt, Context, Inspected, inferred};
+use crate::events::gap;
 use e2l_ledger::attributes::RESTART_COUNT;
 use e2l_ledger::event::{Event, Facts};
 
@@ -139,7 +140,7 @@ impl Missed<'_> {
     }
 
     fn put(&mut self, what: (&str, i64), restart_count: u32, facts: Facts) {
-        let mut event = wording::of_container(self.seen, what, facts, self.now_nano);
+        let mut event = inferred::of_container(self.seen, what, facts, self.now_nano);
         event
             .attributes
             .insert(RESTART_COUNT.to_owned(), restart_count.to_string());

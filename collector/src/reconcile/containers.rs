@@ -3,11 +3,12 @@
 
 use super::known::{Container, LOGGED_WITHIN, Moment, RUN};
 use super::{Context, Inspected, Phase, RunMark};
-use super::{attempts, processes, wording};
-use crate::gap;
+use super::{attempts, inferred, processes};
+use crate::events::gap;
 use e2l_ledger::event::{Event, Facts};
 
-/// Docker gives this exit code to a container that it finds dead when it starts. The end then has the time of that start.
+/// Docker gives this exit code to a container that it finds dead when it starts. The end then has the time of
+/// that start.
 const FOUND_DEAD: i64 = 255;
 /// The reason of a gap in which a container may have had further runs.
 pub(super) const RUNS_NOT_READ: &str = "runs between were not read";
@@ -56,7 +57,7 @@ pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event
     };
     let gap = reason.map(|reason| gap::unproven(&died.actor_id, reason, (since, started)));
     gap.into_iter()
-        .chain([wording::start_of(died, started, now_nano)])
+        .chain([inferred::start_of(died, started, now_nano)])
         .collect()
 }
 
@@ -71,7 +72,7 @@ pub fn gone(id: &str, entry: &Container, gone_nano: i64, now_nano: i64) -> Vec<E
             bounds,
         ));
     }
-    events.push(wording::of_gone_container(id, gone_nano, now_nano));
+    events.push(inferred::of_gone_container(id, gone_nano, now_nano));
     events
 }
 
@@ -173,10 +174,11 @@ impl Missed<'_> {
         }
     }
 
-    /// Records the end of a run that still went on at `alive_nano`. `earlier` is the recorded end of the run before it.
+    /// Records the end of a run that still went on at `alive_nano`. `earlier` is the recorded end of the run
+    /// before it.
     ///
-    /// After a power cut the engine does not know the end. Docker then names its own start, and Podman keeps the earlier end.
-    /// A failed restart erases the exit code, so an end without one is doubted too.
+    /// After a power cut the engine does not know the end. Docker then names its own start, and Podman keeps
+    /// the earlier end. A failed restart erases the exit code, so an end without one is doubted too.
     fn death(&mut self, alive_nano: i64, earlier: Option<Moment>) {
         let started = self.seen.started_nano.unwrap_or_default();
         // A short run can seem to end just before its start.
@@ -251,7 +253,7 @@ impl Missed<'_> {
     }
 
     fn put(&mut self, action: &str, time_nano: i64, facts: Facts) {
-        let event = wording::of_container(self.seen, (action, time_nano), facts, self.now_nano);
+        let event = inferred::of_container(self.seen, (action, time_nano), facts, self.now_nano);
         self.events.push(event);
     }
 

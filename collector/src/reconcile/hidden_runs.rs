@@ -1,16 +1,18 @@
 //! Notices runs that a gap may have hidden, before a later event covers their traces.
 //!
-//! An engine remembers only a container's last run. If the container starts or ends between a gap and the next comparison, that comparison
-//! finds nothing missing. So the collector records a gap for that container before the event.
+//! An engine remembers only a container's last run. If the container starts or ends between a gap and the
+//! next comparison, that comparison finds nothing missing. So the collector records a gap for that container
+//! before the event.
 
 use super::Known;
 use super::containers::RUNS_NOT_READ;
 use super::known::RUN;
-use crate::gap;
+use crate::events::gap;
 use e2l_ledger::event::Event;
 use std::ops::Range;
 
-/// The gap to record before an observed `start` or `die`, if one is needed. `ended_runs` is [`Inspected::ended_runs`](super::Inspected::ended_runs).
+/// The gap to record before an observed `start` or `die`, if one is needed. `ended_runs` is
+/// [`Inspected::ended_runs`](super::Inspected::ended_runs).
 pub fn gap_before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>) -> Option<Event> {
     // containerd names each run in its events.
     if event.attributes.contains_key(RUN) {

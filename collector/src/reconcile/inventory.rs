@@ -127,7 +127,8 @@ pub struct Inventory {
     /// Stream number of the last event that was read before inspection began. The result may be outdated for
     /// a container with later events.
     pub asked_at: u64,
-    /// Every event before this moment was read, or a gap has named it. By the engine's clock, in nanoseconds since the Unix epoch.
+    /// Every event before this moment was read, or a gap has named it. By the engine's clock, in nanoseconds
+    /// since the Unix epoch.
     pub read_nano: Option<i64>,
     /// The inspected containers by id, with `None` for one that does not exist.
     pub containers: Vec<(String, Option<Inspected>)>,

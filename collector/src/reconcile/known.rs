@@ -1,11 +1,10 @@
 //! The recorded state of each container and service, computed as a fold over the recorded events.
 
 use super::{Inventory, Phase};
-use crate::gap;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::attributes::{LABELS_FROM, MISSING, RESTART_COUNT};
 use e2l_ledger::event::labels::RELABEL_ACTION;
-use e2l_ledger::event::report::Heartbeat;
+use e2l_ledger::event::report::{Gap, Heartbeat};
 use e2l_ledger::event::{Event, EventKind, Observation, Resources, Subject};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -69,7 +68,8 @@ pub struct Container {
     pub labels_from: u64,
     /// Whether it was described without its Kubernetes pod: see [`MISSING`].
     pub lacks_pod: bool,
-    /// When the collector last received or inferred an event that describes it, nanoseconds since the Unix epoch.
+    /// When the collector last received or inferred an event that describes it, nanoseconds since the Unix
+    /// epoch.
     pub described_nano: i64,
     /// When it was last compared with the container engine, by that engine's clock; 0 if not since the
     /// collector started.
@@ -93,7 +93,7 @@ pub struct Service {
     /// Whether its creation was inferred.
     pub created_inferred: bool,
     /// Time of an observed event that arrived after a later one had been inferred.
-    pub told_late_nano: Option<i64>,
+    pub late_event_nano: Option<i64>,
     /// Stream number of its last event since the collector started.
     #[borsh(skip)]
     read: u64,
@@ -148,7 +148,7 @@ impl Known {
             EventKind::Collector => {
                 let said = Heartbeat::of(event).and_then(|heartbeat| heartbeat.watched_nano);
                 self.watched_nano = said.or(self.watched_nano);
-                if let Some(time) = gap::unread_time(event) {
+                if let Some(time) = unread_time(event) {
                     self.note_unread(&time);
                 }
             }
@@ -173,12 +173,14 @@ impl Known {
             .containers
             .get(id)
             .map_or(&self.unread, |container| &container.unread);
-        // A restart reads old gaps from the spool again. Only heartbeats then show the comparisons after them.
+        // A restart reads old gaps from the spool again. Only heartbeats then show the comparisons after
+        // them.
         unread.clone().filter(|time| self.watched_nano < Some(time.end))
     }
 
-    /// The running containers whose end may have been missed. Each comes with the last time at which it was known to run, in nanoseconds
-    /// since the Unix epoch. `is_reading` says whether the collector has the engine's stream now.
+    /// The running containers whose end may have been missed. Each comes with the last time at which it was
+    /// known to run, in nanoseconds since the Unix epoch. `is_reading` says whether the collector has the
+    /// engine's stream now.
     pub fn unconfirmed(&self, is_reading: bool) -> impl Iterator<Item = (i64, &str)> {
         self.running().filter_map(move |(id, container)| {
             // A restart can forget a gap, so each container needs a comparison or an event after it.
@@ -216,8 +218,8 @@ impl Known {
         }
     }
 
-    /// Up to when the record of every known container is complete, apart from recorded gaps. By the engine's clock, in nanoseconds
-    /// since the Unix epoch. `None` before the first whole comparison.
+    /// Up to when the record of every known container is complete, apart from recorded gaps. By the engine's
+    /// clock, in nanoseconds since the Unix epoch. `None` before the first whole comparison.
     pub fn watched_nano(&self) -> Option<i64> {
         self.watched_nano
     }
@@ -260,7 +262,8 @@ impl Known {
             return event.action == "destroy" && self.removed_of(id).is_some_and(|removed| removed.inferred);
         };
         let facts = event.facts.as_ref();
-        // Without facts the phase decides: nothing starts twice without an end between, or ends twice without a start.
+        // Without facts the phase decides: nothing starts twice without an end between, or ends twice without
+        // a start.
         let repeats = |moment: Option<Moment>, fact: Option<i64>, in_phase: bool| {
             moment.is_some_and(|moment| moment.inferred && fact.map_or(in_phase, |fact| moment.is(fact)))
         };
@@ -319,7 +322,8 @@ impl Known {
             .filter(|(_, container)| container.phase.is_alive())
     }
 
-    /// Like [`running`](Self::running), without those that the engine no longer lists. Their removal is recorded only after another inspection.
+    /// Like [`running`](Self::running), without those that the engine no longer lists. Their removal is
+    /// recorded only after another inspection.
     pub fn still_running(&self, seen: &Inventory) -> Vec<(&String, &Container)> {
         let is_listed = |id: &String| seen.listed.as_ref().is_none_or(|listed| listed.contains(id));
         self.running()
@@ -476,6 +480,13 @@ impl Known {
     }
 }
 
+/// Returns the interval of a gap in which events of any container may be lost, in nanoseconds since the Unix
+/// epoch. Returns `None` for other events.
+fn unread_time(event: &Event) -> Option<Range<i64>> {
+    let is_of_all = matches!(Subject::of(&event.actor_id), Some(Subject::Collector { .. }));
+    Gap::of(event).filter(|_| is_of_all)?.lost_time()
+}
+
 fn labels_from(event: &Event) -> u64 {
     let height = event.attributes.get(LABELS_FROM);
     height.and_then(|height| height.parse().ok()).unwrap_or(0)
@@ -487,14 +498,14 @@ impl Service {
             updated_nano: event.time_nano,
             inferred,
             created_inferred: inferred && event.action == "create",
-            told_late_nano: None,
+            late_event_nano: None,
             read: 0,
         }
     }
 
     fn note(&mut self, event: &Event, inferred: bool) {
         if !inferred && self.inferred && event.time_nano < self.updated_nano {
-            self.told_late_nano = Some(event.time_nano);
+            self.late_event_nano = Some(event.time_nano);
             return;
         }
         if event.action == "create" {
@@ -502,7 +513,7 @@ impl Service {
         }
         self.updated_nano = event.time_nano;
         self.inferred = inferred;
-        self.told_late_nano = None;
+        self.late_event_nano = None;
     }
 }
 

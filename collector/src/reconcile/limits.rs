@@ -1,12 +1,13 @@
 //! Infers changes of a container's resource limits that the event stream has missed.
 
 use super::known::{Container, Known};
-use super::{Inspected, RunMark, wording};
-use crate::gap;
+use super::{Inspected, RunMark, inferred};
+use crate::events::gap;
 use e2l_ledger::event::{Event, Facts};
 
 /// The events to record if a container's limits differ from the recorded ones: a gap, and an `update`.
-/// If none were recorded because inspection had failed, there is only the `update`. The limits of another run come with its `start`.
+/// If none were recorded because inspection had failed, there is only the `update`. The limits of another run
+/// come with its `start`.
 pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<Event> {
     let (Some(entry), Some(now)) = (known.container(id), &seen.resources) else {
         return Vec::new();
@@ -24,7 +25,7 @@ pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<
     let compared = known.watched_nano().unwrap_or(entry.last_nano);
     let bounds = (compared.min(entry.last_nano), now_nano);
     let gap = recorded.map(|_| gap::unproven(id, "limits were changed while it was not read", bounds));
-    let update = wording::of_container(seen, ("update", now_nano), facts, now_nano);
+    let update = inferred::of_container(seen, ("update", now_nano), facts, now_nano);
     gap.into_iter().chain([update]).collect()
 }
 

@@ -8,17 +8,17 @@
 mod attempts;
 mod containers;
 mod hidden_runs;
+mod inferred;
 mod inventory;
 mod known;
 mod limits;
+mod narrowing;
 mod processes;
 mod services;
-mod watched;
-mod wording;
 
 pub use inventory::{Attempt, Exit, Inspected, InspectedService, Inventory, Phase, RunMark};
 pub use known::{Container, Known, Limits};
-pub use watched::narrow_gap;
+pub use narrowing::narrow_gap;
 
 use e2l_ledger::attributes::{IMAGE_LABELS, MISSING};
 use e2l_ledger::event::labels::{RELABEL_ACTION, RELABEL_EVERY};
@@ -31,8 +31,8 @@ use std::ops::Range;
 pub struct Context {
     /// When the spool was begun, in nanoseconds since the Unix epoch. Earlier events are not inferred.
     pub opened_nano: i64,
-    /// When the engine was inspected, by the collector's clock, in nanoseconds since the Unix epoch. Inferred events get this time.
-    /// With a later one they would override the events that wait behind the comparison.
+    /// When the engine was inspected, by the collector's clock, in nanoseconds since the Unix epoch. Inferred
+    /// events get this time. With a later one they would override the events that wait behind the comparison.
     pub now_nano: i64,
     /// When the comparison left the queue, by the same clock. A workload can delay that by minutes.
     pub dequeued_nano: i64,
@@ -41,8 +41,8 @@ pub struct Context {
 }
 
 impl Context {
-    /// Corrects `opened_nano` if a fast clock has put it in the future. The start of the container's [gap](Known::unread) replaces it,
-    /// so that runs within that gap are still recorded.
+    /// Corrects `opened_nano` if a fast clock has put it in the future. The start of the container's
+    /// [gap](Known::unread) replaces it, so that runs within that gap are still recorded.
     fn after_gap(self, unread: Option<Range<i64>>) -> Self {
         let gap = unread.filter(|_| self.opened_nano > self.now_nano);
         Self {
@@ -62,7 +62,8 @@ pub struct Plan {
     pub again: Vec<String>,
 }
 
-/// Whether a container's labels are recorded again: by a new list of labels, because its pod is known now, or because it has run for a week.
+/// Whether a container's labels are recorded again: by a new list of labels, because its pod is known now, or
+/// because it has run for a week.
 fn is_relabel_due(seen: &Inspected, entry: &Container, context: &Context) -> bool {
     if seen.labels.contains_key(MISSING) {
         return false;
@@ -104,7 +105,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             .filter(|(seen, entry)| is_relabel_due(seen, entry, context))
         {
             let what = (RELABEL_ACTION, context.now_nano);
-            plan.events.push(wording::of_container(
+            plan.events.push(inferred::of_container(
                 seen,
                 what,
                 Facts::default(),
@@ -112,7 +113,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             ));
         }
     }
-    watched::narrow_gaps(known, &mut plan.events, context.dequeued_nano);
+    narrowing::narrow_gaps(known, &mut plan.events, context.dequeued_nano);
     if let Some(listed) = &inventory.listed {
         let absent = known.containers().filter(|id| !listed.contains(*id));
         plan.again.extend(absent.cloned());
@@ -124,7 +125,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
     plan
 }
 
-/// Whether an unknown container may have been recorded in full, and then forgotten for lack of room.
+/// Returns whether an unknown container may have been recorded in full, and then forgotten for lack of room.
 /// That cannot be if it runs, or if it has ended since the start of a gap that no comparison has covered.
 fn may_be_forgotten(known: &Known, seen: &Inspected) -> bool {
     let ended_unread = known
@@ -133,8 +134,9 @@ fn may_be_forgotten(known: &Known, seen: &Inspected) -> bool {
     known.has_forgotten() && !seen.phase.is_alive() && !ended_unread
 }
 
-/// What to record before an observed event: the missed start of the run that it ends, the missed removal of the container whose id it
-/// takes, or a gap for hidden runs. `ended_runs` is [`Inspected::ended_runs`]. `now_nano` is by the collector's clock.
+/// Returns the events due before an observed one: the missed start of the run that it ends, the missed removal of
+/// the container whose id it takes, or a gap for hidden runs. `ended_runs` is [`Inspected::ended_runs`].
+/// `now_nano` is by the collector's clock.
 pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_nano: i64) -> Vec<Event> {
     if event.observation != Observation::Observed || event.kind != EventKind::Container {
         return Vec::new();
@@ -150,7 +152,7 @@ pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_
     };
     let mut missed = missed.unwrap_or_default();
     missed.extend(hidden_runs::gap_before(known, event, ended_runs));
-    watched::narrow_gaps(known, &mut missed, now_nano);
+    narrowing::narrow_gaps(known, &mut missed, now_nano);
     missed
 }
 

@@ -7,8 +7,8 @@
 use super::containers::END_NOT_READ;
 use super::known::{Container, RUN};
 use super::{Context, Inspected, Phase};
-use super::{containers, wording};
-use crate::gap;
+use super::{containers, inferred};
+use crate::events::gap;
 use e2l_ledger::event::{Event, Facts};
 
 /// Returns the events that bring a container's record in line with its inspection. `run` is its process id,
@@ -44,9 +44,10 @@ struct Missed<'a> {
 }
 
 impl Missed<'_> {
-    /// Whether the recorded container was removed, and a new one has taken its id.
+    /// Returns whether the recorded container was removed, and a new one has taken its id.
     fn is_another_container(&self, entry: &Container, run: Option<&str>) -> bool {
-        // A clock that was set back also dates events before their container's creation. The last two conditions allow for that.
+        // A clock that was set back also dates events before their container's creation. The last two
+        // conditions allow for that.
         entry.last_nano < self.seen.created_nano
             && self.seen.created_nano <= self.now_nano
             && (run.is_none() || run != entry.run.as_deref())
@@ -168,7 +169,7 @@ impl Missed<'_> {
     }
 
     fn put(&mut self, action: &str, time_nano: i64, facts: Facts) {
-        let event = wording::of_container(self.seen, (action, time_nano), facts, self.now_nano);
+        let event = inferred::of_container(self.seen, (action, time_nano), facts, self.now_nano);
         self.events.push(event);
     }
 

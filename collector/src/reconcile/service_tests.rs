@@ -96,7 +96,8 @@ fn more_services_than_are_remembered_are_said_once() {
     first.iter().for_each(|event| known.note(event));
     assert!(known.services().count() <= 4096);
     assert_eq!(missed(&known, &all), [], "they were told");
-    // Of one that is new or changed since, known or forgotten, it is told as ever; but how a forgotten one began was told.
+    // Of one that is new or changed since, known or forgotten, it is told as ever; but how a forgotten one
+    // began was told.
     all.push(service("new", 7000, 7001));
     all[0] = service("s0", 1000, 8000);
     let events = missed(&known, &all);

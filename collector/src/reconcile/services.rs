@@ -1,10 +1,10 @@
 //! Infers missed changes of Swarm services. A Swarm keeps only the last change, so a gap covers any earlier
 //! ones.
 
+use super::inferred;
 use super::known::Service;
-use super::wording;
 use super::{Context, InspectedService, Known};
-use crate::gap;
+use crate::events::gap;
 use e2l_ledger::event::Event;
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ pub fn missed(known: &Known, asked_at: u64, seen: &[InspectedService], context: 
     }
     for (id, _) in known.services() {
         if !there.contains(id.as_str()) && !known.changed_since(id, asked_at) {
-            events.push(wording::of_service(
+            events.push(inferred::of_service(
                 (id.as_str(), None),
                 ("remove", context.now_nano),
                 context.now_nano,
@@ -40,7 +40,7 @@ pub fn missed(known: &Known, asked_at: u64, seen: &[InspectedService], context: 
 /// inferred.
 fn one(entry: Option<&Service>, seen: &InspectedService, new_from: i64, now_nano: i64) -> Vec<Event> {
     let event = |action, nano| {
-        wording::of_service(
+        inferred::of_service(
             (seen.id.as_str(), Some(seen.name.as_str())),
             (action, nano),
             now_nano,
@@ -48,7 +48,7 @@ fn one(entry: Option<&Service>, seen: &InspectedService, new_from: i64, now_nano
     };
     let updated = seen.updated_nano;
     match entry {
-        Some(entry) if entry.updated_nano == updated || entry.told_late_nano == Some(updated) => Vec::new(),
+        Some(entry) if entry.updated_nano == updated || entry.late_event_nano == Some(updated) => Vec::new(),
         Some(entry) => {
             let bounds = (entry.updated_nano, updated);
             let gap = gap::unproven(&seen.id, "changes of the service between were not read", bounds);

@@ -54,7 +54,7 @@ impl Component {
         })
     }
 
-    /// Its digest.
+    /// Returns the component's digest.
     pub fn digest(&self) -> Digest {
         self.digest
     }

@@ -2,8 +2,8 @@
 
 use super::component::Component;
 use super::store::{CodeError, CodeStore};
-use crate::stats::SharedStats;
-use crate::submit::{THE_REST, voting_actors};
+use crate::base::peers::{STRAGGLER_TIMEOUT, voting_actors};
+use crate::base::stats::SharedStats;
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, Limits, Member};
@@ -103,8 +103,8 @@ impl CodeFollower {
         }
     }
 
-    /// Asks all peers how the configuration has changed. Returns whether most voting peers have answered `within` that time: one alone
-    /// could hide a change.
+    /// Asks all peers how the configuration has changed. Returns whether most voting peers have answered
+    /// `within` that time: one alone could hide a change.
     async fn learn(&self, within: Duration) -> bool {
         let latest = Instant::now() + within;
         let mut answers = FuturesUnordered::new();
@@ -122,7 +122,7 @@ impl CodeFollower {
             let voters = voting_actors(&self.client, &self.anchor);
             if 2 * voters.iter().filter(|actor| heard.contains(actor)).count() > voters.len() {
                 // One of them may lie while another is behind.
-                let _ = timeout(THE_REST, answers.count()).await;
+                let _ = timeout(STRAGGLER_TIMEOUT, answers.count()).await;
                 return true;
             }
         }

@@ -30,7 +30,7 @@ pub enum CodeError {
     #[error("{0}; have the actors approve another component")]
     Admission(#[from] AdmissionError),
     /// The execution engine has failed.
-    #[error("{0}; see what this host lacks")]
+    #[error("the execution engine failed: {0}; check the memory and disk of this host")]
     Runtime(#[from] RuntimeError),
     /// The component is not stored on this host, or its file is damaged.
     #[error("component {0} is not on this host yet: a peer must be reached for it")]
@@ -119,7 +119,7 @@ impl CodeStore {
         let before = engine.compiled();
         let admitted = engine.runtime.admit(&component, &static_limits())?;
         if engine.compiled() > before {
-            tracing::warn!(%digest, "compiled code was not found where it was left: this process compiled it itself");
+            tracing::warn!(%digest, "the compiler's output was not in the cache: the collector compiled the component itself");
         }
         Component::new(digest, (engine.runtime, admitted), limits, collector)
     }

@@ -33,7 +33,7 @@ impl Directory {
     /// The directory cannot be created, or another collector holds the lock.
     pub fn lock(path: &Path) -> Result<Self, SpoolError> {
         let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
-        made.map_err(|error| nowhere(path).unwrap_or(error))
+        made.map_err(|error| dangling_link(path).unwrap_or(error))
             .map_err(SpoolError::io("create", path))?;
         let file = path.join("lock");
         let lock = OpenOptions::new()
@@ -74,7 +74,7 @@ impl Directory {
 
 /// Returns a clear error if the path contains a dangling symbolic link. The operating system only reports
 /// "file exists".
-fn nowhere(path: &Path) -> Option<io::Error> {
+fn dangling_link(path: &Path) -> Option<io::Error> {
     let link = path
         .ancestors()
         .find(|path| path.is_symlink() && path.try_exists().is_ok_and(|there| !there))?;

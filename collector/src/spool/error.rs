@@ -22,7 +22,8 @@ pub enum SpoolError {
         /// The file.
         path: PathBuf,
     },
-    /// A new incarnation needs a copy of all waiting events, and the disk has no room for it. The spool can still be used.
+    /// A new incarnation needs a copy of all waiting events, and the disk has no room for it. The spool can
+    /// still be used.
     #[error(
         "the waiting events must be recorded anew, and the disk has no room for that: free as much space as {0} takes"
     )]

@@ -49,7 +49,7 @@ pub fn read<'a>(bytes: &'a [u8], salt: &Salt) -> Option<Frame<'a>> {
     })
 }
 
-/// Whether a whole frame begins anywhere in `bytes`.
+/// Returns whether a whole frame begins anywhere in `bytes`.
 pub fn any_in(bytes: &[u8], salt: &Salt) -> bool {
     let starts = bytes
         .windows(MAGIC.len())

@@ -1,7 +1,8 @@
 //! Segments whose batches are all final. They are kept, because a resume can drop final blocks.
 //!
-//! Such a segment is renamed to `<first group>-<incarnation>-<batch>.kept`. It holds nothing of a later batch than the named one.
-//! A start reads only the names. Sealed batches are older than the others, so evicting the oldest evicts them first.
+//! Such a segment is renamed to `<first group>-<incarnation>-<batch>.kept`. It holds nothing of a later batch
+//! than the named one. A start reads only the names. Sealed batches are older than the others, so evicting
+//! the oldest evicts them first.
 
 use super::error::SpoolError;
 use super::{HEADROOM, segment};
@@ -71,7 +72,8 @@ impl Kept {
         self.segments.iter().map(|segment| segment.bytes).sum()
     }
 
-    /// Keeps a segment that holds nothing of a later batch than `last`. Deletes it if the disk has no room even for its new name.
+    /// Keeps a segment that holds nothing of a later batch than `last`. Deletes it if the disk has no room
+    /// even for its new name.
     pub fn add(&mut self, directory: &Path, first_group: u64, last: BatchId) -> Result<(), SpoolError> {
         let from = segment::path_of(directory, first_group);
         let to = directory.join(format!("{first_group:020}-{}-{}.kept", last.0, last.1));
@@ -96,7 +98,8 @@ impl Kept {
             .collect()
     }
 
-    /// Deletes the segments that are sealed and old. Then evicts the oldest, until the others take at most `room` bytes.
+    /// Deletes the segments that are sealed and old. Then evicts the oldest, until the others take at most
+    /// `room` bytes.
     pub fn shrink_to(&mut self, room: u64) -> Result<(), SpoolError> {
         while let Some(oldest) = self.segments.front() {
             let is_old = oldest.since.elapsed().is_ok_and(|age| age >= RETENTION);

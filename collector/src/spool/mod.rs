@@ -1,38 +1,46 @@
-//! The spool: what was taken and is not final yet, on disk before it counts and before it is sent.
+//! The spool: a write-ahead log that holds events and signed batches until they are safe on the ledger.
 //!
-//! Append-only segments of frames. [`Spool::take`], [`Spool::cut`] and [`Spool::finalize`] change memory;
-//! [`Spool::commit`] makes all of it durable with one write and one sync. Final segments are kept, and
-//! [`Spool::rewind`] brings them back.
+//! ```text
+//! take ──► events ──cut──► batches ──finalize──► kept segments ──► evicted
+//!                             ▲                        │
+//!                             └──────── rewind ────────┘
+//! ```
+//!
+//! [`Spool::take`], [`Spool::cut`] and [`Spool::finalize`] change memory and buffer *records*.
+//! [`Spool::commit`] appends the buffer to the last *segment* file as one checksummed *frame*, with one write
+//! and one sync. Commits are numbered; the number is called a *group*. [`Spool::open`] replays the records.
+//!
+//! If spool and ledger disagree, [`decide`] says what to do: for example [`Spool::rewind`] after a resume, or
+//! [`Spool::reopen`] to begin a new incarnation.
 
 mod batches;
+mod decision;
 mod directory;
 mod error;
 mod frame;
-mod given_up;
 mod kept;
-mod place;
+mod position;
 mod record;
-mod recorded_by;
 mod recovery;
+mod refused;
 mod reopening;
 mod reserve;
-mod returned;
 mod rewind;
 mod segment;
 mod stored;
 
 pub use batches::{BatchLimits, CHAINCODE, FUNCTION};
+pub use decision::{Action, Cause, Head, NextBatch, Rewound, Situation, Waiting, decide};
 pub use directory::Directory;
 pub use error::SpoolError;
-pub use place::Verdict;
+pub use position::LedgerView;
 pub use record::Position;
+pub use refused::RefusedEvent;
 pub use reopening::Reopening;
 pub use reserve::FullDisk;
-pub use returned::Returned;
-pub use rewind::Rewound;
 pub use stored::Prepared;
 
-use crate::recent::{Fingerprint, Recent};
+use crate::events::recent::{Fingerprint, Recent};
 use crate::reconcile::{Inventory, Known};
 use bytes::Bytes;
 use e2l_ledger::event::Event;
@@ -228,7 +236,8 @@ impl Spool {
         (backlog, on_disk.min(max_bytes.saturating_sub(SEGMENT_BYTES)))
     }
 
-    /// Whether a backlog has nearly filled the disk. With more events, there would be no room to sign the batches that drain it.
+    /// Whether a backlog has nearly filled the disk. With more events, there would be no room to sign the
+    /// batches that drain it.
     pub fn fills_disk(&self) -> bool {
         let unwritten = self.buffer.len() as u64;
         // A smaller spool has no segment that it could free.
@@ -261,7 +270,7 @@ impl Spool {
         self.known.note_comparison(inventory);
     }
 
-    /// Its incarnation.
+    /// Returns the spool's incarnation.
     pub fn incarnation(&self) -> u64 {
         self.head.incarnation
     }

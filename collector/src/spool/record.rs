@@ -1,6 +1,6 @@
 //! The records in a spool's files.
 
-use crate::recent::Fingerprint;
+use crate::events::recent::Fingerprint;
 use crate::reconcile::{Known, Limits};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{BatchHeader, Digest, Member, Signature};
@@ -92,7 +92,8 @@ pub enum Record {
 pub struct GivenUp {
     /// Digest of its header.
     pub digest: Digest,
-    /// If this batch reaches the ledger, this many events at the start of the spool are already recorded there.
+    /// If this batch reaches the ledger, this many events at the start of the spool are already recorded
+    /// there.
     pub events: u64,
 }
 

@@ -32,7 +32,8 @@ pub fn open(directory: Directory, owner: &Owner) -> Result<Result<Spool, Directo
     Ok(Ok(spool))
 }
 
-/// Replays segments of one incarnation, each given by its first group and its path. The result holds the final batches too.
+/// Replays segments of one incarnation, each given by its first group and its path. The result holds the
+/// final batches too.
 pub fn read(directory: &Directory, files: &[(u64, PathBuf)]) -> Result<Option<Spool>, SpoolError> {
     let mut spool = None;
     for (index, (number, path)) in files.iter().enumerate() {

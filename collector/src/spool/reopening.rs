@@ -22,7 +22,7 @@ use std::path::Path;
 const NEW: &str = "reopening";
 /// Marker file that says that the new spool is complete. It holds the new spool's first group, and the
 /// incarnation that it replaces.
-const WHOLE: &str = "reopened";
+const MARKER: &str = "reopened";
 /// Number of copied events between two commits.
 const GROUP: u64 = 1024;
 
@@ -37,15 +37,15 @@ pub struct Reopening<'a> {
     pub forgets_before: Option<i64>,
     /// An incarnation number that is already in use elsewhere. The new incarnation is higher.
     pub above: u64,
-    /// A gap to put before the first of the collector's own waiting events. Readers begin a loss at the report before its gap,
-    /// so that event would hide the loss.
+    /// A gap to put before the first of the collector's own waiting events. Readers begin a loss at the
+    /// report before its gap, so that event would hide the loss.
     pub preface: Option<Event>,
 }
 
 impl Spool {
     /// Begins a new incarnation after `reopening.head`, with the events that are not on the ledger.
     ///
-    /// `anew` rewrites each such event, and returns `false` to leave it out. `statement` builds the closing
+    /// `anew` rewrites each such event, and returns `false` to leave it out. `closing_gap` builds the closing
     /// gap from the numbers of copied and left-out events.
     ///
     /// # Errors
@@ -54,7 +54,7 @@ impl Spool {
         &mut self,
         reopening: &Reopening<'_>,
         mut anew: impl FnMut(&mut Event) -> bool,
-        statement: impl FnOnce(u64, u64) -> Event,
+        closing_gap: impl FnOnce(u64, u64) -> Event,
     ) -> Result<(), SpoolError> {
         // Keep batches with unidentified refused events, because only they still hold those events. A spool
         // that forgets its containers does not need them: it finds their states by comparing.
@@ -62,7 +62,8 @@ impl Spool {
             self.finalize(self.reached_by(reopening.head), reopening.head.failed);
         }
         self.commit()?;
-        // The segments now say what is final. The reserve's batch number would be wrong for the new incarnation.
+        // The segments now say what is final. The reserve's batch number would be wrong for the new
+        // incarnation.
         if let Some(full) = self.was_full {
             self.reserve.record(FullDisk {
                 final_batch: 0,
@@ -77,15 +78,15 @@ impl Spool {
             self.kept.shrink_to(spare)?;
         }
         let path = self.directory.path().to_owned();
-        let first = match self.write_anew(reopening, &mut anew, statement) {
+        let first = match self.write_anew(reopening, &mut anew, closing_gap) {
             Err(error) if error.is_lack_of_room() => {
                 remove(&path.join(NEW))?;
                 return Err(SpoolError::NoRoomForCopy(path));
             }
             written => written?,
         };
-        say_whole(&path, first, self.head.incarnation)
-            .map_err(SpoolError::writing("write", &path.join(WHOLE)))?;
+        write_marker(&path, first, self.head.incarnation)
+            .map_err(SpoolError::writing("write", &path.join(MARKER)))?;
         self.read_again()
     }
 
@@ -96,7 +97,7 @@ impl Spool {
         let missing = || SpoolError::Corrupt {
             path: path.clone(),
             offset: 0,
-            why: "what was recorded anew is not there".to_owned(),
+            why: "its segments are missing after a rewind or a new incarnation".to_owned(),
         };
         let opened = Self::open(self.directory.share(), &owner)?;
         *self = opened.map_err(|_| missing())?;
@@ -116,7 +117,7 @@ impl Spool {
         &self,
         reopening: &Reopening<'_>,
         anew: &mut impl FnMut(&mut Event) -> bool,
-        statement: impl FnOnce(u64, u64) -> Event,
+        closing_gap: impl FnOnce(u64, u64) -> Event,
     ) -> Result<u64, SpoolError> {
         let place = self.directory.path().join(NEW);
         remove(&place)?;
@@ -156,9 +157,9 @@ impl Spool {
                 new.commit()?;
             }
         }
-        let mut said = statement(kept.len() as u64, left_out);
-        let now_nano = said.received_nano;
-        new.take(&mut said, None, now_nano);
+        let mut gap = closing_gap(kept.len() as u64, left_out);
+        let now_nano = gap.received_nano;
+        new.take(&mut gap, None, now_nano);
         new.put(&Record::GivenUp(self.given_up_for(reopening.head, &kept)));
         // A spool that forgets its containers also forgets the events copied above. Readers end each run that
         // is not recorded again after the gap.
@@ -205,9 +206,9 @@ impl Spool {
 /// # Errors
 /// Files cannot be moved.
 pub fn complete(path: &Path) -> Result<(), SpoolError> {
-    let (place, whole) = (path.join(NEW), path.join(WHOLE));
+    let (place, whole) = (path.join(NEW), path.join(MARKER));
     let (first, incarnation) = match std::fs::read_to_string(&whole) {
-        Ok(text) => parse_whole(&text).ok_or_else(|| SpoolError::Corrupt {
+        Ok(text) => parse_marker(&text).ok_or_else(|| SpoolError::Corrupt {
             path: whole.clone(),
             offset: 0,
             why: "it does not name a group and an incarnation".to_owned(),
@@ -230,17 +231,17 @@ pub fn complete(path: &Path) -> Result<(), SpoolError> {
     segment::sync_directory(path)
 }
 
-fn parse_whole(text: &str) -> Option<(u64, u64)> {
+fn parse_marker(text: &str) -> Option<(u64, u64)> {
     let (first, incarnation) = text.split_once(' ')?;
     Some((first.parse().ok()?, incarnation.parse().ok()?))
 }
 
-fn say_whole(path: &Path, first: u64, incarnation: u64) -> io::Result<()> {
-    let new = path.join(format!("{WHOLE}.new"));
+fn write_marker(path: &Path, first: u64, incarnation: u64) -> io::Result<()> {
+    let new = path.join(format!("{MARKER}.new"));
     let mut file = File::create(&new)?;
     write!(file, "{first} {incarnation}")?;
     file.sync_all()?;
-    std::fs::rename(&new, path.join(WHOLE))?;
+    std::fs::rename(&new, path.join(MARKER))?;
     File::open(path)?.sync_all()
 }
 

@@ -1,5 +1,6 @@
 //! Restores kept segments after a resume has dropped their final batches, so that these are sent again.
 
+use super::decision::Rewound;
 use super::error::SpoolError;
 use super::kept::Kept;
 use super::record::Record;
@@ -7,20 +8,9 @@ use super::stored::StoredBatch;
 use super::{Spool, recovery, segment};
 use e2l_ledger::SenderHead;
 
-/// What a spool still has of the batches that the ledger has lost.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Rewound {
-    /// All of them. They can be sent as they are.
-    Whole,
-    /// All their events. But some batches are of earlier incarnations, or hold a refused event, which would be executed beside its
-    /// copy. The spool must be [reopened](Spool::reopen).
-    EventsOnly,
-    /// Some are evicted. The spool must be reopened, with a gap.
-    Incomplete,
-}
-
 impl Spool {
-    /// Makes the batches after `head` unfinal again, as far as they are kept. It can be repeated after a crash.
+    /// Makes the batches after `head` unfinal again, as far as they are kept. It can be repeated after a
+    /// crash.
     ///
     /// # Errors
     /// As for [`Spool::commit`].
@@ -67,7 +57,7 @@ impl Spool {
         self.earlier.iter().chain([self])
     }
 
-    /// Whether the waiting batches are one chain from `head` to the last signed batch.
+    /// Returns whether the waiting batches are one chain from `head` to the last signed batch.
     fn continues(&self, head: &SenderHead) -> bool {
         let mut previous = head.digest;
         for batch in self.incarnations().flat_map(|part| &part.batches) {
@@ -106,7 +96,8 @@ impl Spool {
         Ok(earlier)
     }
 
-    /// Reads what an incarnation has after `head`, final or not. A damaged segment is evicted, with all before it.
+    /// Reads what an incarnation has after `head`, final or not. A damaged segment is evicted, with all
+    /// before it.
     fn read_kept(&mut self, head: &SenderHead, incarnation: u64) -> Result<Option<Self>, SpoolError> {
         loop {
             let mut files = self.kept.after((head.incarnation, head.sequence), incarnation);

@@ -91,7 +91,7 @@ impl Segment {
             });
         }
         if !is_read {
-            let why = "it does not start as a segment of a spool does".to_owned();
+            let why = "it does not begin with the header of a spool segment".to_owned();
             return Err(SpoolError::Corrupt { path, offset: 0, why });
         }
         let mut salt = Salt::default();
@@ -144,7 +144,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Appends one sealed frame: one write, one sync. If the disk is full nothing of it stays, and it can be tried again.
+    /// Appends one sealed frame: one write, one sync. If the disk is full nothing of it stays, and it can be
+    /// tried again.
     pub fn append(&mut self, frame: &[u8]) -> Result<(), SpoolError> {
         if let Err(source) = self.file.write_all_at(frame, self.size) {
             let error = SpoolError::writing("write", &self.path)(source);

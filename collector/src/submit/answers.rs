@@ -1,12 +1,12 @@
 //! Handles a peer's answer to a batch: that it is final, or why the peer refuses it.
 
 use super::outcome::{Failure, Unproven, failures};
-use super::proving::Called;
-use super::standing::Refusal;
+use super::proving::Claimed;
+use super::refusals::Refusal;
 use super::{Ended, Progress, Submitter};
-use crate::clock::{Ahead, now_nano};
+use crate::base::clock::{Ahead, now_nano};
+use crate::base::stats::SharedStats;
 use crate::spool::Prepared;
-use crate::stats::SharedStats;
 use e2l_ledger::ValidationCode;
 use e2l_transport::wire::refusal::Reason;
 use e2l_transport::{refusal_remedy, wire};
@@ -61,8 +61,9 @@ impl Submitter {
         }
         if !std::mem::replace(&mut unfinal.recorded, true) {
             record(unfinal, done, &self.stats);
-            // The block was made after the batch, and before this answer. Its time is not proven, so only the own actor's peer is believed.
-            let actor = self.word_of.map(|peer| self.peers.actor(peer));
+            // The block was made after the batch, and before this answer. Its time is not proven, so only the
+            // own actor's peer is believed.
+            let actor = self.trusted_peer.map(|peer| self.peers.actor(peer));
             if done.block_time_nano > 0 && actor == Some(self.proving.sender().actor.as_str()) {
                 let ahead =
                     Ahead::shown_between(done.block_time_nano, unfinal.batch.created_nano, now_nano());
@@ -71,7 +72,7 @@ impl Submitter {
         }
         while let Some(first) = self.unfinal.pop_front_if(|first| first.settled) {
             let _ = self.progress.send(Progress::Settled(first.batch.sequence));
-            self.proving.push(Called {
+            self.proving.push(Claimed {
                 batch: first.batch,
                 failures: first.failures,
             });

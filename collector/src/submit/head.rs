@@ -1,75 +1,90 @@
-//! Asks the peers for the collector's *head*: its last batch on the ledger.
+//! Fetches the collector's *head*, its last batch on the ledger, and has the pipeline compare the spool with
+//! it.
+//!
+//! That happens before anything is signed. A spool that was restored from a snapshot would otherwise sign
+//! different batches under numbers that are already used.
 
 use super::error::SubmitError;
-use super::pause_after_refusals;
 use super::peers::is_final;
-use super::standing::{Refusal, Standings};
+use super::refusals::{PeerStates, Refusal};
+use super::{Ended, Progress, Submitter, pause_after_refusals};
 use crate::backoff::Backoff;
-use crate::spool::Prepared;
+use crate::base::peers::{STRAGGLER_TIMEOUT, epoch_of, voting_actors};
+use crate::spool::{LedgerView, Prepared};
 use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::proof::Anchor;
-use e2l_ledger::{Header, Member, SenderHead};
+use e2l_ledger::{Member, SenderHead};
 use e2l_reader::SenderPlace;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
-/// How long the remaining peers may take to answer once a majority has. A batch may be waiting at only one of
-/// them.
-pub const THE_REST: Duration = Duration::from_secs(2);
 /// How long a batch may wait at a peer beyond the block timeout, before the collector assumes that it will
 /// never be ordered.
-const ON_ITS_WAY: Duration = Duration::from_secs(60);
-/// Most incarnations that a waiting batch may be ahead of the ledger. The ledger accepts twice as many. Somebody with a former key of this
-/// collector could otherwise name an incarnation that no batch can follow.
-const FARTHEST: u64 = 512;
+const ORDERING_GRACE: Duration = Duration::from_secs(60);
+/// Most incarnations that a waiting batch may be ahead of the ledger. The ledger accepts twice as many.
+/// Somebody with a former key of this collector could otherwise name an incarnation that no batch can follow.
+const MAX_INCARNATIONS_AHEAD: u64 = 512;
 /// Pause before the peers are asked again whether a waiting batch has been ordered.
-pub(super) const LOOK: Duration = Duration::from_secs(1);
+pub const HEAD_POLL: Duration = Duration::from_secs(1);
+/// How often an idle submitter checks the known configuration for a new epoch. It asks no peer for that.
+const EPOCH_POLL: Duration = Duration::from_secs(3);
+
+/// Whom the submitter must ask for the collector's head before it sends anything.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ask {
+    /// No peer: the spool is known to agree with the ledger.
+    Nobody,
+    /// A majority of the peers: the process or an epoch has just begun, or a given-up batch may have been
+    /// ordered.
+    Majority,
+    /// The peer that is used next. A broken connection can mean that this machine was restored from a
+    /// snapshot.
+    NextPeer,
+}
+
+/// The pipeline's reply after it has compared the spool with the ledger.
+#[derive(Debug)]
+pub enum Reply {
+    /// The spool agrees with the ledger.
+    Continue,
+    /// All batches up to this incarnation are given up.
+    GivenUp(u64),
+    /// Compare again later: the spool is not ready, or an unknown batch waits at a peer.
+    Wait,
+    /// The spool has entered the new epoch, and passes on all its unfinal batches again.
+    NewEpoch {
+        /// The new channel of batches. The former channel holds outdated ones.
+        batches: mpsc::UnboundedReceiver<Prepared>,
+        /// The collector's failed calls before the first of those batches.
+        failed: u64,
+    },
+}
 
 /// Returns the deadline for a batch that waits at a peer now to reach the ledger.
-pub(super) fn on_its_way_until(anchor: &Anchor) -> Instant {
+pub fn ordering_deadline(anchor: &Anchor) -> Instant {
     let agreed = Duration::from_millis(anchor.newest().limits.block_timeout_ms);
-    Instant::now() + agreed + ON_ITS_WAY
+    Instant::now() + agreed + ORDERING_GRACE
 }
 
-/// The epoch of the state that a verified header proves. It is 0 if a resume has dropped the header's configuration since.
-pub fn epoch_of(anchor: &Anchor, header: &Header) -> u64 {
-    // A block that begins an epoch belongs to it. Until a collector sends again, there may be no later block.
-    let next = anchor.config_at(header.height.saturating_add(1));
-    match next.root() == header.next_config_root {
-        true => next.epoch,
-        false => anchor.config_of(header).map_or(0, |config| config.epoch),
-    }
-}
-
-/// Like [`newest_place`], but first waits until the peers hold no unordered batch of this collector. A
-/// collector without a spool needs that, because it does not know what it has signed.
+/// Like [`majority_head`], but keeps waiting while only a majority of the peers refuses this collector.
 ///
 /// # Errors
-/// The peers [refuse permanently](Standings::is_hopeless).
-pub async fn settled_place(
+/// The peers refuse permanently.
+pub async fn await_head(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
     sender: &Member,
-) -> Result<(SenderPlace, u64), SubmitError> {
-    let mut until = None;
+) -> Result<LedgerView, SubmitError> {
     loop {
-        let (place, epoch) = match newest_place(client, anchor, sender).await {
-            Err(SubmitError::RefusedByMost { refusals }) => {
-                pause_after_refusals(&refusals).await;
-                client.find_peers().await;
-                continue;
-            }
-            place => place?,
-        };
-        let until = *until.get_or_insert_with(|| on_its_way_until(anchor));
-        if place.waiting.is_none() || Instant::now() >= until {
-            return Ok((place, epoch));
+        match majority_head(client, anchor, sender).await {
+            Err(SubmitError::RefusedByMost { refusals }) => pause_after_refusals(&refusals).await,
+            answer => return answer,
         }
-        tracing::warn!("a batch of this collector waits at the peers: its place on the ledger is waited for");
-        sleep(LOOK).await;
+        client.find_peers().await;
     }
 }
 
@@ -85,7 +100,8 @@ fn newest(places: Vec<((u64, u64), SenderPlace)>) -> (SenderPlace, u64) {
         .into_iter()
         .max_by_key(|(block, head)| (*block, order(head)))
         .unwrap_or_default();
-    let is_near = |waiting: &SenderHead| waiting.incarnation <= head.incarnation.saturating_add(FARTHEST);
+    let is_near =
+        |waiting: &SenderHead| waiting.incarnation <= head.incarnation.saturating_add(MAX_INCARNATIONS_AHEAD);
     let waiting = waiting.into_iter().flatten().filter(is_near).max_by_key(order);
     // A lagging peer may still hold a batch that is already on the ledger.
     let waiting = waiting.filter(|waiting| order(waiting) > order(&head));
@@ -97,15 +113,15 @@ fn newest(places: Vec<((u64, u64), SenderPlace)>) -> (SenderPlace, u64) {
 ///
 /// # Errors
 /// Most peers refuse this collector, and no other can be reached.
-pub async fn newest_place(
+pub async fn majority_head(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
     sender: &Member,
-) -> Result<(SenderPlace, u64), SubmitError> {
+) -> Result<LedgerView, SubmitError> {
     let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
     loop {
         let (known, peers) = (anchor.newest().root(), voters(client, anchor));
-        let mut standings = Standings::new(peers.iter().map(|(actor, _)| actor.clone()));
+        let mut states = PeerStates::new(peers.iter().map(|(actor, _)| actor.clone()));
         let (mut places, mut failures) = (Vec::new(), Vec::new());
         let mut answers = FuturesUnordered::new();
         for (index, (_, peer)) in peers.iter().enumerate() {
@@ -114,7 +130,7 @@ pub async fn newest_place(
         let mut rest = None;
         loop {
             if places.len() * 2 > peers.len() {
-                rest.get_or_insert_with(|| Instant::now() + THE_REST);
+                rest.get_or_insert_with(|| Instant::now() + STRAGGLER_TIMEOUT);
             }
             let answer = match rest {
                 // Do not wait long for the slowest peer.
@@ -131,14 +147,15 @@ pub async fn newest_place(
                     failures.push(format!("{}: {error}", peers[index].0));
                     match error {
                         VerifyError::Client(error) if is_final(&error) => {
-                            standings.refuses(index, Refusal::of(&error));
+                            states.refuses(index, Refusal::of(&error));
                         }
-                        _ => standings.is_away(index),
+                        _ => states.is_away(index),
                     }
                 }
             }
         }
-        // The answers' proofs may have shown that other actors vote now, or that a key of an earlier answer is revoked.
+        // The answers' proofs may have shown that other actors vote now, or that a key of an earlier answer
+        // is revoked.
         if anchor.newest().root() != known
             || !voting_actors(client, anchor)
                 .iter()
@@ -147,35 +164,31 @@ pub async fn newest_place(
             continue;
         }
         if places.len() * 2 > peers.len() {
-            return Ok(newest(places));
+            let (SenderPlace { head, waiting }, epoch) = newest(places);
+            return Ok(LedgerView {
+                head,
+                waiting,
+                epoch,
+                is_majority: true,
+                is_overdue: false,
+            });
         }
         let why = failures.join("; ");
-        if standings.is_hopeless() {
+        if states.is_hopeless() {
             return Err(SubmitError::Refused { refusals: why });
         }
-        if standings.most_refuse().is_some() {
+        if states.most_refuse().is_some() {
             return Err(SubmitError::RefusedByMost { refusals: why });
         }
         let pause = pauses.fail();
         tracing::warn!(
             %why, retry_ms = pause.as_millis(),
-            "waiting for most peers to say where this collector stands: nothing is signed before"
+            "waiting for most peers to prove this collector's last batch: nothing is signed until then"
         );
         sleep(pause).await;
         // Peers may have moved, or have been replaced.
         client.find_peers().await;
     }
-}
-
-/// Returns the current voters among the client's peers, or all of its peers if none of them votes.
-pub fn voting_actors(client: &LedgerClient, anchor: &Anchor) -> Vec<String> {
-    let config = anchor.newest();
-    let votes = |actor: &str| config.voters().any(|(voter, _)| voter.name == actor);
-    let all: Vec<String> = client.peers().map(|peer| peer.actor).collect();
-    let knows_voters = all.iter().any(|actor| votes(actor));
-    all.into_iter()
-        .filter(|actor| !knows_voters || votes(actor))
-        .collect()
 }
 
 /// A verifier for each voting peer, by its actor.
@@ -187,35 +200,132 @@ fn voters(client: &LedgerClient, anchor: &Arc<Anchor>) -> Vec<(String, Verifier)
     peers.collect()
 }
 
-/// What a proven head says about the batches that are being sent.
-#[derive(Debug, PartialEq, Eq)]
-pub enum Fit {
-    /// It is one of them, or lies before them.
-    Fits,
-    /// It lies above them. Only the spool knows whether it has signed that batch.
-    Above,
-    /// The first of them opens an incarnation after another batch than this one.
-    OtherOpening,
-    /// The ledger has another batch under one of their numbers.
-    Conflict,
+/// Waits until the newest known configuration is of another epoch.
+pub(super) async fn end_of_epoch(anchor: &Anchor, epoch: u64) {
+    while anchor.newest().epoch == epoch {
+        sleep(EPOCH_POLL).await;
+    }
 }
 
-/// Compares a head with the batches that are being sent.
-pub fn fit(head: &SenderHead, unfinal: &[&Prepared]) -> Fit {
-    let (Some(first), Some(last)) = (unfinal.first(), unfinal.last()) else {
-        return Fit::Fits;
-    };
-    let place = (head.incarnation, head.sequence);
-    let is_other =
-        |batch: &&Prepared| (batch.incarnation, batch.sequence) == place && batch.digest != head.digest;
-    if place > (last.incarnation, last.sequence) {
-        Fit::Above
-    } else if head.incarnation < first.incarnation && first.sequence == 1 && first.previous != head.digest {
-        Fit::OtherOpening
-    } else if unfinal.iter().any(is_other) {
-        Fit::Conflict
-    } else {
-        Fit::Fits
+impl Submitter {
+    /// Returns whether the ledger is in another epoch than the spool. No proof counts until they are
+    /// compared.
+    pub(super) fn has_epoch_ended(&self) -> bool {
+        self.anchor.newest().epoch != self.epoch
+    }
+
+    /// Compares the spool with the majority's head, if that is due: before anything is signed, and after a
+    /// resume.
+    pub(super) async fn check_with_majority(&mut self) -> Result<(), SubmitError> {
+        if self.has_epoch_ended() {
+            self.asks = Ask::Majority;
+        }
+        while self.asks == Ask::Majority {
+            let compared = match self.fetch_majority_head().await {
+                Ok(Some(ledger)) => self.compare(ledger).await,
+                Ok(None) => return Ok(()),
+                Err(error) => Err(error),
+            };
+            match compared {
+                Ok(_) => self.asks = Ask::Nobody,
+                Err(error) => self.wait_out(error).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Fetches the majority's head in the newest epoch. Returns `None` when the collector stops.
+    pub(super) async fn fetch_majority_head(&mut self) -> Result<Option<LedgerView>, SubmitError> {
+        loop {
+            let ledger = tokio::select! {
+                asked = majority_head(&self.client, &self.anchor, self.proving.sender()) => asked?,
+                () = self.progress.closed() => return Ok(None),
+            };
+            // The answer can be outdated: a liar and a lagging peer also make a majority. Ask again in that
+            // case.
+            if ledger.epoch == self.anchor.newest().epoch && self.note_head(&ledger.head, ledger.epoch) {
+                return Ok(Some(ledger));
+            }
+            sleep(HEAD_POLL).await;
+        }
+    }
+
+    /// Remembers a proven head. Returns false if a later one was proven before.
+    pub(super) fn note_head(&mut self, head: &SenderHead, epoch: u64) -> bool {
+        let place = (epoch, head.incarnation, head.sequence);
+        self.highest_head = self.highest_head.max(place);
+        self.highest_head == place
+    }
+
+    /// Compares the spool with one peer's head before a new stream, if that is due. Returns `Some` if the
+    /// stream must not begin.
+    pub(super) async fn check_with_peer(&mut self, peer: usize) -> Option<Ended> {
+        if self.asks == Ask::Nobody {
+            return None;
+        }
+        let verifier = self.proving.verifier(self.peers.client(peer));
+        match verifier.sender_place(self.proving.sender()).await {
+            Ok(place) => self.compare_with_one(place.head, place.waiting).await,
+            Err(VerifyError::Client(error)) if is_final(&error) => Some(Ended::Refused(Refusal::of(&error))),
+            Err(error) => Some(Ended::NextPeer(error.to_string(), None)),
+        }
+    }
+
+    /// Compares the spool with a head that one peer has proven. Returns `Some` if the stream must end.
+    /// Otherwise the pipeline has passed on all batches up to that head.
+    pub(super) async fn compare_with_one(
+        &mut self,
+        head: SenderHead,
+        waiting: Option<SenderHead>,
+    ) -> Option<Ended> {
+        if self.has_epoch_ended() {
+            return Some(Ended::NewEpoch);
+        }
+        let ledger = LedgerView {
+            head,
+            waiting,
+            epoch: self.epoch,
+            is_majority: false,
+            is_overdue: false,
+        };
+        match self.compare(ledger).await {
+            Ok(is_given_up) => {
+                self.asks = Ask::Nobody;
+                is_given_up.then_some(Ended::Renewed)
+            }
+            Err(error) => Some(Ended::NextPeer(error.to_string(), None)),
+        }
+    }
+
+    /// Has the pipeline compare its spool with the ledger, repeatedly while the reply is to wait. Returns
+    /// whether the pending batches were dropped.
+    async fn compare(&mut self, mut ledger: LedgerView) -> Result<bool, SubmitError> {
+        let (deadline, former_epoch) = (ordering_deadline(&self.anchor), self.epoch);
+        loop {
+            ledger.is_overdue = Instant::now() >= deadline;
+            let (answer, reply) = oneshot::channel();
+            let _ = self.progress.send(Progress::Compare(ledger.clone(), answer));
+            // There is no reply when the collector stops.
+            match reply.await.unwrap_or(Reply::Continue) {
+                Reply::Continue => return Ok(self.epoch != former_epoch),
+                Reply::GivenUp(incarnation) => {
+                    self.forget(incarnation, &ledger.head);
+                    return Ok(true);
+                }
+                Reply::Wait => sleep(HEAD_POLL).await,
+                Reply::NewEpoch { batches, failed } => {
+                    (self.epoch, self.batches) = (ledger.epoch, batches);
+                    self.unfinal.clear();
+                    self.proving.reset(failed);
+                    self.peers.begin_anew();
+                    continue;
+                }
+            }
+            match self.fetch_majority_head().await? {
+                Some(newest) => ledger = newest,
+                None => return Ok(false),
+            }
+        }
     }
 }
 

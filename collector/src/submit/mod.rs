@@ -1,41 +1,44 @@
-//! Brings signed batches to the ledger: in order, several at a time, again until they are final.
+//! The [`Submitter`]: the task that sends signed batches to the peers, in order and several at a time, until
+//! each is proven to be final.
 //!
-//! Whenever anything goes wrong the stream is given up and everything unfinal is sent on a new one, oldest
-//! first, byte for byte: the ledger stores nothing twice.
+//! ```text
+//! pipeline ──► unfinal ──a peer calls it final──► proving ──proof──► Progress::Proven
+//!                 ▲                                  │
+//!                 └──────── the peer fails ──────────┘
+//! ```
+//!
+//! After any failure the stream is dropped, and all unproven batches are sent on a new one, oldest first and
+//! byte for byte. That is safe because the ledger stores no batch twice.
 
 mod answers;
+mod diagnosis;
 mod error;
-mod given_up;
 mod head;
-mod last_outcomes;
 mod outcome;
 mod peers;
-mod place;
 mod proving;
-mod standing;
+mod refusals;
 
 pub use error::SubmitError;
-pub use head::{THE_REST, epoch_of, newest_place, settled_place, voting_actors};
+pub use head::{Ask, HEAD_POLL, Reply, await_head, majority_head, ordering_deadline};
 pub use outcome::Failure;
-pub use place::{Asks, Placed};
 pub use proving::Proven;
 
-use crate::clock::{Ahead, now_nano};
+use crate::base::clock::{Ahead, now_nano};
+use crate::base::stats::SharedStats;
 use crate::recording::CurrentCode;
-use crate::spool::Prepared;
-use crate::stats::SharedStats;
+use crate::spool::{Cause, LedgerView, Prepared};
 use answers::Unfinal;
-use e2l_client::{LedgerClient, Outcome, SubmitStream, VerifyError};
+use e2l_client::{LedgerClient, Outcome, SubmitStream};
 use e2l_identity::{CurrentIdentity, Identity};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{SenderHead, Signer};
-use e2l_reader::{SenderPlace, learn_changes};
+use e2l_reader::learn_changes;
 use e2l_transport::ClientError;
-use head::Fit;
+use head::end_of_epoch;
 use peers::{Peers, is_final};
-use place::end_of_epoch;
-use proving::{Owing, Proving};
-use standing::Refusal;
+use proving::{ProofFailure, Proving};
+use refusals::Refusal;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,7 +48,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 /// Timeout for an answer on a submit stream, even if the connection looks alive.
 const SILENCE: Duration = Duration::from_secs(30);
 /// Slowest expected upload rate, in bytes a second. A large batch extends the timeout accordingly.
-const SLOWEST_LINE: usize = 16 << 10;
+const SLOWEST_UPLOAD: usize = 16 << 10;
 /// A stream that begins with more bytes than this gets its connection for itself.
 const LARGE_UPLOAD: usize = 128 << 10;
 /// How long to wait for a new certificate while the present one is invalid, before the peers are asked again.
@@ -73,20 +76,9 @@ pub enum Progress {
     /// A new configuration of the network is known.
     Configured,
     /// No batch after this proven head will ever be accepted, because the actors no longer approve its code.
-    GivenUp(SenderHead),
-    /// Where the collector stands on the ledger: the spool knows whether it has left it there.
-    Stands {
-        /// Its last batch, proven, and what waits at the peers.
-        place: SenderPlace,
-        /// The epoch in which that batch is proven.
-        epoch: u64,
-        /// Most peers were asked: there is no later one.
-        is_newest: bool,
-        /// What waits there is waited for no more.
-        is_overdue: bool,
-        /// Takes what comes of it.
-        answer: oneshot::Sender<Placed>,
-    },
+    GivenUp(SenderHead, Cause),
+    /// Asks the pipeline to compare its spool with the ledger, and to reply.
+    Compare(LedgerView, oneshot::Sender<Reply>),
 }
 
 /// Why a submit stream ended.
@@ -128,7 +120,7 @@ pub struct Submitter {
     unfinal: VecDeque<Unfinal>,
     proving: Proving,
     /// Index of the peer whose unproven answers the submitter currently relies on.
-    word_of: Option<usize>,
+    trusted_peer: Option<usize>,
     identity: watch::Receiver<Arc<Identity>>,
     /// The identity that the open connections use.
     shown: Arc<Identity>,
@@ -142,7 +134,7 @@ pub struct Submitter {
     /// For each count of unnamed refused events: the peers whose answers left that many unnamed.
     hidden: BTreeMap<u64, BTreeSet<usize>>,
     client: LedgerClient,
-    asks: Asks,
+    asks: Ask,
     /// Since when batches have waited at the current peer without any being proven.
     waiting_since: Instant,
     /// The spool's epoch.
@@ -161,7 +153,7 @@ impl Submitter {
         batches: mpsc::UnboundedReceiver<Prepared>,
         progress: mpsc::UnboundedSender<Progress>,
         (stats, code): (SharedStats, Arc<CurrentCode>),
-        asks: Asks,
+        asks: Ask,
     ) -> Self {
         Self {
             peers: Peers::new(client),
@@ -169,7 +161,7 @@ impl Submitter {
             progress,
             unfinal: VecDeque::new(),
             proving: Proving::new(identity.member().clone(), Arc::clone(&anchor), window * 8, failed),
-            word_of: None,
+            trusted_peer: None,
             identity: identity.watch(),
             shown: identity.get(),
             anchor,
@@ -193,13 +185,13 @@ impl Submitter {
     /// See [`SubmitError`].
     pub async fn run(mut self) -> Result<(), SubmitError> {
         loop {
-            self.ask_most().await?;
+            self.check_with_majority().await?;
             if self.is_idle() && !self.wait_for_work().await {
                 return Ok(());
             }
             if self.peers.follow(&self.client) {
                 self.hidden.clear();
-                self.word_of = None;
+                self.trusted_peer = None;
             }
             let Some((peer, free)) = self.peers.choose() else {
                 return Ok(());
@@ -214,9 +206,9 @@ impl Submitter {
                     sleep(pause).await;
                 }
                 Ended::NextPeer(why, least) => {
-                    tracing::warn!(peer = self.peers.actor(peer), %why, "going on at another peer");
+                    tracing::warn!(peer = self.peers.actor(peer), %why, "this peer has failed: switching to another");
                     self.peers.failed(peer, least);
-                    self.asks = Asks::One;
+                    self.asks = Ask::NextPeer;
                 }
                 Ended::Gap(why) => self.resolve_gap(peer, &why).await,
                 Ended::OtherCode(why) => self.resolve_code(peer, &why).await,
@@ -233,7 +225,7 @@ impl Submitter {
             if !self.is_idle() {
                 self.peers.has_wasted(peer, self.waiting_since.elapsed());
             }
-            if let Err(error) = self.check_standing() {
+            if let Err(error) = self.check_refusals() {
                 self.wait_out(error).await?;
             }
         }
@@ -252,7 +244,7 @@ impl Submitter {
         };
         tracing::error!(
             alarm = true, %why,
-            "this collector's certificate holds no more: nothing is submitted until it has a new one"
+            "this collector's certificate is no longer valid: nothing is submitted until it has a new one"
         );
         // The timeout matters too: a configuration that is learned meanwhile may accept the certificate.
         let _ = tokio::time::timeout(NEW_IDENTITY, self.identity.changed()).await;
@@ -279,7 +271,7 @@ impl Submitter {
     fn refused_by(&mut self, peer: usize, refusal: Refusal) {
         tracing::error!(
             alarm = true, peer = self.peers.actor(peer), why = %refusal,
-            "a peer refuses for good: asking the others"
+            "a peer refuses this collector permanently: asking the others"
         );
         self.peers.refuses(peer, refusal);
     }
@@ -300,7 +292,7 @@ impl Submitter {
         self.peers.failed(peer, Some(DISTRUST));
         // The proof may need the outcomes of batches that the spool holds back until it hears that the ledger
         // has them.
-        self.asks = Asks::One;
+        self.asks = Ask::NextPeer;
     }
 
     /// Handles a peer that names fewer refused events than the ledger counts. Another peer may name them. If
@@ -338,11 +330,12 @@ impl Submitter {
         if self.has_epoch_ended() {
             return Some(Ended::NewEpoch);
         }
-        // A head above the proven batches proves them only if it follows them, which is certain if this spool has signed it.
+        // A head above the proven batches proves them only if it follows them, which is certain if this spool
+        // has signed it.
         let is_sent = |unfinal: &Unfinal| unfinal.batch.digest == proven.head.digest;
         if proven.last < proven.head.sequence
             && !self.unfinal.iter().any(is_sent)
-            && let Some(ended) = self.compare_head(&proven.head).await
+            && let Some(ended) = self.compare_with_one(proven.head.clone(), None).await
         {
             return Some(ended);
         }
@@ -356,7 +349,7 @@ impl Submitter {
     }
 
     /// Fails if a majority of the peers refuses, and every other one is away.
-    fn check_standing(&self) -> Result<(), SubmitError> {
+    fn check_refusals(&self) -> Result<(), SubmitError> {
         let Some(refusals) = self.peers.most_refuse() else {
             return Ok(());
         };
@@ -396,12 +389,12 @@ impl Submitter {
     }
 
     async fn stream(&mut self, peer: usize) -> Ended {
-        if self.word_of.replace(peer) != Some(peer) {
+        if self.trusted_peer.replace(peer) != Some(peer) {
             self.take_back();
         }
         self.proving.begin();
         self.show_newest_identity();
-        if let Some(ended) = self.ask_one(peer).await {
+        if let Some(ended) = self.check_with_peer(peer).await {
             return ended;
         }
         for unfinal in &mut self.unfinal {
@@ -414,7 +407,8 @@ impl Submitter {
             Ok(stream) => stream,
             Err(error) => return Self::failed(error),
         };
-        // On a slow line, a request for a proof would time out behind a large upload. So later calls take another connection.
+        // On a slow line, a request for a proof would time out behind a large upload. So later calls take
+        // another connection.
         if self
             .unfinal
             .iter()
@@ -507,14 +501,14 @@ impl Submitter {
     /// Returns how long a peer may take to answer the oldest batch.
     fn allowed_silence(&self) -> Duration {
         let bytes = self.unfinal.front().map_or(0, |oldest| oldest.batch.packed.len());
-        SILENCE + Duration::from_secs((bytes / SLOWEST_LINE) as u64)
+        SILENCE + Duration::from_secs((bytes / SLOWEST_UPLOAD) as u64)
     }
 
-    fn owing(owing: Owing) -> Ended {
+    fn owing(owing: ProofFailure) -> Ended {
         match owing {
-            Owing::Lie(why) => Ended::Unproven(why),
-            Owing::Hides { unnamed, why } => Ended::Hides(unnamed, why),
-            Owing::Unable(why) => Ended::NextPeer(why, None),
+            ProofFailure::Lie(why) => Ended::Unproven(why),
+            ProofFailure::Hides { unnamed, why } => Ended::Hides(unnamed, why),
+            ProofFailure::Unable(why) => Ended::NextPeer(why, None),
         }
     }
 
@@ -523,38 +517,6 @@ impl Submitter {
             return Ended::Refused(Refusal::of(&error));
         }
         Ended::NextPeer(error.to_string(), error.retry_after())
-    }
-
-    /// Finds out why a batch does not follow: this peer is behind, or others' batches have our numbers.
-    async fn resolve_gap(&mut self, peer: usize, why: &str) {
-        tracing::warn!(peer = self.peers.actor(peer), %why, "asking where this collector stands on the ledger");
-        let verifier = self.proving.verifier(self.peers.client(peer));
-        let head = match verifier.sender_head(self.proving.sender()).await {
-            Ok(head) => head,
-            Err(VerifyError::Client(error)) if is_final(&error) => {
-                return self.refused_by(peer, Refusal::of(&error));
-            }
-            Err(error) => {
-                tracing::warn!(peer = self.peers.actor(peer), %error, "this peer does not prove where the collector stands");
-                return self.peers.failed(peer, None);
-            }
-        };
-        let batches: Vec<&Prepared> = self.unfinal.iter().map(|unfinal| &unfinal.batch).collect();
-        match head::fit(&head, &batches) {
-            Fit::Conflict => {
-                let why = format!(
-                    "the ledger holds another batch {} of incarnation {}",
-                    head.sequence, head.incarnation
-                );
-                return self.refused_by(peer, Refusal::Conflict(why));
-            }
-            // This peer may be behind. Or a leader has ordered a batch after this collector gave it up: most peers know.
-            Fit::OtherOpening => self.asks = Asks::Most,
-            Fit::Above => self.asks = Asks::One,
-            // It is behind, or its queue has lost what came before: another may know more, and it will itself.
-            Fit::Fits => {}
-        }
-        self.peers.is_behind(peer);
     }
 }
 
@@ -576,7 +538,8 @@ async fn send(stream: &SubmitStream, batch: &Prepared, stats: &SharedStats) -> R
     sent.map_err(stalled)?.map_err(Submitter::failed)
 }
 
-/// Raises an alarm and pauses. A majority that refuses does not end the collector, because it can be a liar and a peer that lags.
+/// Raises an alarm and pauses. A majority that refuses does not end the collector, because it can be a liar
+/// and a peer that lags.
 async fn pause_after_refusals(refusals: &str) {
     tracing::error!(alarm = true, %refusals, "most peers refuse this collector: waiting for the others, or for a new certificate");
     sleep(REFUSED_PAUSE).await;

@@ -38,7 +38,7 @@ pub enum Unproven {
     #[error("it says that events were not executed, and does not prove it: {0}")]
     Malformed(#[from] DecodeError),
     /// The proof does not verify.
-    #[error("it says that events were not executed, and what should prove it does not hold: {0}")]
+    #[error("it says that events were not executed, and its proof is invalid: {0}")]
     Proof(#[from] ProofError),
     /// The proof is about another batch.
     #[error("it says that events were not executed, and proves something about another batch")]

@@ -1,7 +1,7 @@
 //! Chooses the peer to submit to: the most preferred one that has not failed recently.
 
 use super::SILENCE;
-use super::standing::{Refusal, Standings};
+use super::refusals::{PeerStates, Refusal};
 use crate::backoff::Backoff;
 use e2l_client::{LedgerClient, PeerAddress};
 use e2l_transport::ClientError;
@@ -29,7 +29,7 @@ struct Peer {
 /// The peers, in order of preference.
 pub struct Peers {
     all: Vec<Peer>,
-    standings: Standings,
+    states: PeerStates,
 }
 
 impl Peers {
@@ -47,8 +47,8 @@ impl Peers {
             })
         });
         let all: Vec<Peer> = peers.collect();
-        let standings = Standings::new(all.iter().map(|peer| peer.address.actor.clone()));
-        Self { all, standings }
+        let states = PeerStates::new(all.iter().map(|peer| peer.address.actor.clone()));
+        Self { all, states }
     }
 
     /// Adopts the client's peers if one has moved, joined or left. Returns whether that happened, which
@@ -118,18 +118,18 @@ impl Peers {
     /// Marks a peer as unavailable, and backs off from it for at least `least`.
     pub fn failed(&mut self, index: usize, least: Option<Duration>) {
         self.rest(index, least);
-        self.standings.is_away(index);
+        self.states.is_away(index);
     }
 
     /// Backs off from a peer that answers, but lacks the collector's earlier batches.
     pub fn is_behind(&mut self, index: usize) {
         self.rest(index, None);
-        self.standings.does_not_refuse(index);
+        self.states.does_not_refuse(index);
     }
 
     /// Notes that a peer is only busy, which is not a refusal.
     pub fn is_busy(&mut self, index: usize) {
-        self.standings.does_not_refuse(index);
+        self.states.does_not_refuse(index);
     }
 
     /// Notes a permanent refusal, and backs off from the peer. The others are still asked, because one peer
@@ -137,7 +137,7 @@ impl Peers {
     pub fn refuses(&mut self, index: usize, refusal: Refusal) {
         let peer = &mut self.all[index];
         peer.until = Instant::now() + peer.refusal_rest.fail();
-        self.standings.refuses(index, refusal);
+        self.states.refuses(index, refusal);
     }
 
     /// Notes that a peer has proven a batch, and resets its backoff.
@@ -147,7 +147,7 @@ impl Peers {
         peer.refusal_rest.reset();
         peer.until = Instant::now();
         (peer.wasted, peer.avoided_until) = (Duration::ZERO, peer.until);
-        self.standings.accepted();
+        self.states.accepted();
     }
 
     /// Makes later calls use new connections.
@@ -164,18 +164,18 @@ impl Peers {
             peer.refusal_rest.reset();
             peer.until = Instant::now();
         }
-        self.standings.accepted();
+        self.states.accepted();
     }
 
-    /// See [`Standings::is_hopeless`].
+    /// See [`PeerStates::is_hopeless`].
     pub fn is_hopeless(&self) -> bool {
-        self.standings.is_hopeless()
+        self.states.is_hopeless()
     }
 
     /// Returns each refusing actor with its reason, if a majority refuses and every other peer is
     /// unavailable.
     pub fn most_refuse(&self) -> Option<Vec<(&str, &Refusal)>> {
-        self.standings.most_refuse()
+        self.states.most_refuse()
     }
 
     /// Returns when to try the preferred peer again, or `None` if it is the one in use.

@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why a peer has not proven the batches that it called final.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Owing {
+pub enum ProofFailure {
     /// The peer cannot prove anything at present.
     Unable(String),
     /// The peer's claim is false, or its proof is invalid.
@@ -39,7 +39,7 @@ pub enum Owing {
 
 /// A batch that a peer has called final.
 #[derive(Debug, Clone)]
-pub struct Called {
+pub struct Claimed {
     /// The batch.
     pub batch: Prepared,
     /// Its events that were not executed.
@@ -64,12 +64,12 @@ pub struct Proving {
     sender: Member,
     anchor: Arc<Anchor>,
     /// Consecutive batches, oldest first.
-    batches: VecDeque<Called>,
+    batches: VecDeque<Claimed>,
     /// Calls of this collector that have failed up to the last batch that was proven.
     failed: u64,
     /// With this many batches waiting, a proof is requested early.
     many: usize,
-    asked: Option<BoxFuture<'static, Result<SenderHead, Owing>>>,
+    asked: Option<BoxFuture<'static, Result<SenderHead, ProofFailure>>>,
     due: Instant,
     last_asked: Instant,
     owed_since: Option<Instant>,
@@ -103,20 +103,21 @@ impl Proving {
         &self.sender
     }
 
-    /// Whether a head counts failed calls beyond those of the proven batches.
+    /// Returns whether a head counts failed calls beyond those of the proven batches.
     pub fn has_unknown_failures(&self, head: &SenderHead) -> bool {
         head.failed > self.failed
     }
 
-    /// Checks answers to the unproven batches against a proven head. `None` unless they name all its failed calls.
-    pub fn check(&self, mut answers: VecDeque<Called>, head: &SenderHead) -> Option<Proven> {
+    /// Checks answers to the unproven batches against a proven head. `None` unless they name all its failed
+    /// calls.
+    pub fn check(&self, mut answers: VecDeque<Claimed>, head: &SenderHead) -> Option<Proven> {
         match cover(&mut answers, self.failed, head) {
             Ok(Covered::All(proven)) => Some(proven),
             _ => None,
         }
     }
 
-    /// Whether all that was called final is proven.
+    /// Returns whether all that was called final is proven.
     pub fn is_empty(&self) -> bool {
         self.batches.is_empty()
     }
@@ -127,7 +128,7 @@ impl Proving {
     }
 
     /// Queues a batch that a peer has called final, as it has all earlier ones.
-    pub fn push(&mut self, called: Called) {
+    pub fn push(&mut self, called: Claimed) {
         self.batches.push_back(called);
         if self.batches.len() >= self.many {
             self.due = self.due.min(self.last_asked + AGAIN);
@@ -162,7 +163,7 @@ impl Proving {
     ///
     /// # Errors
     /// The peer's answer contradicts the ledger, or the peer has given no proof within [`TIMEOUT`].
-    pub async fn next(&mut self, client: &LedgerClient) -> Result<Proven, Owing> {
+    pub async fn next(&mut self, client: &LedgerClient) -> Result<Proven, ProofFailure> {
         loop {
             if self.batches.is_empty() {
                 std::future::pending::<()>().await;
@@ -184,14 +185,14 @@ impl Proving {
                         self.failed = proven.head.failed;
                         return Ok(proven);
                     }
-                    Covered::Not(why) => self.owe(Owing::Lie(why))?,
+                    Covered::Not(why) => self.owe(ProofFailure::Lie(why))?,
                 },
                 Err(why) => self.owe(why)?,
             }
         }
     }
 
-    fn owe(&mut self, why: Owing) -> Result<(), Owing> {
+    fn owe(&mut self, why: ProofFailure) -> Result<(), ProofFailure> {
         let now = Instant::now();
         self.due = now + AGAIN;
         let since = *self.owed_since.get_or_insert(now);
@@ -200,11 +201,11 @@ impl Proving {
 }
 
 /// Asks for the sender's head.
-async fn proven_head(verifier: Verifier, sender: Member) -> Result<SenderHead, Owing> {
+async fn proven_head(verifier: Verifier, sender: Member) -> Result<SenderHead, ProofFailure> {
     verifier.sender_head(&sender).await.map_err(|error| match error {
-        VerifyError::Client(error) => Owing::Unable(error.to_string()),
-        VerifyError::Unproven(error @ Unproven::Outdated { .. }) => Owing::Unable(error.to_string()),
-        error => Owing::Lie(error.to_string()),
+        VerifyError::Client(error) => ProofFailure::Unable(error.to_string()),
+        VerifyError::Unproven(error @ Unproven::Outdated { .. }) => ProofFailure::Unable(error.to_string()),
+        error => ProofFailure::Lie(error.to_string()),
     })
 }
 
@@ -221,8 +222,8 @@ enum Covered {
 ///
 /// # Errors
 /// The head contradicts the peer's answers.
-fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Result<Covered, Owing> {
-    let is_covered = |called: &&Called| {
+fn cover(batches: &mut VecDeque<Claimed>, failed: u64, head: &SenderHead) -> Result<Covered, ProofFailure> {
+    let is_covered = |called: &&Claimed| {
         called.batch.incarnation == head.incarnation && called.batch.sequence <= head.sequence
     };
     let covered = batches.iter().take_while(is_covered);
@@ -234,7 +235,9 @@ fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Resu
     };
     let (last, digest) = (last.batch.sequence, last.batch.digest);
     if last == head.sequence && digest != head.digest {
-        return Err(Owing::Lie(format!("the ledger holds another batch {last}")));
+        return Err(ProofFailure::Lie(format!(
+            "the ledger holds another batch {last}"
+        )));
     }
     let why = || {
         format!(
@@ -247,8 +250,8 @@ fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Resu
         Some(0) => {}
         // The unnamed failures may be in later batches, whose answers are still to come.
         Some(_) if last < head.sequence => return Ok(Covered::Not(why())),
-        Some(unnamed) => return Err(Owing::Hides { unnamed, why: why() }),
-        None => return Err(Owing::Lie(why())),
+        Some(unnamed) => return Err(ProofFailure::Hides { unnamed, why: why() }),
+        None => return Err(ProofFailure::Lie(why())),
     }
     let proven = batches.drain(..count);
     let (mut events, mut failures) = (0, Vec::new());
@@ -270,7 +273,7 @@ mod tests {
     use e2l_ledger::{Digest, ValidationCode};
 
     /// A batch of two events, of which the first so many failed.
-    fn called(sequence: u8, failed: u32) -> Called {
+    fn called(sequence: u8, failed: u32) -> Claimed {
         let batch = Prepared {
             incarnation: 2,
             sequence: u64::from(sequence),
@@ -290,7 +293,7 @@ mod tests {
             code: ValidationCode::OutOfFuel,
             why: String::new(),
         };
-        Called {
+        Claimed {
             batch,
             failures: (0..failed).map(failure).collect(),
         }
@@ -306,7 +309,7 @@ mod tests {
     }
 
     /// The last batch that is proven, and how many failures were named in what is.
-    fn proven(covered: Result<Covered, Owing>) -> Option<(u64, usize)> {
+    fn proven(covered: Result<Covered, ProofFailure>) -> Option<(u64, usize)> {
         match covered.unwrap() {
             Covered::All(proven) => Some((proven.last, proven.failures.len())),
             Covered::Not(_) => None,
@@ -315,7 +318,7 @@ mod tests {
 
     #[test]
     fn a_head_covers_what_is_before_it_in_its_incarnation() {
-        let mut batches: VecDeque<Called> = (3..=6).map(|n| called(n, 0)).collect();
+        let mut batches: VecDeque<Claimed> = (3..=6).map(|n| called(n, 0)).collect();
         for less in [
             head(2, 2, 2, 0),
             head(1, 9, 9, 0),
@@ -332,19 +335,22 @@ mod tests {
 
     #[test]
     fn another_batch_of_the_same_number_covers_nothing() {
-        let mut batches: VecDeque<Called> = (3..=6).map(|n| called(n, 0)).collect();
+        let mut batches: VecDeque<Claimed> = (3..=6).map(|n| called(n, 0)).collect();
         assert!(cover(&mut batches, 0, &head(2, 3, 9, 0)).is_err());
         assert_eq!(batches.len(), 4);
     }
 
     #[test]
     fn a_peer_cannot_hide_that_events_were_not_executed() {
-        let all = || -> VecDeque<Called> { [called(3, 0), called(4, 1), called(5, 0)].into() };
+        let all = || -> VecDeque<Claimed> { [called(3, 0), called(4, 1), called(5, 0)].into() };
         assert_eq!(proven(cover(&mut all(), 7, &head(2, 5, 5, 8))), Some((5, 1)));
         let hides = cover(&mut all(), 7, &head(2, 5, 5, 10));
-        assert!(matches!(hides, Err(Owing::Hides { unnamed: 2, .. })), "{hides:?}");
+        assert!(
+            matches!(hides, Err(ProofFailure::Hides { unnamed: 2, .. })),
+            "{hides:?}"
+        );
         let invents = cover(&mut all(), 7, &head(2, 5, 5, 7));
-        assert!(matches!(invents, Err(Owing::Lie(_))), "{invents:?}");
+        assert!(matches!(invents, Err(ProofFailure::Lie(_))), "{invents:?}");
         // The others may be in batches whose answers are still to come.
         let mut batches = all();
         assert_eq!(proven(cover(&mut batches, 7, &head(2, 8, 8, 9))), None);

@@ -26,15 +26,11 @@ pub mod toolchain;
 pub mod engine_event;
 #[path = "../../../collector/src/spool/frame.rs"]
 pub mod frame;
-#[path = "../../../collector/src/gap.rs"]
-pub mod gap;
-#[path = "../../../collector/src/labels.rs"]
+#[path = "../../../collector/src/events/labels.rs"]
 pub mod labels;
-#[path = "../../../collector/src/recent.rs"]
+#[path = "../../../collector/src/events/recent.rs"]
 pub mod recent;
 #[path = "../../../collector/src/spool/record.rs"]
 pub mod record;
 #[path = "../../../chaincode/collector/src/rules.rs"]
 pub mod rules;
-#[path = "../../../collector/src/statement.rs"]
-pub mod statement;

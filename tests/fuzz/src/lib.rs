@@ -14,11 +14,8 @@ mod targets;
 mod truth;
 
 // Where the borrowed modules look for each other.
-#[cfg(test)]
-use borrowed::proof_file;
 use borrowed::{
-    built, error, gap, labels, recent, source_tree, statement,
-    tar, toolchain,
+    self as events, built, error, labels, source_tree, tar, toolchain,
 };
 
 pub use seeds::{Seed, seeds};

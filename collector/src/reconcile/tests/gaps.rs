@@ -9,7 +9,7 @@ fn time_of(gap: &Event) -> Option<std::ops::Range<i64>> {
 /// Like [`life`], with a gap of the whole collector after the events that were read.
 fn life_with_gap(actions: &[&str], read: usize) -> (Known, Model) {
     let (mut known, model) = life(actions, read);
-    known.note(&crate::gap::unproven(
+    known.note(&crate::events::gap::unproven(
         "a/collector/c",
         "lost",
         (900 * SECOND, 2000 * SECOND),
@@ -67,7 +67,7 @@ fn a_gap_hides_no_run_after_the_containers_next_comparison_or_end() {
 #[test]
 fn a_clock_that_was_set_back_does_not_put_the_whole_past_in_doubt() {
     let from = |known: &Known, to: i64, now: i64| {
-        let mut gap = crate::gap::unproven("a/collector/c", "lost", (100 * SECOND, to * SECOND));
+        let mut gap = crate::events::gap::unproven("a/collector/c", "lost", (100 * SECOND, to * SECOND));
         narrow_gap(known, &mut gap, now * SECOND);
         time_of(&gap).unwrap().start / SECOND
     };
@@ -124,7 +124,7 @@ fn a_run_is_unconfirmed_after_a_gap_after_a_restart_and_without_a_stream() {
     known.touch(&model.state.id, 1);
     assert_eq!(since(&known, true), None);
 
-    known.note(&crate::gap::unproven(
+    known.note(&crate::events::gap::unproven(
         "a/collector/c",
         "lost",
         (1500 * SECOND, 2000 * SECOND),

@@ -1,0 +1,122 @@
+//! Which of a container's labels are recorded. Every actor reads the ledger and nothing can be erased, so
+//! only those are recorded that say where a container belongs, and those that the actors have agreed on.
+//!
+//! Labels pass three steps: [`bound`] where they are read, [`remove_inherited`] in the source, and
+//! [`LabelFilter`](super::LabelFilter) before the spool. Each adds what it drops to the event's count of
+//! labels that are left out.
+
+use e2l_ledger::attributes::LABELS_LEFT_OUT;
+use e2l_ledger::event::labels::{
+    MAX_KEY, MAX_VALUE, PLACEMENT, RESERVED, STACK, SWARM_SERVICE, SWARM_TASK_ID, is_agreed,
+    is_always_recorded,
+};
+use parking_lot::RwLock;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Labels by key, or an event's attributes by name.
+pub type Labels = BTreeMap<String, String>;
+
+/// Most labels of an event that waits in memory.
+const MOST_READ: usize = 1000;
+/// Suffix of a truncated value.
+const ELLIPSIS: &str = "…";
+/// Compose gives each container this label, and no image that it builds.
+pub(super) const CONFIG_HASH: &str = "com.docker.compose.config-hash";
+
+/// The label keys and prefixes that parsers must keep: those of every agreed list that this process has seen,
+/// and those of its selector.
+static WANTED: RwLock<BTreeSet<String>> = RwLock::new(BTreeSet::new());
+
+/// Makes parsers keep these labels from now on, however many others a container has.
+pub fn want(entries: impl IntoIterator<Item = String>) {
+    WANTED.write().extend(entries);
+}
+
+/// Returns whether a parser must keep an attribute.
+pub fn is_wanted(name: &str) -> bool {
+    is_always_recorded(name) || name == CONFIG_HASH || is_agreed(&*WANTED.read(), name)
+}
+
+/// Bounds the memory of labels that were just read, and returns how many it has dropped. Long values are cut.
+/// A label that would pass for an attribute of the collector's own is dropped.
+pub fn bound(labels: &mut Labels) -> u64 {
+    let count = labels.len();
+    labels.retain(|name, _| name.len() <= MAX_KEY && !name.starts_with(RESERVED));
+    if labels.len() > MOST_READ {
+        let mut wanted = Vec::from_iter(
+            std::mem::take(labels)
+                .into_iter()
+                .filter(|(name, _)| is_wanted(name)),
+        );
+        wanted.sort_by_cached_key(|(name, _)| rank(name, &WANTED.read()));
+        labels.extend(wanted.into_iter().take(MOST_READ));
+    }
+    for value in labels.values_mut().filter(|value| value.len() > MAX_VALUE) {
+        *value = [
+            &value[..value.floor_char_boundary(MAX_VALUE - ELLIPSIS.len())],
+            ELLIPSIS,
+        ]
+        .concat();
+    }
+    (count - labels.len()) as u64
+}
+
+/// Adds `count` to the attribute that says how many labels were left out.
+pub fn count_left_out(attributes: &mut Labels, count: u64) {
+    if count > 0 {
+        let before = attributes.get(LABELS_LEFT_OUT).and_then(|text| text.parse().ok());
+        attributes.insert(
+            LABELS_LEFT_OUT.to_owned(),
+            count.saturating_add(before.unwrap_or(0)).to_string(),
+        );
+    }
+}
+
+/// Drops the labels that a container only has because its image has them: whoever builds an image must not
+/// decide who pays.
+///
+/// An orchestrator's labels stay if that orchestrator has created the container, even where the image has the
+/// same.
+pub fn remove_inherited(attributes: &mut Labels, of_image: &Labels) {
+    let is_own = |name: &str| {
+        attributes
+            .get(name)
+            .is_some_and(|value| of_image.get(name) != Some(value))
+    };
+    let (is_of_compose, is_task) = (is_own(CONFIG_HASH), is_own(SWARM_TASK_ID));
+    // Swarm sets its own labels on every task, and the stack's only within a stack.
+    let names = attributes.get(STACK).zip(attributes.get(SWARM_SERVICE));
+    let is_of_stack =
+        is_task && names.is_some_and(|(stack, service)| service.starts_with(&format!("{stack}_")));
+    let count = attributes.len();
+    attributes.retain(|name, value| {
+        of_image.get(name) != Some(value)
+            || matches!(name.as_str(), "name" | "image")
+            || is_of_compose && name.starts_with("com.docker.compose.")
+            || is_task && name.starts_with("com.docker.swarm.")
+            || is_of_stack && name == STACK
+    });
+    let removed = count - attributes.len();
+    count_left_out(attributes, removed as u64);
+}
+
+/// The priority of an attribute when an event has no room for all. Earlier variants are kept first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Rank {
+    Essential,
+    AgreedKey,
+    AlwaysRecorded,
+    Other,
+}
+
+/// Returns an attribute's priority. `agreed` has the label keys and prefixes that the actors have agreed on.
+pub(super) fn rank(name: &str, agreed: &BTreeSet<String>) -> Rank {
+    match name {
+        _ if matches!(name, "name" | "image") || PLACEMENT.contains(&name) || name.starts_with(RESERVED) => {
+            Rank::Essential
+        }
+        _ if agreed.contains(name) => Rank::AgreedKey,
+        _ if is_always_recorded(name) => Rank::AlwaysRecorded,
+        _ => Rank::Other,
+    }
+}

@@ -1,0 +1,189 @@
+//! Spools the source's events, and the events that are inferred from the container engine's state.
+
+use super::Pipeline;
+use crate::base::clock::now_nano;
+use crate::base::stats::SharedStats;
+use crate::events::gap;
+use crate::events::oom;
+use crate::events::recent::fingerprint;
+use crate::reconcile::{self, Context};
+use crate::recording::{self, Recorded, Recorder};
+use crate::source::{Asked, Sourced};
+use e2l_ledger::event::labels::RELABEL_ACTION;
+use e2l_ledger::event::{Event, EventKind, Observation};
+
+impl Pipeline {
+    /// Compares the container engine's state with the record, and spools the events that the stream has
+    /// missed.
+    pub(super) fn reconcile(
+        &mut self,
+        Asked {
+            inventory,
+            inspected_nano,
+            ahead,
+            again,
+            ..
+        }: Asked,
+    ) {
+        let milliseconds = ahead.middle_nano() / 1_000_000;
+        self.stats.change(|stats| stats.engine_ahead_ms = milliseconds);
+        if self.has_room() && self.clocks.engine.needs_report(ahead) {
+            self.record_clock_offset("engine", ahead);
+        }
+        let now_nano = now_nano();
+        let context = Context {
+            opened_nano: self.spool.opened_nano(),
+            // The clock may have been set back meanwhile.
+            now_nano: inspected_nano.min(now_nano),
+            dequeued_nano: now_nano,
+            labels_from: self.labels.from,
+        };
+        let plan = reconcile::plan(self.spool.recorded(), &inventory, &context);
+        let mut last_id = String::new();
+        for event in plan.events {
+            // The next comparison infers the remaining containers.
+            if event.actor_id != last_id && self.spool.fills_disk() {
+                return;
+            }
+            last_id.clone_from(&event.actor_id);
+            if event.action != RELABEL_ACTION {
+                tracing::warn!(
+                    kind = %event.kind, action = %event.action, id = %event.actor_id, observed = %event.observation,
+                    "the container engine's state shows a missed event: it is inferred"
+                );
+            }
+            self.take(Sourced::once(event, now_nano));
+        }
+        self.spool.note_comparison(&inventory);
+        self.unsettled += plan.again.len();
+        if inventory.listed.is_some() {
+            let unsettled = std::mem::take(&mut self.unsettled);
+            if inventory.whole && !self.spool.recorded().is_far_beyond(inventory.asked_at) {
+                self.take_inventory(&inventory, unsettled, context.now_nano);
+            }
+        }
+        self.report_confirmed_runs();
+        if !plan.again.is_empty() {
+            // This fails only when the collector stops.
+            let _ = again.send(plan.again);
+        }
+        self.inspect_again = Some(again);
+    }
+
+    /// Filters by the newest list of labels. When that changes, all containers are compared at once, which
+    /// records their labels again.
+    pub(super) fn follow_labels(&mut self) {
+        if self.labels.follow(&self.anchor)
+            && let Some(again) = &self.inspect_again
+        {
+            // This fails only when the collector stops.
+            let _ = again.send(self.spool.recorded().containers().cloned().collect());
+        }
+    }
+
+    /// Takes an event into the spool, unless it is a repeat or is left out.
+    pub(super) fn take(&mut self, sourced: Sourced) {
+        let Sourced {
+            mut event,
+            print,
+            number,
+            since_nano,
+            ended_runs,
+            ..
+        } = sourced;
+        // Only the container engine's own events can be repeats, not the collector's reports.
+        let is_from_engine = event.observation == Observation::Observed && event.kind != EventKind::Collector;
+        let repeats = self.options.repeats && is_from_engine;
+        let print = repeats.then(|| print.unwrap_or_else(|| fingerprint(&event)));
+        if print.is_some_and(|print| self.spool.knows(&print)) {
+            self.stats.change(|stats| stats.repeats += 1);
+            return;
+        }
+        if let Some(print) = print
+            && self.spool.recorded().has_inferred(&event)
+        {
+            self.spool.leave_out(print);
+            self.stats.change(|stats| stats.repeats += 1);
+            return;
+        }
+        // Missed events are inferred only for container engines. Other sources are recorded as they are.
+        let missed = match self.options.repeats {
+            true => reconcile::before(self.spool.recorded(), &event, ended_runs, now_nano()),
+            false => Vec::new(),
+        };
+        for missed in missed {
+            tracing::warn!(
+                action = %missed.action, id = %missed.actor_id, observed = %missed.observation,
+                "an event shows that an earlier one was missed: that one is inferred"
+            );
+            let missed = Sourced::once(missed, since_nano);
+            self.take(missed);
+        }
+        if event.kind == EventKind::Collector && event.actor_id == self.spool.sender().to_string() {
+            reconcile::narrow_gap(self.spool.recorded(), &mut event, now_nano());
+        }
+        oom::judge(&mut event);
+        self.labels.apply(&mut event, self.options.limits.event_bytes);
+        if event.action == RELABEL_ACTION || self.spool.recorded().container(&event.actor_id).is_none() {
+            self.labels.mark(&mut event);
+        }
+        if !is_recorded(&mut self.recorder, &self.stats, &mut event) {
+            self.spool.pass_over(&event, print);
+            self.spool.touch(&event.actor_id, number);
+            return;
+        }
+        if !self.passes_throttle(&mut event) {
+            // After a restart, the engine may send this event again.
+            print.into_iter().for_each(|print| self.spool.leave_out(print));
+            return;
+        }
+        let mut event = self.acceptable(event);
+        self.spool.take(&mut event, print, since_nano);
+        self.spool.touch(&event.actor_id, number);
+        self.stats.change(|stats| {
+            stats.taken += 1;
+            stats.inferred += u64::from(event.observation == Observation::Inferred);
+            stats.gaps += u64::from(event.observation == Observation::Gap);
+        });
+    }
+
+    /// Returns the event in a form that the ledger accepts, or a gap in its place.
+    fn acceptable(&self, mut event: Event) -> Event {
+        self.labels.fit(&mut event, self.options.limits.event_bytes);
+        event.sequence = 1;
+        if event.check().is_err() {
+            // The text after the verb is a command line, or the component's rewrite of it, and may be the
+            // invalid part.
+            event.action = recording::verb(&event.action).to_owned();
+        }
+        if let Err(error) = event.check() {
+            tracing::error!(
+                alarm = true, %error, action = %event.action, id = %event.actor_id,
+                "the contract would reject an event: a gap is recorded in its place"
+            );
+            event = gap::malformed(&self.spool.sender().to_string(), &event, &error);
+        }
+        event
+    }
+}
+
+/// Applies the recording rules to an event, and returns whether it is recorded. Otherwise the event is
+/// stripped to what the collector needs to track its container.
+fn is_recorded(recorder: &mut Recorder, stats: &SharedStats, event: &mut Event) -> bool {
+    match recorder.record(event) {
+        Recorded::Taken => true,
+        Recorded::LeftOut => {
+            recording::strip(event);
+            stats.change(|stats| stats.left_out += 1);
+            false
+        }
+        Recorded::Bare { why } => {
+            tracing::error!(
+                alarm = true, %why, id = %event.actor_id,
+                "the component in force does not say how an event is recorded: it is recorded without its attributes"
+            );
+            stats.change(|stats| stats.component_failures += 1);
+            true
+        }
+    }
+}
