@@ -1,14 +1,15 @@
-//! Applies the collector's [`Selector`](crate::selector::Selector). Nothing of another container reaches the spool, so no later step can name it.
+//! Applies the collector's [`Selector`](crate::events::selector::Selector). Nothing of another container
+//! reaches the spool, so no later step can name it.
 
 use super::Pipeline;
-use crate::labels::Labels;
+use crate::events::labels::Labels;
 use crate::source::{Given, LeftOut};
 use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_ledger::event::EventKind;
 use e2l_ledger::event::report::{EngineReport, Gap};
 
 impl Pipeline {
-    /// What is left of a source's output for this collector's containers.
+    /// Removes from a source's output everything about containers that the selector does not select.
     pub(super) fn select(&self, mut given: Given) -> Given {
         if !self.options.selector.is_limited() {
             return given;
@@ -23,7 +24,7 @@ impl Pipeline {
                         // The source has counted the events of all containers.
                         event.attributes = Gap { events: None, ..gap }.attributes();
                     } else if let Some(engine) = EngineReport::of(event) {
-                        let selector = self.options.selector.statement();
+                        let selector = self.options.selector.description();
                         event.attributes = EngineReport { selector, ..engine }.attributes();
                     }
                 // A Swarm service's events have no labels that would say whose it is.
@@ -46,8 +47,9 @@ impl Pipeline {
         given
     }
 
-    /// A container that is on the ledger stays selected until it is removed. Otherwise its run would never end.
-    /// Labels that may be an image's select nothing. A later comparison finds that container.
+    /// Returns whether a container is recorded. One that is on the ledger stays selected until it is removed,
+    /// or its run would never end. Labels that may be inherited from the image select nothing; a later
+    /// comparison finds that container.
     fn is_selected(&self, id: &str, labels: Option<&Labels>) -> bool {
         self.spool.recorded().container(id).is_some()
             || labels.is_some_and(|labels| {

@@ -1,16 +1,18 @@
 //! Infers the runs of a Kubernetes container that the record lacks.
 //!
-//! Kubernetes numbers a container's runs, and remembers about the last two. So a missed run is either recorded with its times, or a
-//! hole in the numbers shows that it is hidden. A gap then covers the time in which it may have run.
+//! Kubernetes numbers a container's runs, and remembers about the last two. So a missed run is either
+//! recorded with its times, or a hole in the numbers shows that it is hidden. A gap then covers the time in
+//! which it may have run.
 
 use super::containers::{END_NOT_READ, RUNS_NOT_READ};
 use super::known::Container;
-use super::{Attempt, Context, Inspected, wording};
-use crate::gap;
+use super::{Attempt, Context, Inspected, inferred};
+use crate::events::gap;
 use e2l_ledger::attributes::RESTART_COUNT;
 use e2l_ledger::event::{Event, Facts};
 
-/// The events to record, in order. `entry` is `None` for a container of which nothing was recorded.
+/// Returns the missed events of a Kubernetes container, in order. `entry` is `None` if nothing was recorded
+/// of it.
 pub fn missed(
     entry: Option<&Container>,
     seen: &Inspected,
@@ -138,14 +140,14 @@ impl Missed<'_> {
     }
 
     fn put(&mut self, what: (&str, i64), restart_count: u32, facts: Facts) {
-        let mut event = wording::of_container(self.seen, what, facts, self.now_nano);
+        let mut event = inferred::of_container(self.seen, what, facts, self.now_nano);
         event
             .attributes
             .insert(RESTART_COUNT.to_owned(), restart_count.to_string());
         self.events.push(event);
     }
 
-    /// Records that nothing is known up to a moment.
+    /// Records a gap from the end of the known history to `until`.
     fn gap(&mut self, reason: &str, until: i64) {
         if self.known_until < until {
             self.events

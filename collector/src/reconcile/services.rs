@@ -1,13 +1,14 @@
-//! Which changes of services were missed. Between two of them others may have been: the store keeps the last.
+//! Infers missed changes of Swarm services. A Swarm keeps only the last change, so a gap covers any earlier
+//! ones.
 
+use super::inferred;
 use super::known::Service;
-use super::wording;
 use super::{Context, InspectedService, Known};
-use crate::gap;
+use crate::events::gap;
 use e2l_ledger::event::Event;
 use std::collections::BTreeSet;
 
-/// What is to be recorded so that the record says what the manager says.
+/// Returns the events that bring the record of all services in line with the manager's list.
 pub fn missed(known: &Known, asked_at: u64, seen: &[InspectedService], context: &Context) -> Vec<Event> {
     let mut events = Vec::new();
     let there: BTreeSet<&str> = seen.iter().map(|service| service.id.as_str()).collect();
@@ -25,7 +26,7 @@ pub fn missed(known: &Known, asked_at: u64, seen: &[InspectedService], context: 
     }
     for (id, _) in known.services() {
         if !there.contains(id.as_str()) && !known.changed_since(id, asked_at) {
-            events.push(wording::of_service(
+            events.push(inferred::of_service(
                 (id.as_str(), None),
                 ("remove", context.now_nano),
                 context.now_nano,
@@ -35,10 +36,11 @@ pub fn missed(known: &Known, asked_at: u64, seen: &[InspectedService], context: 
     events
 }
 
-/// `new_from`: what was before that moment of a service that is not known is not to be inferred.
+/// Returns the missed events of one service. For a service without a record, nothing before `new_from` is
+/// inferred.
 fn one(entry: Option<&Service>, seen: &InspectedService, new_from: i64, now_nano: i64) -> Vec<Event> {
     let event = |action, nano| {
-        wording::of_service(
+        inferred::of_service(
             (seen.id.as_str(), Some(seen.name.as_str())),
             (action, nano),
             now_nano,
@@ -46,7 +48,7 @@ fn one(entry: Option<&Service>, seen: &InspectedService, new_from: i64, now_nano
     };
     let updated = seen.updated_nano;
     match entry {
-        Some(entry) if entry.updated_nano == updated || entry.told_late_nano == Some(updated) => Vec::new(),
+        Some(entry) if entry.updated_nano == updated || entry.late_event_nano == Some(updated) => Vec::new(),
         Some(entry) => {
             let bounds = (entry.updated_nano, updated);
             let gap = gap::unproven(&seen.id, "changes of the service between were not read", bounds);

@@ -1,23 +1,24 @@
-//! Batches: cut from taken events, signed once, and rebuilt byte for byte.
+//! Signs events in batches, and rebuilds signed batches byte for byte.
 
 use super::Spool;
 use super::error::SpoolError;
 use super::record::Record;
 use super::stored::{Prepared, StoredBatch, StoredEvent};
+use crate::events::recent::Fingerprint;
 use e2l_ledger::event::{Event, EventError};
 use e2l_ledger::limits::{ARGUMENT_MAX_BYTES, BATCH_MAX_BYTES, BATCH_MAX_TRANSACTIONS};
 use e2l_ledger::{BatchHeader, Call, Canonical, Digest, Envelope, PackedEnvelope, SignedBatch, Signer};
 
-/// Chaincode that takes events.
+/// Name of the events contract.
 pub const CHAINCODE: &str = "eventdb";
-/// Its function.
+/// The events contract's function that records one event.
 pub const FUNCTION: &str = "createEvent";
 /// Bytes that a call costs beyond its argument (`Call::size`).
 const CALL_BYTES: usize = CHAINCODE.len() + FUNCTION.len() + 12;
 /// Bytes that a batch costs beyond its calls (`SignedBatch::size`).
 const BATCH_BYTES: usize = 512;
 
-/// Bounds of a batch.
+/// Size limits of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BatchLimits {
     /// Most events.
@@ -29,7 +30,7 @@ pub struct BatchLimits {
 }
 
 impl BatchLimits {
-    /// The format's bounds, with at most `max_events` in a batch.
+    /// Returns the batch format's own limits, with at most `max_events` in a batch.
     pub fn new(max_events: usize) -> Self {
         Self {
             events: max_events.clamp(1, BATCH_MAX_TRANSACTIONS as usize),
@@ -40,7 +41,7 @@ impl BatchLimits {
 }
 
 impl Spool {
-    /// Whether the events that are in no batch fill one.
+    /// Returns whether enough events wait to fill a batch.
     pub fn fills(&self, limits: &BatchLimits) -> bool {
         let (count, bytes) = self.fitting(limits);
         let more = (count as u64) < self.unbatched();
@@ -67,7 +68,8 @@ impl Spool {
         (count, bytes)
     }
 
-    /// Signs the next batch; `None` if there is no event. It may be sent after the next commit.
+    /// Signs the next batch, or returns `None` if no event waits. The batch must not be sent before the next
+    /// commit.
     ///
     /// # Errors
     /// Events cannot be read from disk.
@@ -127,15 +129,20 @@ impl Spool {
         self.batches.push_back(batch);
     }
 
-    /// Every [unfinal batch](Self::unfinal_batch), oldest first. It fails as that does.
+    /// Returns every [unfinal batch](Self::unfinal_batch), oldest first.
+    ///
+    /// # Errors
+    /// As for [`Self::unfinal_batch`].
     pub fn unfinal_batches(&mut self, signer: &dyn Signer) -> Result<Vec<Prepared>, SpoolError> {
         (self.head.final_batch + 1..)
             .map_while(|sequence| self.unfinal_batch(sequence, signer).transpose())
             .collect()
     }
 
-    /// The batch of this number, byte for byte as it was signed; `None` if it is final or not signed. One that was
-    /// signed with an older certificate is signed again: its digest leaves the signature out.
+    /// Rebuilds the batch with this number byte for byte. Returns `None` if it is final or does not exist.
+    ///
+    /// A batch that was signed with an older certificate is signed again. Its digest stays the same, because
+    /// it excludes the signature.
     ///
     /// # Errors
     /// Events cannot be read from disk, or are not those that were signed.
@@ -188,7 +195,7 @@ impl Spool {
         let mut since_nano = Vec::with_capacity(count);
         for event in self.events.range_mut(start..start + count) {
             since_nano.push(event.since_nano);
-            // From here the envelope holds them.
+            // Drop the cached bytes: the envelope holds them from now on.
             self.cached_bytes -= event.bytes.take().map_or(0, |bytes| bytes.len());
         }
         Prepared {
@@ -214,7 +221,7 @@ impl Spool {
             .collect()
     }
 
-    /// The encoding of a stored event, with this sequence number.
+    /// Encodes a stored event with this sequence number.
     fn encoding_at(&self, stored: &StoredEvent, sequence: u64) -> Result<Vec<u8>, SpoolError> {
         if stored.sequence == sequence {
             return self.bytes_of(stored);
@@ -223,7 +230,7 @@ impl Spool {
         Ok(Event { sequence, ..event }.encode())
     }
 
-    /// A stored event.
+    /// Reads and decodes a stored event.
     pub(super) fn event_of(&self, stored: &StoredEvent) -> Result<Event, SpoolError> {
         let corrupt = |error: EventError| SpoolError::Corrupt {
             path: self.directory.path().to_owned(),
@@ -247,6 +254,82 @@ impl Spool {
             why: format!("segment {} is gone while its events are not final", event.segment),
         })?;
         segment.read(event.offset, event.length)
+    }
+}
+
+// A batch names one collector component, and holds only events that this component has recorded.
+impl Spool {
+    /// Returns the digest of the collector component that records new events; `None` for the built-in rules.
+    pub fn component(&self) -> Option<Digest> {
+        self.head.recorded_by.back().and_then(|(_, component)| *component)
+    }
+
+    /// Events that are taken from now on are recorded by this component. Durable after the next commit.
+    pub fn record_by(&mut self, component: Option<Digest>) {
+        if component == self.component() {
+            return;
+        }
+        self.put(&Record::Component(component));
+        self.note_component(component);
+        self.dirty = true;
+    }
+
+    /// Updates a container's recorded state from an event that is not sent to the ledger. `event` must be
+    /// stripped of its labels. Durable after the next commit.
+    pub fn pass_over(&mut self, event: &Event, fingerprint: Option<Fingerprint>) {
+        self.put(&Record::Unrecorded {
+            bytes: event.encode(),
+            fingerprint,
+        });
+        if let Some(fingerprint) = fingerprint {
+            self.recent.insert(fingerprint);
+        }
+        self.known.note(event);
+        self.dirty = true;
+    }
+
+    pub(super) fn note_component(&mut self, component: Option<Digest>) {
+        let first = self.head.next_event;
+        // Replace an entry that covers no event.
+        if self.head.recorded_by.back().is_some_and(|(at, _)| *at == first) {
+            self.head.recorded_by.pop_back();
+        }
+        if self.head.recorded_by.back().map(|(_, component)| *component) != Some(component) {
+            self.head.recorded_by.push_back((first, component));
+        }
+        // All earlier events may already be in batches.
+        self.forget_recorded_by();
+    }
+
+    /// Returns the component that recorded the events of the next batch.
+    fn next_component(&self) -> Option<Digest> {
+        self.head
+            .recorded_by
+            .front()
+            .and_then(|(_, component)| *component)
+    }
+
+    /// Returns how many waiting events in a row were recorded by the same component as the first one.
+    fn recorded_alike(&self) -> usize {
+        let end = self
+            .head
+            .recorded_by
+            .get(1)
+            .map_or(self.head.next_event, |(first, _)| *first);
+        usize::try_from(end - self.head.next_unbatched).unwrap_or(usize::MAX)
+    }
+
+    /// Drops the entries whose events are all in batches.
+    fn forget_recorded_by(&mut self) {
+        let next = self.head.next_unbatched;
+        while self
+            .head
+            .recorded_by
+            .get(1)
+            .is_some_and(|(first, _)| *first <= next)
+        {
+            self.head.recorded_by.pop_front();
+        }
     }
 }
 

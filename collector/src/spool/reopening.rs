@@ -1,8 +1,9 @@
-//! A new incarnation for what peers will never take: everything that is not on the ledger is recorded anew, in a spool that
-//! takes the place of the one before in one step.
+//! Begins a new incarnation: copies all events that are not on the ledger into a new spool, which atomically
+//! replaces the old one.
 //!
-//! It is written in a directory of its own. Once it is durable the file `reopened` says so: from then on a start
-//! goes on with it, and before that with the old one. The old segments are kept, for their final batches.
+//! The new spool is written in a subdirectory. Once it is durable, the marker file `reopened` is created. A
+//! start uses the new spool if the marker exists, and otherwise the old one. The old segments are kept, for
+//! their final batches.
 
 use super::directory::Directory;
 use super::error::SpoolError;
@@ -17,33 +18,35 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Directory of a spool that is being written.
+/// Subdirectory in which the new spool is written.
 const NEW: &str = "reopening";
-/// File that says that it is whole: the number of its first group, and the incarnation that it replaces.
-const WHOLE: &str = "reopened";
-/// Events between two commits.
+/// Marker file that says that the new spool is complete. It holds the new spool's first group, and the
+/// incarnation that it replaces.
+const MARKER: &str = "reopened";
+/// Number of copied events between two commits.
 const GROUP: u64 = 1024;
 
-/// How a spool is begun anew.
+/// The parameters of a new incarnation.
 pub struct Reopening<'a> {
     /// The collector's last batch on the ledger, as the peers have proven.
     pub head: &'a SenderHead,
     /// The component by which events are recorded from now on.
     pub component: Option<Digest>,
-    /// What this spool knows of containers and services is not so any more: what runs is to be recorded again, and what was before
-    /// this moment is not the new spool's business. Nanoseconds since the Unix epoch.
+    /// If set, the new spool forgets the recorded containers and services, so that running ones are recorded
+    /// again. Events before this time (nanoseconds since the Unix epoch) are not inferred.
     pub forgets_before: Option<i64>,
-    /// The new incarnation is a later one than this, too: its numbers are used.
+    /// An incarnation number that is already in use elsewhere. The new incarnation is higher.
     pub above: u64,
-    /// A gap to put before the first of the collector's own waiting events. Readers begin a loss at the report before its gap,
-    /// so that event would hide the loss.
+    /// A gap to put before the first of the collector's own waiting events. Readers begin a loss at the
+    /// report before its gap, so that event would hide the loss.
     pub preface: Option<Event>,
 }
 
 impl Spool {
-    /// Begins an incarnation after `reopening.head`. `anew` makes of each event that is not on the ledger what is recorded of
-    /// it now, or says that nothing is; `statement` makes what is said of it all, from how many were recorded and how many
-    /// were not. The new spool takes no time that the old one would not.
+    /// Begins a new incarnation after `reopening.head`, with the events that are not on the ledger.
+    ///
+    /// `anew` rewrites each such event, and returns `false` to leave it out. `closing_gap` builds the closing
+    /// gap from the numbers of copied and left-out events.
     ///
     /// # Errors
     /// As for [`Spool::commit`]. The old spool is still there then.
@@ -51,14 +54,16 @@ impl Spool {
         &mut self,
         reopening: &Reopening<'_>,
         mut anew: impl FnMut(&mut Event) -> bool,
-        statement: impl FnOnce(u64, u64) -> Event,
+        closing_gap: impl FnOnce(u64, u64) -> Event,
     ) -> Result<(), SpoolError> {
-        // Only the batches still hold the refused events. A spool that forgets its containers finds their states by comparing.
+        // Keep batches with unidentified refused events, because only they still hold those events. A spool
+        // that forgets its containers does not need them: it finds their states by comparing.
         if !self.has_unknown_failures(reopening.head) || reopening.forgets_before.is_some() {
             self.finalize(self.reached_by(reopening.head), reopening.head.failed);
         }
         self.commit()?;
-        // The segments now say what is final. The reserve's batch number would be wrong for the new incarnation.
+        // The segments now say what is final. The reserve's batch number would be wrong for the new
+        // incarnation.
         if let Some(full) = self.was_full {
             self.reserve.record(FullDisk {
                 final_batch: 0,
@@ -73,26 +78,26 @@ impl Spool {
             self.kept.shrink_to(spare)?;
         }
         let path = self.directory.path().to_owned();
-        let first = match self.write_anew(reopening, &mut anew, statement) {
+        let first = match self.write_anew(reopening, &mut anew, closing_gap) {
             Err(error) if error.is_lack_of_room() => {
                 remove(&path.join(NEW))?;
                 return Err(SpoolError::NoRoomForCopy(path));
             }
             written => written?,
         };
-        say_whole(&path, first, self.head.incarnation)
-            .map_err(SpoolError::writing("write", &path.join(WHOLE)))?;
+        write_marker(&path, first, self.head.incarnation)
+            .map_err(SpoolError::writing("write", &path.join(MARKER)))?;
         self.read_again()
     }
 
-    /// Replaces this spool with the one that the files hold.
+    /// Reloads this spool from its files.
     pub(super) fn read_again(&mut self) -> Result<(), SpoolError> {
         let (owner, executable, max_bytes) = (self.owner(), self.executable, self.max_bytes);
         let path = self.directory.path().to_owned();
         let missing = || SpoolError::Corrupt {
             path: path.clone(),
             offset: 0,
-            why: "what was recorded anew is not there".to_owned(),
+            why: "its segments are missing after a rewind or a new incarnation".to_owned(),
         };
         let opened = Self::open(self.directory.share(), &owner)?;
         *self = opened.map_err(|_| missing())?;
@@ -112,7 +117,7 @@ impl Spool {
         &self,
         reopening: &Reopening<'_>,
         anew: &mut impl FnMut(&mut Event) -> bool,
-        statement: impl FnOnce(u64, u64) -> Event,
+        closing_gap: impl FnOnce(u64, u64) -> Event,
     ) -> Result<u64, SpoolError> {
         let place = self.directory.path().join(NEW);
         remove(&place)?;
@@ -125,7 +130,7 @@ impl Spool {
             None => self.known.clone(),
         };
         new.known = known.clone();
-        // Names of segments tell old and new apart.
+        // Continue the group numbers, so that file names tell old segments from new ones.
         new.next_group = self.next_group;
         new.rotate()?;
         let mut preface = reopening.preface.clone();
@@ -152,11 +157,12 @@ impl Spool {
                 new.commit()?;
             }
         }
-        let mut said = statement(kept.len() as u64, left_out);
-        let now_nano = said.received_nano;
-        new.take(&mut said, None, now_nano);
+        let mut gap = closing_gap(kept.len() as u64, left_out);
+        let now_nano = gap.received_nano;
+        new.take(&mut gap, None, now_nano);
         new.put(&Record::GivenUp(self.given_up_for(reopening.head, &kept)));
-        // An older copy also forgets the events above. Readers end each run that is not recorded again after the gap.
+        // A spool that forgets its containers also forgets the events copied above. Readers end each run that
+        // is not recorded again after the gap.
         let limits = known.limits().clone();
         new.put(&Record::Reopened(known));
         new.put(&Record::Limits(limits));
@@ -176,7 +182,7 @@ impl Spool {
         Checkpoint {
             network: self.head.network,
             sender: self.head.sender.clone(),
-            // A number is never used twice, though nothing of this incarnation may have come on the ledger.
+            // Never reuse an incarnation number, even if none of its batches has reached the ledger.
             incarnation: last.saturating_add(1),
             follows: (head.incarnation, head.sequence),
             epoch: self.head.epoch,
@@ -194,14 +200,15 @@ impl Spool {
     }
 }
 
-/// Puts a spool that is whole in the place of the old one, and removes one that is not.
+/// Finishes or undoes an interrupted reopening: a complete new spool replaces the old one, and an incomplete
+/// one is deleted.
 ///
 /// # Errors
 /// Files cannot be moved.
 pub fn complete(path: &Path) -> Result<(), SpoolError> {
-    let (place, whole) = (path.join(NEW), path.join(WHOLE));
+    let (place, whole) = (path.join(NEW), path.join(MARKER));
     let (first, incarnation) = match std::fs::read_to_string(&whole) {
-        Ok(text) => parse_whole(&text).ok_or_else(|| SpoolError::Corrupt {
+        Ok(text) => parse_marker(&text).ok_or_else(|| SpoolError::Corrupt {
             path: whole.clone(),
             offset: 0,
             why: "it does not name a group and an incarnation".to_owned(),
@@ -224,17 +231,17 @@ pub fn complete(path: &Path) -> Result<(), SpoolError> {
     segment::sync_directory(path)
 }
 
-fn parse_whole(text: &str) -> Option<(u64, u64)> {
+fn parse_marker(text: &str) -> Option<(u64, u64)> {
     let (first, incarnation) = text.split_once(' ')?;
     Some((first.parse().ok()?, incarnation.parse().ok()?))
 }
 
-fn say_whole(path: &Path, first: u64, incarnation: u64) -> io::Result<()> {
-    let new = path.join(format!("{WHOLE}.new"));
+fn write_marker(path: &Path, first: u64, incarnation: u64) -> io::Result<()> {
+    let new = path.join(format!("{MARKER}.new"));
     let mut file = File::create(&new)?;
     write!(file, "{first} {incarnation}")?;
     file.sync_all()?;
-    std::fs::rename(&new, path.join(WHOLE))?;
+    std::fs::rename(&new, path.join(MARKER))?;
     File::open(path)?.sync_all()
 }
 

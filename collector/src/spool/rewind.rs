@@ -1,5 +1,6 @@
-//! After a resume has dropped final batches, the kept ones wait for the ledger again.
+//! Restores kept segments after a resume has dropped their final batches, so that these are sent again.
 
+use super::decision::Rewound;
 use super::error::SpoolError;
 use super::kept::Kept;
 use super::record::Record;
@@ -7,20 +8,9 @@ use super::stored::StoredBatch;
 use super::{Spool, recovery, segment};
 use e2l_ledger::SenderHead;
 
-/// What a spool still has of the batches that the ledger has lost.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Rewound {
-    /// All of them. They can be sent as they are.
-    Whole,
-    /// All their events. But some batches are of earlier incarnations, or hold a refused event, which would be executed beside its
-    /// copy. The spool must be [reopened](Spool::reopen).
-    EventsOnly,
-    /// Some are evicted. The spool must be reopened, with a gap.
-    Incomplete,
-}
-
 impl Spool {
-    /// Makes the batches after `head` unfinal again, as far as they are kept. It can be repeated after a crash.
+    /// Makes the batches after `head` unfinal again, as far as they are kept. It can be repeated after a
+    /// crash.
     ///
     /// # Errors
     /// As for [`Spool::commit`].
@@ -56,17 +46,18 @@ impl Spool {
         })
     }
 
-    /// Whether a waiting batch holds an event that the ledger has refused before. Only a rewind brings such a batch back.
+    /// Returns whether a waiting batch holds an event that the ledger has refused before. Only a rewind
+    /// brings such a batch back.
     pub(super) fn holds_refused(&self) -> bool {
         self.events.iter().any(|event| event.is_refused)
     }
 
-    /// The earlier incarnations that wait for a reopening, and then this one.
+    /// Returns the earlier incarnations that a rewind has loaded, oldest first, and then this one.
     pub(super) fn incarnations(&self) -> impl Iterator<Item = &Self> {
         self.earlier.iter().chain([self])
     }
 
-    /// Whether the waiting batches are one chain from `head` to the last signed batch.
+    /// Returns whether the waiting batches are one chain from `head` to the last signed batch.
     fn continues(&self, head: &SenderHead) -> bool {
         let mut previous = head.digest;
         for batch in self.incarnations().flat_map(|part| &part.batches) {
@@ -78,7 +69,8 @@ impl Spool {
         previous == self.head.head_digest
     }
 
-    /// The number before that of the first batch that the ledger lacks and whose events are all here.
+    /// Returns the final position to rewind to: just before the first batch that the ledger lacks and whose
+    /// events are all stored.
     fn last_before_resend(&self, head: &SenderHead) -> u64 {
         let can_resend =
             |batch: &&StoredBatch| !head.covers(&batch.header) && batch.first_event >= self.first_stored;
@@ -86,7 +78,7 @@ impl Spool {
         first.map_or(self.head.head_sequence, |first| first.header.sequence - 1)
     }
 
-    /// The earlier incarnations, oldest first. Each has only its lost batches and their events.
+    /// Loads the earlier incarnations, oldest first. Each has only its lost batches and their events.
     fn read_earlier(&mut self, head: &SenderHead) -> Result<Vec<Self>, SpoolError> {
         let (mut earlier, mut last) = (Vec::new(), self.head.follows);
         while last > (head.incarnation, head.sequence)
@@ -104,7 +96,8 @@ impl Spool {
         Ok(earlier)
     }
 
-    /// Reads what an incarnation has after `head`, final or not. A damaged segment is evicted, with all before it.
+    /// Reads what an incarnation has after `head`, final or not. A damaged segment is evicted, with all
+    /// before it.
     fn read_kept(&mut self, head: &SenderHead, incarnation: u64) -> Result<Option<Self>, SpoolError> {
         loop {
             let mut files = self.kept.after((head.incarnation, head.sequence), incarnation);

@@ -1,115 +1,108 @@
-//! Brings signed batches to the ledger: in order, several at a time, again until they are final.
+//! The [`Submitter`]: the task that sends signed batches to the peers, in order and several at a time, until
+//! each is proven to be final.
 //!
-//! Whenever anything goes wrong the stream is given up and everything unfinal is sent on a new one, oldest
-//! first, byte for byte: the ledger stores nothing twice.
+//! ```text
+//! pipeline ──► unfinal ──a peer calls it final──► proving ──proof──► Progress::Proven
+//!                 ▲                                  │
+//!                 └──────── the peer fails ──────────┘
+//! ```
+//!
+//! After any failure the stream is dropped, and all unproven batches are sent on a new one, oldest first and
+//! byte for byte. That is safe because the ledger stores no batch twice.
 
 mod answers;
+mod diagnosis;
 mod error;
-mod given_up;
 mod head;
-mod last_outcomes;
 mod outcome;
 mod peers;
-mod place;
 mod proving;
-mod standing;
+mod refusals;
 
 pub use error::SubmitError;
-pub use head::{THE_REST, epoch_of, newest_place, settled_place, voting_actors};
+pub use head::{Ask, HEAD_POLL, Reply, await_head, majority_head, ordering_deadline};
 pub use outcome::Failure;
-pub use place::{Asks, Placed};
 pub use proving::Proven;
 
-use crate::clock::{Ahead, now_nano};
+use crate::base::clock::{Ahead, now_nano};
+use crate::base::stats::SharedStats;
 use crate::recording::CurrentCode;
-use crate::spool::Prepared;
-use crate::stats::SharedStats;
+use crate::spool::{Cause, LedgerView, Prepared};
 use answers::Unfinal;
-use e2l_client::{LedgerClient, Outcome, SubmitStream, VerifyError};
+use e2l_client::{LedgerClient, Outcome, SubmitStream};
 use e2l_identity::{CurrentIdentity, Identity};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{SenderHead, Signer};
-use e2l_reader::{SenderPlace, learn_changes};
+use e2l_reader::learn_changes;
 use e2l_transport::ClientError;
-use head::Fit;
+use head::end_of_epoch;
 use peers::{Peers, is_final};
-use place::end_of_epoch;
-use proving::{Owing, Proving};
-use standing::Refusal;
+use proving::{ProofFailure, Proving};
+use refusals::Refusal;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// A stream on which nothing is answered for so long is given up, though it looks alive.
+/// Timeout for an answer on a submit stream, even if the connection looks alive.
 const SILENCE: Duration = Duration::from_secs(30);
-/// A batch gets one more second of silence for each so many bytes, for a slow line.
-const SLOWEST_LINE: usize = 16 << 10;
+/// Slowest expected upload rate, in bytes a second. A large batch extends the timeout accordingly.
+const SLOWEST_UPLOAD: usize = 16 << 10;
 /// A stream that begins with more bytes than this gets its connection for itself.
 const LARGE_UPLOAD: usize = 128 << 10;
-/// How long a certificate that holds no more is kept to, before the peers are asked again.
+/// How long to wait for a new certificate while the present one is invalid, before the peers are asked again.
 const NEW_IDENTITY: Duration = Duration::from_secs(10);
 /// Pause between two attempts while most peers refuse.
 const REFUSED_PAUSE: Duration = Duration::from_secs(2);
-/// Rest of a peer that does not prove what it has called final.
+/// How long a peer is not used after it has failed to prove a batch that it called final.
 const DISTRUST: Duration = Duration::from_secs(60);
 
-/// How far the ledger has the batches, all before the named one included.
+/// A message to the pipeline about the ledger. A message about a batch covers all earlier batches too.
 #[derive(Debug)]
 pub enum Progress {
-    /// A peer has called this batch final: the next may be sent.
+    /// A peer has called this batch final, without proof so far. The window advances.
     Settled(u64),
-    /// They are proven: they need not be sent again.
+    /// Batches are proven to be final, and need not be sent again.
     Proven(Proven),
     /// A sealed block of this epoch proves this head.
     Sealed(SenderHead, u64),
-    /// The ledger does not execute what it is sent: why.
+    /// The ledger has refused an event, for this reason.
     NotExecuted(String),
-    /// So many events were not executed, and no peer can say which.
+    /// The ledger has refused this many events, and no peer can say which.
     Unnamed(u64),
     /// A block's time shows how far its leader's clock is ahead.
     Clock(Ahead),
     /// A new configuration of the network is known.
     Configured,
-    /// Nothing of what waits will ever be taken: this is the last batch of its incarnation, and it is proven.
-    GivenUp(SenderHead),
-    /// Where the collector stands on the ledger: the spool knows whether it has left it there.
-    Stands {
-        /// Its last batch, proven, and what waits at the peers.
-        place: SenderPlace,
-        /// The epoch in which that batch is proven.
-        epoch: u64,
-        /// Most peers were asked: there is no later one.
-        is_newest: bool,
-        /// What waits there is waited for no more.
-        is_overdue: bool,
-        /// Takes what comes of it.
-        answer: oneshot::Sender<Placed>,
-    },
+    /// No batch after this proven head will ever be accepted, because the actors no longer approve its code.
+    GivenUp(SenderHead, Cause),
+    /// Asks the pipeline to compare its spool with the ledger, and to reply.
+    Compare(LedgerView, oneshot::Sender<Reply>),
 }
 
-/// How a stream ended.
+/// Why a submit stream ended.
 enum Ended {
-    /// Everything is final and no more comes.
+    /// All batches are final, and the pipeline has ended.
     Done,
-    /// Go on at the next peer.
+    /// The peer has failed, for this reason. Try another, and leave this one alone for at least the given
+    /// time.
     NextPeer(String, Option<Duration>),
-    /// Go on at the same peer after a pause.
+    /// The peer is busy. Try it again after this pause.
     SamePeer(Duration),
-    /// See where the ledger stands before going on.
+    /// The peer says that a batch does not follow the collector's head. Fetch the head before going on.
     Gap(String),
-    /// See what code the actors have approved before going on.
+    /// The peer says that the actors have approved other code. Fetch the configuration before going on.
     OtherCode(String),
-    /// This peer will never take it; the others may.
+    /// This peer refuses permanently. Other peers may still accept the batch.
     Refused(Refusal),
-    /// The ledger has batches that the spool never signed: what waits was given up.
+    /// The pipeline has dropped the pending batches, for a new incarnation or epoch.
     Renewed,
-    /// It does not prove what it has called final.
+    /// The peer does not prove a batch that it has called final.
     Unproven(String),
-    /// The ledger counts so many more events that were not executed than it has named.
+    /// The ledger counts this many more refused events than the peer has named.
     Hides(u64, String),
-    /// It may rest on a change of the configuration that is not known here yet.
+    /// The peer's proof may depend on a configuration change that this collector does not know yet.
     Unknown(String),
     /// The preferred peer may be back.
     Return,
@@ -119,17 +112,17 @@ enum Ended {
     NewEpoch,
 }
 
-/// See the module.
+/// The task that sends batches to the peers until they are proven to be final.
 pub struct Submitter {
     peers: Peers,
     batches: mpsc::UnboundedReceiver<Prepared>,
     progress: mpsc::UnboundedSender<Progress>,
     unfinal: VecDeque<Unfinal>,
     proving: Proving,
-    /// The peer that has called final what is not proven.
-    word_of: Option<usize>,
+    /// Index of the peer whose unproven answers the submitter currently relies on.
+    trusted_peer: Option<usize>,
     identity: watch::Receiver<Arc<Identity>>,
-    /// The one that the connections show.
+    /// The identity that the open connections use.
     shown: Arc<Identity>,
     anchor: Arc<Anchor>,
     window: usize,
@@ -138,11 +131,11 @@ pub struct Submitter {
     code: Arc<CurrentCode>,
     /// The last incarnation that is given up; 0 for none.
     given_up: u64,
-    /// By how many events that were not executed and not named: the peers that said so.
+    /// For each count of unnamed refused events: the peers whose answers left that many unnamed.
     hidden: BTreeMap<u64, BTreeSet<usize>>,
     client: LedgerClient,
-    asks: Asks,
-    /// Since when batches wait at the peer in use, and none was proven.
+    asks: Ask,
+    /// Since when batches have waited at the current peer without any being proven.
     waiting_since: Instant,
     /// The spool's epoch.
     epoch: u64,
@@ -151,8 +144,8 @@ pub struct Submitter {
 }
 
 impl Submitter {
-    /// Sends what comes from `batches`, at most `window` at a time, in the name of `identity`, and tells `progress`
-    /// how far it is. `failed` calls of the collector have failed before, and the spool is in `epoch`.
+    /// Creates a submitter that sends `batches`, at most `window` at a time, and reports to `progress`.
+    /// `failed` and `epoch` are the spool's count of failed calls and its epoch.
     pub fn new(
         client: &LedgerClient,
         (anchor, identity): (Arc<Anchor>, &CurrentIdentity),
@@ -160,7 +153,7 @@ impl Submitter {
         batches: mpsc::UnboundedReceiver<Prepared>,
         progress: mpsc::UnboundedSender<Progress>,
         (stats, code): (SharedStats, Arc<CurrentCode>),
-        asks: Asks,
+        asks: Ask,
     ) -> Self {
         Self {
             peers: Peers::new(client),
@@ -168,7 +161,7 @@ impl Submitter {
             progress,
             unfinal: VecDeque::new(),
             proving: Proving::new(identity.member().clone(), Arc::clone(&anchor), window * 8, failed),
-            word_of: None,
+            trusted_peer: None,
             identity: identity.watch(),
             shown: identity.get(),
             anchor,
@@ -192,13 +185,13 @@ impl Submitter {
     /// See [`SubmitError`].
     pub async fn run(mut self) -> Result<(), SubmitError> {
         loop {
-            self.ask_most().await?;
+            self.check_with_majority().await?;
             if self.is_idle() && !self.wait_for_work().await {
                 return Ok(());
             }
             if self.peers.follow(&self.client) {
                 self.hidden.clear();
-                self.word_of = None;
+                self.trusted_peer = None;
             }
             let Some((peer, free)) = self.peers.choose() else {
                 return Ok(());
@@ -213,9 +206,9 @@ impl Submitter {
                     sleep(pause).await;
                 }
                 Ended::NextPeer(why, least) => {
-                    tracing::warn!(peer = self.peers.actor(peer), %why, "going on at another peer");
+                    tracing::warn!(peer = self.peers.actor(peer), %why, "this peer has failed: switching to another");
                     self.peers.failed(peer, least);
-                    self.asks = Asks::One;
+                    self.asks = Ask::NextPeer;
                 }
                 Ended::Gap(why) => self.resolve_gap(peer, &why).await,
                 Ended::OtherCode(why) => self.resolve_code(peer, &why).await,
@@ -232,13 +225,14 @@ impl Submitter {
             if !self.is_idle() {
                 self.peers.has_wasted(peer, self.waiting_since.elapsed());
             }
-            if let Err(error) = self.check_standing() {
+            if let Err(error) = self.check_refusals() {
                 self.wait_out(error).await?;
             }
         }
     }
 
-    /// Waits a while if a new certificate or an absent peer may end this refusal, and otherwise returns it. Events go on into the spool.
+    /// Pauses if a new certificate or an absent peer may end this refusal, and otherwise returns it as the
+    /// error. Events are still spooled meanwhile.
     async fn wait_out(&mut self, refused: SubmitError) -> Result<(), SubmitError> {
         let checked = self.shown.certificate().check(&self.anchor.newest(), now_nano());
         let Err(why) = checked else {
@@ -250,15 +244,15 @@ impl Submitter {
         };
         tracing::error!(
             alarm = true, %why,
-            "this collector's certificate holds no more: nothing is submitted until it has a new one"
+            "this collector's certificate is no longer valid: nothing is submitted until it has a new one"
         );
-        // It may hold in a configuration that is learned meanwhile.
+        // The timeout matters too: a configuration that is learned meanwhile may accept the certificate.
         let _ = tokio::time::timeout(NEW_IDENTITY, self.identity.changed()).await;
         self.peers.begin_anew();
         Ok(())
     }
 
-    /// Shows and signs with the certificate that is in use now.
+    /// Switches connections and signatures to the newest certificate.
     fn show_newest_identity(&mut self) {
         let newest = self.identity.borrow_and_update().clone();
         if newest.certificate().digest() != self.shown.certificate().digest() {
@@ -277,17 +271,18 @@ impl Submitter {
     fn refused_by(&mut self, peer: usize, refusal: Refusal) {
         tracing::error!(
             alarm = true, peer = self.peers.actor(peer), why = %refusal,
-            "a peer refuses for good: asking the others"
+            "a peer refuses this collector permanently: asking the others"
         );
         self.peers.refuses(peer, refusal);
     }
 
-    /// Everything that was sent is proven.
+    /// Returns whether all batches that were sent are proven.
     fn is_idle(&self) -> bool {
         self.unfinal.is_empty() && self.proving.is_empty()
     }
 
-    /// What it has called final may be known to nobody: all of it is sent again to another.
+    /// Leaves a peer that does not prove its answers. Its unproven batches are sent to another peer, because
+    /// they may never have been ordered.
     fn distrust(&mut self, peer: usize, why: &str) {
         tracing::error!(
             alarm = true, peer = self.peers.actor(peer), %why,
@@ -295,12 +290,14 @@ impl Submitter {
         );
         self.take_back();
         self.peers.failed(peer, Some(DISTRUST));
-        // The proof may need the outcomes of batches that the spool holds back, until it hears that the ledger has them.
-        self.asks = Asks::One;
+        // The proof may need the outcomes of batches that the spool holds back until it hears that the ledger
+        // has them.
+        self.asks = Ask::NextPeer;
     }
 
-    /// Another peer may name them. When most cannot, nobody can: the ledger forgets nothing, but an answer may have been lost with an
-    /// older spool.
+    /// Handles a peer that names fewer refused events than the ledger counts. Another peer may name them. If
+    /// a majority cannot, the events are reported as unnamed: their batch may have been lost with an older
+    /// spool.
     fn note_hidden(&mut self, peer: usize, unnamed: u64, why: &str) {
         let said_by = self.hidden.entry(unnamed).or_default();
         said_by.insert(peer);
@@ -310,11 +307,11 @@ impl Submitter {
         self.hidden.clear();
         self.take_back();
         self.proving.accept_unnamed(unnamed);
-        // Nobody listens only when the collector stops.
+        // This fails only when the collector stops.
         let _ = self.progress.send(Progress::Unnamed(unnamed));
     }
 
-    /// Nothing is taken on one peer's word when another is asked.
+    /// Marks all unproven batches as unanswered, so that the next peer gets them again.
     fn take_back(&mut self) {
         for unfinal in &mut self.unfinal {
             unfinal.settled = false;
@@ -327,16 +324,18 @@ impl Submitter {
         }
     }
 
-    /// Tells the spool what is proven. `Some`: the proof shows that the spool is an older copy, or may be of another epoch.
+    /// Passes a proof to the pipeline. Returns `Some` if the stream must end, because the spool disagrees
+    /// with the proof or the epoch has changed.
     async fn proven(&mut self, peer: usize, proven: Proven) -> Option<Ended> {
         if self.has_epoch_ended() {
             return Some(Ended::NewEpoch);
         }
-        // A head above the proven batches proves them only if it follows them, which is certain if this spool has signed it.
+        // A head above the proven batches proves them only if it follows them, which is certain if this spool
+        // has signed it.
         let is_sent = |unfinal: &Unfinal| unfinal.batch.digest == proven.head.digest;
         if proven.last < proven.head.sequence
             && !self.unfinal.iter().any(is_sent)
-            && let Some(ended) = self.compare_head(&proven.head).await
+            && let Some(ended) = self.compare_with_one(proven.head.clone(), None).await
         {
             return Some(ended);
         }
@@ -344,13 +343,13 @@ impl Submitter {
         self.peers.worked(peer);
         self.waiting_since = Instant::now();
         self.hidden.clear();
-        // Nobody listens only when the collector stops.
+        // This fails only when the collector stops.
         let _ = self.progress.send(Progress::Proven(proven));
         None
     }
 
     /// Fails if a majority of the peers refuses, and every other one is away.
-    fn check_standing(&self) -> Result<(), SubmitError> {
+    fn check_refusals(&self) -> Result<(), SubmitError> {
         let Some(refusals) = self.peers.most_refuse() else {
             return Ok(());
         };
@@ -390,25 +389,26 @@ impl Submitter {
     }
 
     async fn stream(&mut self, peer: usize) -> Ended {
-        if self.word_of.replace(peer) != Some(peer) {
+        if self.trusted_peer.replace(peer) != Some(peer) {
             self.take_back();
         }
         self.proving.begin();
         self.show_newest_identity();
-        if let Some(ended) = self.ask_one(peer).await {
+        if let Some(ended) = self.check_with_peer(peer).await {
             return ended;
         }
         for unfinal in &mut self.unfinal {
             Self::sign(&mut unfinal.batch, &self.shown);
         }
-        // Room for all that is sent before the first answer is taken.
+        // The stream must hold all batches that are sent before the first answer is read.
         let depth = self.window.max(self.unfinal.len()) * 2 + 2;
         let opened = self.peers.client(peer).submit_stream(depth).await;
         let mut stream = match opened {
             Ok(stream) => stream,
             Err(error) => return Self::failed(error),
         };
-        // On a slow line, a request for a proof would time out behind a large upload. So later calls take another connection.
+        // On a slow line, a request for a proof would time out behind a large upload. So later calls take
+        // another connection.
         if self
             .unfinal
             .iter()
@@ -455,7 +455,8 @@ impl Submitter {
                         Ok(None) => return Ended::NextPeer("it ended the stream".to_owned(), None),
                         Err(error) => return Self::failed(error),
                     }
-                    // Other answers are no sign of life, or a peer could keep this collector with them.
+                    // Only an answer that settles a batch resets the timeout. Otherwise a peer could stall
+                    // the collector with useless answers.
                     if self.unfinal.len() < unanswered {
                         heard = Instant::now();
                     }
@@ -497,17 +498,17 @@ impl Submitter {
         Ended::Done
     }
 
-    /// How long a peer may take to answer the oldest batch.
+    /// Returns how long a peer may take to answer the oldest batch.
     fn allowed_silence(&self) -> Duration {
         let bytes = self.unfinal.front().map_or(0, |oldest| oldest.batch.packed.len());
-        SILENCE + Duration::from_secs((bytes / SLOWEST_LINE) as u64)
+        SILENCE + Duration::from_secs((bytes / SLOWEST_UPLOAD) as u64)
     }
 
-    fn owing(owing: Owing) -> Ended {
+    fn owing(owing: ProofFailure) -> Ended {
         match owing {
-            Owing::Lie(why) => Ended::Unproven(why),
-            Owing::Hides { unnamed, why } => Ended::Hides(unnamed, why),
-            Owing::Unable(why) => Ended::NextPeer(why, None),
+            ProofFailure::Lie(why) => Ended::Unproven(why),
+            ProofFailure::Hides { unnamed, why } => Ended::Hides(unnamed, why),
+            ProofFailure::Unable(why) => Ended::NextPeer(why, None),
         }
     }
 
@@ -516,38 +517,6 @@ impl Submitter {
             return Ended::Refused(Refusal::of(&error));
         }
         Ended::NextPeer(error.to_string(), error.retry_after())
-    }
-
-    /// Finds out why a batch does not follow: this peer is behind, or others' batches have our numbers.
-    async fn resolve_gap(&mut self, peer: usize, why: &str) {
-        tracing::warn!(peer = self.peers.actor(peer), %why, "asking where this collector stands on the ledger");
-        let verifier = self.proving.verifier(self.peers.client(peer));
-        let head = match verifier.sender_head(self.proving.sender()).await {
-            Ok(head) => head,
-            Err(VerifyError::Client(error)) if is_final(&error) => {
-                return self.refused_by(peer, Refusal::of(&error));
-            }
-            Err(error) => {
-                tracing::warn!(peer = self.peers.actor(peer), %error, "this peer does not prove where the collector stands");
-                return self.peers.failed(peer, None);
-            }
-        };
-        let batches: Vec<&Prepared> = self.unfinal.iter().map(|unfinal| &unfinal.batch).collect();
-        match head::fit(&head, &batches) {
-            Fit::Conflict => {
-                let why = format!(
-                    "the ledger holds another batch {} of incarnation {}",
-                    head.sequence, head.incarnation
-                );
-                return self.refused_by(peer, Refusal::Conflict(why));
-            }
-            // This peer may be behind. Or a leader has ordered a batch after this collector gave it up: most peers know.
-            Fit::OtherOpening => self.asks = Asks::Most,
-            Fit::Above => self.asks = Asks::One,
-            // It is behind, or its queue has lost what came before: another may know more, and it will itself.
-            Fit::Fits => {}
-        }
-        self.peers.is_behind(peer);
     }
 }
 
@@ -569,7 +538,8 @@ async fn send(stream: &SubmitStream, batch: &Prepared, stats: &SharedStats) -> R
     sent.map_err(stalled)?.map_err(Submitter::failed)
 }
 
-/// Raises an alarm and pauses. A majority that refuses does not end the collector, because it can be a liar and a peer that lags.
+/// Raises an alarm and pauses. A majority that refuses does not end the collector, because it can be a liar
+/// and a peer that lags.
 async fn pause_after_refusals(refusals: &str) {
     tracing::error!(alarm = true, %refusals, "most peers refuse this collector: waiting for the others, or for a new certificate");
     sleep(REFUSED_PAUSE).await;

@@ -1,5 +1,5 @@
-//! What a peer has called final, until it is proven: a peer that says so may have told nobody, and it may hide that events were
-//! not executed.
+//! Obtains proofs for the batches that a peer has called final. Without a proof, the peer could have kept a
+//! batch to itself, or hidden that events were refused.
 
 use super::outcome::Failure;
 use crate::spool::Prepared;
@@ -14,32 +14,32 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
-/// Between two proofs: one covers every batch before it.
+/// Interval between two proofs. One proof covers all earlier batches.
 const EVERY: Duration = Duration::from_secs(1);
-/// Between two questions when the answer proves too little, or many batches wait.
+/// Shorter interval after an answer that proves too little, or while many batches wait.
 const AGAIN: Duration = Duration::from_millis(100);
-/// How long a peer may owe the proof of what it has called final.
+/// How long a peer may take to prove a batch that it has called final.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why nothing is proven.
+/// Why a peer has not proven the batches that it called final.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Owing {
+pub enum ProofFailure {
     /// The peer cannot prove anything at present.
     Unable(String),
-    /// What it has called final is not.
+    /// The peer's claim is false, or its proof is invalid.
     Lie(String),
     /// The ledger counts more events that were not executed than the peer has named.
     Hides {
-        /// So many more.
+        /// How many refused events the peer has not named.
         unnamed: u64,
-        /// The same in words.
+        /// An explanation for the log.
         why: String,
     },
 }
 
 /// A batch that a peer has called final.
 #[derive(Debug, Clone)]
-pub struct Called {
+pub struct Claimed {
     /// The batch.
     pub batch: Prepared,
     /// Its events that were not executed.
@@ -53,30 +53,31 @@ pub struct Proven {
     pub last: u64,
     /// How many events they have.
     pub events: u64,
-    /// Those that were not executed, in order.
+    /// Their events that were not executed, in order.
     pub failures: Vec<Failure>,
-    /// The place on the ledger that proves them. It may lie above the last of them.
+    /// The proven head. It may be a later batch than `last`.
     pub head: SenderHead,
 }
 
-/// See the module.
+/// The queue of batches that a peer has called final and has not proven yet.
 pub struct Proving {
     sender: Member,
     anchor: Arc<Anchor>,
-    /// In order, without a gap.
-    batches: VecDeque<Called>,
+    /// Consecutive batches, oldest first.
+    batches: VecDeque<Claimed>,
     /// Calls of this collector that have failed up to the last batch that was proven.
     failed: u64,
-    /// So many wait no longer than they must.
+    /// With this many batches waiting, a proof is requested early.
     many: usize,
-    asked: Option<BoxFuture<'static, Result<SenderHead, Owing>>>,
+    asked: Option<BoxFuture<'static, Result<SenderHead, ProofFailure>>>,
     due: Instant,
     last_asked: Instant,
     owed_since: Option<Instant>,
 }
 
 impl Proving {
-    /// Nothing to prove yet, and so many calls have failed. It hurries when `many` batches wait.
+    /// Starts with an empty queue. `failed` is the collector's count of failed calls so far. Proofs are
+    /// requested early when `many` batches wait.
     pub fn new(sender: Member, anchor: Arc<Anchor>, many: usize, failed: u64) -> Self {
         let now = Instant::now();
         Self {
@@ -92,7 +93,7 @@ impl Proving {
         }
     }
 
-    /// Proofs of one peer's word.
+    /// Returns a verifier for this client's answers.
     pub fn verifier(&self, client: &LedgerClient) -> Verifier {
         Verifier::new(client.clone(), Arc::clone(&self.anchor))
     }
@@ -102,67 +103,67 @@ impl Proving {
         &self.sender
     }
 
-    /// Whether a head counts failed calls beyond those of the proven batches.
+    /// Returns whether a head counts failed calls beyond those of the proven batches.
     pub fn has_unknown_failures(&self, head: &SenderHead) -> bool {
         head.failed > self.failed
     }
 
-    /// Checks answers to the unproven batches against a proven head. `None` unless they name all its failed calls.
-    pub fn check(&self, mut answers: VecDeque<Called>, head: &SenderHead) -> Option<Proven> {
+    /// Checks answers to the unproven batches against a proven head. `None` unless they name all its failed
+    /// calls.
+    pub fn check(&self, mut answers: VecDeque<Claimed>, head: &SenderHead) -> Option<Proven> {
         match cover(&mut answers, self.failed, head) {
             Ok(Covered::All(proven)) => Some(proven),
             _ => None,
         }
     }
 
-    /// Whether all that was called final is proven.
+    /// Returns whether all that was called final is proven.
     pub fn is_empty(&self) -> bool {
         self.batches.is_empty()
     }
 
-    /// Whether so much waits that no more is to be sent.
+    /// Returns whether so many batches wait for a proof that no more may be sent.
     pub fn is_full(&self) -> bool {
         self.batches.len() >= 2 * self.many
     }
 
-    /// A peer has called this batch final, and all before it.
-    pub fn push(&mut self, called: Called) {
+    /// Queues a batch that a peer has called final, as it has all earlier ones.
+    pub fn push(&mut self, called: Claimed) {
         self.batches.push_back(called);
         if self.batches.len() >= self.many {
             self.due = self.due.min(self.last_asked + AGAIN);
         }
     }
 
-    /// A stream begins: nothing is owed yet.
+    /// Cancels a pending request and restarts the timeout, for a new stream.
     pub fn begin(&mut self) {
         self.asked = None;
         self.owed_since = None;
     }
 
-    /// All batches that are not proven, in order: they are to be sent again, to a peer that has not called them final.
+    /// Removes and returns all unproven batches in order, to be sent to another peer.
     pub fn take_back(&mut self) -> impl DoubleEndedIterator<Item = Prepared> {
         std::mem::take(&mut self.batches)
             .into_iter()
             .map(|called| called.batch)
     }
 
-    /// So many more calls have failed than any peer can name: what is lost with them is said otherwise.
+    /// Counts failed calls that no peer can name. The caller reports them in a gap.
     pub fn accept_unnamed(&mut self, unnamed: u64) {
         self.failed += unnamed;
     }
 
-    /// Forgets what was called final. So many calls have failed before the next batch.
+    /// Empties the queue, and sets the count of failed calls before the next batch.
     pub fn reset(&mut self, failed: u64) {
         self.batches.clear();
         self.failed = failed;
     }
 
-    /// Waits until more is proven, and returns what is. Nothing is lost when it is
-    /// dropped before it returns.
+    /// Waits until more batches are proven, and returns them. It is cancel-safe.
     ///
     /// # Errors
-    /// The peer has owed the proof for too long: what it said last.
-    pub async fn next(&mut self, client: &LedgerClient) -> Result<Proven, Owing> {
+    /// The peer's answer contradicts the ledger, or the peer has given no proof within [`TIMEOUT`].
+    pub async fn next(&mut self, client: &LedgerClient) -> Result<Proven, ProofFailure> {
         loop {
             if self.batches.is_empty() {
                 std::future::pending::<()>().await;
@@ -184,14 +185,14 @@ impl Proving {
                         self.failed = proven.head.failed;
                         return Ok(proven);
                     }
-                    Covered::Not(why) => self.owe(Owing::Lie(why))?,
+                    Covered::Not(why) => self.owe(ProofFailure::Lie(why))?,
                 },
                 Err(why) => self.owe(why)?,
             }
         }
     }
 
-    fn owe(&mut self, why: Owing) -> Result<(), Owing> {
+    fn owe(&mut self, why: ProofFailure) -> Result<(), ProofFailure> {
         let now = Instant::now();
         self.due = now + AGAIN;
         let since = *self.owed_since.get_or_insert(now);
@@ -200,29 +201,29 @@ impl Proving {
 }
 
 /// Asks for the sender's head.
-async fn proven_head(verifier: Verifier, sender: Member) -> Result<SenderHead, Owing> {
+async fn proven_head(verifier: Verifier, sender: Member) -> Result<SenderHead, ProofFailure> {
     verifier.sender_head(&sender).await.map_err(|error| match error {
-        VerifyError::Client(error) => Owing::Unable(error.to_string()),
-        VerifyError::Unproven(error @ Unproven::Outdated { .. }) => Owing::Unable(error.to_string()),
-        error => Owing::Lie(error.to_string()),
+        VerifyError::Client(error) => ProofFailure::Unable(error.to_string()),
+        VerifyError::Unproven(error @ Unproven::Outdated { .. }) => ProofFailure::Unable(error.to_string()),
+        error => ProofFailure::Lie(error.to_string()),
     })
 }
 
-/// What a head says of batches that were called final.
+/// How far a proven head covers the batches that were called final.
 #[derive(Debug, PartialEq, Eq)]
 enum Covered {
-    /// These are on the ledger, and it is known which of their events were not executed.
+    /// These batches are on the ledger, and all their refused events are known.
     All(Proven),
-    /// It proves too little: why.
+    /// The head proves too little, for this reason.
     Not(String),
 }
 
-/// Takes out what a head covers. `failed` calls had failed before these batches.
+/// Removes from `batches` those that a head proves. `failed` counts the failed calls before these batches.
 ///
 /// # Errors
-/// What the peer has said of them is not so.
-fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Result<Covered, Owing> {
-    let is_covered = |called: &&Called| {
+/// The head contradicts the peer's answers.
+fn cover(batches: &mut VecDeque<Claimed>, failed: u64, head: &SenderHead) -> Result<Covered, ProofFailure> {
+    let is_covered = |called: &&Claimed| {
         called.batch.incarnation == head.incarnation && called.batch.sequence <= head.sequence
     };
     let covered = batches.iter().take_while(is_covered);
@@ -234,7 +235,9 @@ fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Resu
     };
     let (last, digest) = (last.batch.sequence, last.batch.digest);
     if last == head.sequence && digest != head.digest {
-        return Err(Owing::Lie(format!("the ledger holds another batch {last}")));
+        return Err(ProofFailure::Lie(format!(
+            "the ledger holds another batch {last}"
+        )));
     }
     let why = || {
         format!(
@@ -245,10 +248,10 @@ fn cover(batches: &mut VecDeque<Called>, failed: u64, head: &SenderHead) -> Resu
     };
     match head.failed.checked_sub(failed + named) {
         Some(0) => {}
-        // Batches that stand above may hold the others: their answers are still to come.
+        // The unnamed failures may be in later batches, whose answers are still to come.
         Some(_) if last < head.sequence => return Ok(Covered::Not(why())),
-        Some(unnamed) => return Err(Owing::Hides { unnamed, why: why() }),
-        None => return Err(Owing::Lie(why())),
+        Some(unnamed) => return Err(ProofFailure::Hides { unnamed, why: why() }),
+        None => return Err(ProofFailure::Lie(why())),
     }
     let proven = batches.drain(..count);
     let (mut events, mut failures) = (0, Vec::new());
@@ -270,7 +273,7 @@ mod tests {
     use e2l_ledger::{Digest, ValidationCode};
 
     /// A batch of two events, of which the first so many failed.
-    fn called(sequence: u8, failed: u32) -> Called {
+    fn called(sequence: u8, failed: u32) -> Claimed {
         let batch = Prepared {
             incarnation: 2,
             sequence: u64::from(sequence),
@@ -290,7 +293,7 @@ mod tests {
             code: ValidationCode::OutOfFuel,
             why: String::new(),
         };
-        Called {
+        Claimed {
             batch,
             failures: (0..failed).map(failure).collect(),
         }
@@ -306,7 +309,7 @@ mod tests {
     }
 
     /// The last batch that is proven, and how many failures were named in what is.
-    fn proven(covered: Result<Covered, Owing>) -> Option<(u64, usize)> {
+    fn proven(covered: Result<Covered, ProofFailure>) -> Option<(u64, usize)> {
         match covered.unwrap() {
             Covered::All(proven) => Some((proven.last, proven.failures.len())),
             Covered::Not(_) => None,
@@ -315,7 +318,7 @@ mod tests {
 
     #[test]
     fn a_head_covers_what_is_before_it_in_its_incarnation() {
-        let mut batches: VecDeque<Called> = (3..=6).map(|n| called(n, 0)).collect();
+        let mut batches: VecDeque<Claimed> = (3..=6).map(|n| called(n, 0)).collect();
         for less in [
             head(2, 2, 2, 0),
             head(1, 9, 9, 0),
@@ -332,19 +335,22 @@ mod tests {
 
     #[test]
     fn another_batch_of_the_same_number_covers_nothing() {
-        let mut batches: VecDeque<Called> = (3..=6).map(|n| called(n, 0)).collect();
+        let mut batches: VecDeque<Claimed> = (3..=6).map(|n| called(n, 0)).collect();
         assert!(cover(&mut batches, 0, &head(2, 3, 9, 0)).is_err());
         assert_eq!(batches.len(), 4);
     }
 
     #[test]
     fn a_peer_cannot_hide_that_events_were_not_executed() {
-        let all = || -> VecDeque<Called> { [called(3, 0), called(4, 1), called(5, 0)].into() };
+        let all = || -> VecDeque<Claimed> { [called(3, 0), called(4, 1), called(5, 0)].into() };
         assert_eq!(proven(cover(&mut all(), 7, &head(2, 5, 5, 8))), Some((5, 1)));
         let hides = cover(&mut all(), 7, &head(2, 5, 5, 10));
-        assert!(matches!(hides, Err(Owing::Hides { unnamed: 2, .. })), "{hides:?}");
+        assert!(
+            matches!(hides, Err(ProofFailure::Hides { unnamed: 2, .. })),
+            "{hides:?}"
+        );
         let invents = cover(&mut all(), 7, &head(2, 5, 5, 7));
-        assert!(matches!(invents, Err(Owing::Lie(_))), "{invents:?}");
+        assert!(matches!(invents, Err(ProofFailure::Lie(_))), "{invents:?}");
         // The others may be in batches whose answers are still to come.
         let mut batches = all();
         assert_eq!(proven(cover(&mut batches, 7, &head(2, 8, 8, 9))), None);
