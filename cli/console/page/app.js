@@ -1,4 +1,4 @@
-// Shows the view of the page's address, and tells its cards when the ledger has grown.
+// Shows the view that the page's address names, and notifies its cards of new blocks.
 import * as bills from "./bills.js";
 import * as container from "./container.js";
 import * as cost from "./cost.js";
@@ -14,7 +14,7 @@ import * as usage from "./usage.js";
 
 const VIEWS = { cost, services, container, usage, bills, ledger: ledgerView, find };
 const [view, news, search, zoneButton] = ["view", "news", "search", "zone"].map((id) => document.getElementById(id));
-// Ends the readings of the view that is shown.
+// Aborts the pending readings of the current view.
 let shown = new AbortController();
 let stream = null;
 
@@ -46,7 +46,7 @@ function show() {
   document.title = `${view.querySelector("h1").textContent} - event2ledger`;
 }
 
-// Replaces the view by advice if the console refuses this browser's key.
+// Replaces the view by instructions if the console's server refuses this browser's key.
 async function checkKey() {
   const answer = await fetch(`${KEYED}/genesis.json`, { method: "HEAD" }).catch(() => null);
   if (answer?.status !== 403) return;
@@ -58,7 +58,8 @@ async function checkKey() {
   ]));
 }
 
-// A browser keeps only six connections to a host, so a hidden tab gives up its stream.
+// Follows the server's stream of new blocks. A browser keeps only six connections to a host, so a hidden tab
+// closes its stream.
 function follow() {
   stream?.close();
   if (document.hidden) return;
@@ -66,7 +67,7 @@ function follow() {
   stream.addEventListener("height", () => ledger.dispatchEvent(new Event("block")));
   stream.onopen = () => (news.hidden = true);
   stream.onerror = () => {
-    // A browser connects again by itself, unless it was refused.
+    // A browser reconnects by itself, unless the server has refused the stream.
     if (stream.readyState === EventSource.CLOSED) {
       setTimeout(follow, 5000);
       checkKey();

@@ -1,4 +1,4 @@
-// Tariffs, and statements that this page computes again from the ledger.
+// The views of tariffs, and of statements, which this page recomputes from the ledger.
 import { command, containerLink, count, facts, folded, h, heading, link, name, note, numbers, quote, share, table, transactionLink } from "./draw.js";
 import { KEYED } from "./key.js";
 import { panel } from "./panel.js";
@@ -10,7 +10,7 @@ const events = ({ recorded_by, first, last }) => ["the events of ", name(recorde
 const excluded = (exclusion) => h("p", {}, "Both sides have excluded ", events(exclusion), ".");
 const STATE_CLASSES = { disputed: "bad", answered: "warn", cancelled: "warn" };
 
-// `text` is a state as `e2l statement list` has it, such as "disputed: line 2".
+// Shows a statement's state. `text` is worded as in `e2l statement list`, such as "disputed: line 2".
 export const state = (text) => h("span", { class: STATE_CLASSES[text.split(":")[0]] }, text);
 export const quantity = (row) => [row.quantity, row.per && h("span", { class: "soft" }, ` ${row.per}${row.quantity === "1" ? "" : "s"}`)];
 
@@ -79,7 +79,8 @@ const runsOf = (runs) => [
   runs.length > RUNS_SHOWN && note(`These are the first ${RUNS_SHOWN}. \`e2l statement show --line\` lists all.`),
 ];
 
-// One body for each row. Below its amounts stand its dispute and its runs.
+// Draws a statement's table. Each row has its own table body, with its dispute and its runs below the
+// amounts.
 function amounts({ statement, rows, sums, runs, disputes }) {
   const kinds = [null, null, "right", "right minor", "right"];
   const body = (row, kind) => {
@@ -101,7 +102,7 @@ function amounts({ statement, rows, sums, runs, disputes }) {
     h("thead", {}, h("tr", {}, head)), rows.map((row) => body(row)), sums.map((row) => body(row, "sum"))));
 }
 
-// The commands with which the viewer can answer.
+// Lists the `e2l` commands with which the viewer can respond to a statement.
 function answers(id, { statement: { issuer, customer }, state, disputes, viewer }) {
   const lines = Object.keys(disputes);
   const commands = [
@@ -112,7 +113,8 @@ function answers(id, { statement: { issuer, customer }, state, disputes, viewer 
   return commands.length > 0 && [h("h3", {}, "To answer"), commands.map((text) => command(`e2l statement ${text}`))];
 }
 
-// The console's program writes the bill with its proofs. A frame prints it.
+// Draws the buttons for a bill. The console's server writes the bill with its proofs, and an iframe prints
+// it.
 function buttons(id) {
   const href = `${KEYED}/api/v1/bill?${new URLSearchParams({ statement: id })}`;
   const print = ({ target }) => {

@@ -1,11 +1,11 @@
 // A chart of stacked bars, one for each day.
 import { h, picture } from "./draw.js";
 
-// Colours of the largest series. Green is kept for the mark.
+// Colours of the largest series. Green is reserved for the "verified" mark.
 const FILLS = ["accent", "second", "third", "fourth", "fifth"];
 
-// `days` name the bars. `series` are { label, values }, the largest first. `totals` also count what is in no series.
-// `format` writes a value with its unit.
+// Draws the chart. `days` label the bars. `series` are { label, values }, largest first. `totals` also
+// include what is in no series. `format` writes a value with its unit.
 export function bars({ title, days, totals, series, format, zone }) {
   const largest = series.slice(0, FILLS.length);
   const most = Math.max(...totals, Number.MIN_VALUE);

@@ -1,4 +1,4 @@
-// The life of one container, service or collector, with its events.
+// The view of one container, service or collector: its runs and its events.
 import { ofContainer } from "./cost.js";
 import { blockLink, command, count, facts, folded, h, heading, link, name, note, quote, shortId, table, transactionLink } from "./draw.js";
 import { panel } from "./panel.js";
@@ -8,7 +8,8 @@ import { axis, hasFailed, legend, timeline } from "./timeline.js";
 
 const RUNS_SHOWN = 10;
 
-// What inspection said. The event's attribute `exitCode` is not used: a label can forge it.
+// Returns the exit code from inspection. The event's attribute `exitCode` is not used, because a label can
+// forge it.
 export const exitCode = (event) => event.facts?.exit_code;
 
 export function action(event) {
@@ -66,7 +67,7 @@ function life(containers, events) {
   ];
 }
 
-// Where a Kubernetes container belongs, each with a link to its timeline.
+// Lists the Kubernetes objects that a container belongs to, each with a link to its timeline.
 function placement(attributes) {
   const [namespace, pod] = ["namespace", "name"].map((key) => attributes[`io.kubernetes.pod.${key}`]);
   if (!pod) return [];
@@ -80,7 +81,8 @@ function placement(attributes) {
 }
 
 function report({ id, recordings, more, containers }, title) {
-  // The first recording describes it: any other actor's collector may say what it likes about the same id.
+  // Describe the container by its first recording: any other actor's collector can claim anything about the
+  // same id.
   const events = recordings[0]?.events ?? [];
   if (!events.length) return note("Nobody has recorded anything about ", name(id), ".");
   const { name: called, image, ...labels } = events.findLast((event) => event.attributes.name)?.attributes ?? {};
@@ -103,7 +105,7 @@ async function load(id, options) {
   const history = await ask({ ask: "history", id }, options);
   if (history.answer.kind !== "container") return history;
   const runs = await ask({ ask: "runs", since: 0, until: Date.now() + DAY, of: `container=${id}` }, options);
-  // The filter also finds containers that are named like this id.
+  // The filter also matches containers whose name equals this id.
   const containers = runs.answer.containers.filter((one) => one.container === id);
   const verified = runs.verified.height < history.verified.height ? runs.verified : history.verified;
   return { answer: { ...history.answer, containers }, verified };

@@ -7,7 +7,7 @@ import { addressWith, periodOf, periodPicker } from "./period.js";
 import { ask } from "./reader.js";
 import { MINUTE, stamp, zone } from "./time.js";
 
-// The days of each preset. The verifier counts them in the time zone of each tariff.
+// The days of each preset period. The verifier counts them in the time zone of each tariff.
 const DAYS = { "today": { last: 1 }, "7d": { last: 7 }, "30d": { last: 30 }, "this-month": "this-month", "last-month": "last-month" };
 
 const money = (amount, { currency }) => `${amount} ${currency}`;
@@ -40,7 +40,8 @@ function chart(title, { of, steps, bars: days }) {
   });
 }
 
-// A card with the cost of `days.period`, and of each day of `days.chart`. `draw` makes the elements for one tariff.
+// A card with the cost of `days.period`, and of each day of `days.chart`. `draw` makes the elements for one
+// tariff.
 function costPanel(title, days, draw, options) {
   return panel(title, {
     ...options,
@@ -58,11 +59,11 @@ export function thisMonth(signal) {
     ].filter(Boolean)),
     chart("The last 30 days", { of, ...rest }),
   ];
-  // It reads every container of the month, so it is not repeated for each block.
+  // This reads every container of the month, so it is not repeated for each block.
   return costPanel("Cost", { period: DAYS["this-month"], chart: DAYS["30d"] }, draw, { signal, live: true, leastRest: MINUTE });
 }
 
-// The card of a container's page.
+// The card with one container's cost.
 export function ofContainer(id, signal) {
   const draw = ({ of, total, limits, basis, rows, has_tiers }, viewer) => h("article", {},
     parties(of, viewer),

@@ -1,9 +1,9 @@
-// Makes the page's elements. Texts of strangers are never markup: they become text nodes.
+// Creates the page's elements. Untrusted texts always become text nodes, never markup.
 import { viewer } from "./key.js";
 
-// Characters of a stranger's text that are shown.
+// Maximum number of characters of an untrusted text that are shown.
 const LONGEST = 400;
-// The same for a name, and how many of them are from its end.
+// Maximum number of characters of a name that are shown, and how many of them come from its end.
 const [LONGEST_NAME, NAME_END] = [64, 24];
 
 export const nodes = (children) => [children].flat(Infinity).filter((child) => child != null && child !== false);
@@ -19,19 +19,20 @@ export function h(tag, attributes = {}, ...children) {
   return element;
 }
 
-// A stranger's text, shortened, and without the characters that turn the writing direction around.
+// Shortens an untrusted text, and neutralises the characters that change the writing direction.
 function harmless(text) {
   const cut = text.length > LONGEST ? `${text.slice(0, LONGEST)}…` : text;
   return cut.replace(/[\p{Cc}\p{Cs}\p{Bidi_Control}]/gu, "\ufffd");
 }
 
-// A stranger's name. A long one is cut in the middle, because the names of one service differ at their ends.
+// Shows an untrusted name. A long one is cut in the middle, because the names of one service differ at their
+// ends.
 export function name(text) {
   const cut = text?.length > LONGEST_NAME ? `${text.slice(0, LONGEST_NAME - NAME_END)}…${text.slice(-NAME_END)}` : text;
   return h("bdi", { class: "name", title: harmless(text ?? "") }, harmless(cut || "-"));
 }
 
-// A stranger's text that may wrap.
+// Shows an untrusted text that may wrap.
 export const quote = (text) => h("bdi", { class: "quote" }, harmless(text));
 export const note = (...children) => h("p", { class: "soft" }, children);
 export const link = (href, ...children) => h("a", { href }, children);
@@ -42,7 +43,7 @@ export const blockLink = (height) => link(`/ledger/${height}`, height);
 export const transactionLink = (id) => link(`/ledger/tx/${id}`, h("code", {}, id.slice(0, 12)));
 export const heading = (title, ...controls) => h("div", { class: "bar" }, h("h1", {}, title), controls);
 
-// Columns are [title, cell, class]. `cell` returns the text or elements for a row.
+// Draws a table. Columns are [title, cell, class]. `cell` returns the text or elements for a row.
 export function table(columns, rows, empty) {
   if (!rows.length) return note(empty);
   const head = columns.map(([title, , kind]) => h("th", { class: kind, scope: "col" }, title));
@@ -51,11 +52,11 @@ export function table(columns, rows, empty) {
   return h("div", { class: "scroll" }, h("table", {}, h("thead", {}, h("tr", {}, head)), h("tbody", {}, body)));
 }
 
-// Pairs of a title and a value. Pairs without a value are left out.
+// Draws a list of [title, value] pairs. Pairs without a value are left out.
 export const facts = (pairs) =>
   h("dl", {}, pairs.filter(([, value]) => value).map(([title, value]) => [h("dt", {}, title), h("dd", {}, value)]));
 
-// Content that is only made when somebody opens it.
+// Draws a collapsed section, whose content is created only when it is opened.
 export function folded(summary, content) {
   const details = h("details", {}, h("summary", {}, summary));
   details.addEventListener("toggle", () => details.append(...nodes(content())), { once: true });
@@ -68,11 +69,12 @@ export function share(part, all) {
   return bar;
 }
 
-// Large numbers, each as [value, what it is, class].
+// Draws key figures in large type, each given as [value, caption, class].
 export const numbers = (all) =>
   h("div", { class: "numbers" }, all.map(([value, what, kind]) => h("div", {}, h("b", { class: kind }, value), what)));
 
-// A command to copy. One of `e2l` gets the options that name this console's network and actor.
+// Shows a command with a copy button. An `e2l` command gets the options that name this console's network and
+// actor.
 export function command(text) {
   const code = h("code", {}, text);
   viewer.then((known) => (code.textContent = text.replace(/^e2l/, () => `e2l${known?.flags ?? ""}`)));
@@ -84,8 +86,9 @@ export function command(text) {
   return h("div", { class: "command" }, code, h("button", { type: "button", onclick: copy }, "Copy"));
 }
 
-// A canvas as wide as its place. `draw` gets the context, the width and height in the page's pixels, and a function that
-// looks up a colour of the style sheet. It is called again when the width or the colours change.
+// Creates a canvas that fills its container's width. `draw` gets the context, the width and height in CSS
+// pixels, and a function that looks up a colour of the style sheet. It is called again when the width or the
+// colours change.
 export function picture(height, label, draw) {
   const canvas = h("canvas", { role: "img", "aria-label": label });
   canvas.style.height = `${height}px`;

@@ -1,15 +1,17 @@
-// Keeps the console's key. Local storage belongs to one port, but a cookie would go to every server on this host.
+// Stores the console's access key in local storage. That belongs to one port, whereas a cookie would go to
+// every server on this host.
 
 const [, first, given] = location.pathname.split("/");
 if (first === "enter") {
   localStorage.setItem("key", given);
   history.replaceState(null, "", "/");
 }
-// Another tab has got the key of a new console.
+// Reload when another tab has stored the key of a newly started console.
 addEventListener("storage", ({ key }) => key === "key" && location.reload());
 
-// Every request for data goes to a path below this one.
+// The path prefix of every request for data. It contains the access key.
 export const KEYED = `/key/${localStorage.getItem("key")}`;
 
-// The `actor` whose console this is, and the `flags` that commands need to act for it. It is null without the right key.
+// A promise of the `actor` who runs this console, and the `flags` that commands need to act for it. It yields
+// null without the right key.
 export const viewer = fetch(`${KEYED}/viewer.json`).then((answer) => answer.json()).catch(() => null);

@@ -1,4 +1,4 @@
-// Blocks and transactions, who takes part, what is proposed, and what went wrong.
+// The views of blocks, transactions, actors, governance proposals and evidence.
 import { blockLink, command, containerLink, count, facts, h, heading, link, name, note, quote, table, transactionLink } from "./draw.js";
 import { viewer } from "./key.js";
 import { panel } from "./panel.js";
@@ -89,7 +89,7 @@ const evidence = (all) => [
   all.length > 0 && command("e2l status evidence --out evidence"),
 ];
 
-// Each piece of evidence is proven. That there is no piece is only the peer's word, and gets no mark.
+// Each piece of evidence is verified. The absence of evidence cannot be, so it gets no "verified" mark.
 async function loadEvidence(options) {
   const { answer, verified } = await ask({ ask: "evidence" }, options);
   return { answer, verified: answer.length > 0 && verified };

@@ -1,4 +1,4 @@
-// What this month costs, what needs the viewer, and what runs now.
+// The overview: this month's cost, the decisions that await the viewer, and the running containers.
 import { action, exitCode } from "./container.js";
 import { thisMonth } from "./cost.js";
 import { command, containerLink, h, link, name, note, numbers, quote, table } from "./draw.js";
@@ -32,7 +32,7 @@ const latest = (events) => table([
   ["Of", (event) => containerLink(event.actor_id, event.attributes.name)],
 ], events, "When a container starts or stops, that shows here within seconds.");
 
-// The bills are verified, but only the peer knows which hosts are silent. So the card has no mark.
+// The bills are verified, but only the peer knows which hosts are silent. So the card has no "verified" mark.
 async function loadTasks(options) {
   const [bills, hosts] = await Promise.all([ask({ ask: "tasks" }, options), told("collectors", options.signal)]);
   return { answer: { bills: bills.answer, hosts: hosts.answer.filter(isTroubled) } };

@@ -1,14 +1,17 @@
-// A card that loads its own content. It has a green mark only while all that it shows was verified by this page.
+// A card that loads its own content. It has a green mark only while all that it shows was verified by this
+// page.
 import { facts, h, name, nodes, note } from "./draw.js";
 import { KEYED } from "./key.js";
 import { SECOND, span, stamp, zone } from "./time.js";
 
-// A live panel rests this long between two readings unless it says otherwise, and at least four times as long as its last reading computed.
+// The default pause between two readings of a live card. The pause is also at least four times the last
+// reading's computing time.
 const REST = SECOND;
-// It also reads again after this time without a new block: peers fail and clocks go on without one.
+// A live card also reloads after this time without a new block, because peers can fail and time passes
+// without one.
 const IDLE = 10 * SECOND;
 
-// Gets the event "block" when the ledger has grown.
+// Dispatches the event "block" when the ledger has grown.
 export const ledger = new EventTarget();
 
 const sleep = (time) => new Promise((resolve) => setTimeout(resolve, time));
@@ -59,7 +62,7 @@ const failure = (error) => h("div", { class: "failed", role: "alert" },
   h("p", {}, error.message.slice(0, 1000)),
   error.unproven && note("Compare with another actor's peer: ", h("code", {}, "e2l console --actor NAME")));
 
-// Replaces a card's content, and keeps what the reader has opened, scrolled to or focused.
+// Replaces a card's content, and keeps what the user has opened, scrolled to or focused.
 function replace(body, content) {
   const all = (selector) => [...body.querySelectorAll(selector)];
   const focused = all("a, button, summary").indexOf(document.activeElement);
@@ -71,8 +74,9 @@ function replace(body, content) {
   all("a, button, summary")[focused]?.focus({ preventScroll: true });
 }
 
-// `load` gets the options for `ask`, and returns its result or that of `told`. `draw` makes elements of the answer.
-// The card's `loaded` is a promise for its first reading. `unmarked` stands in place of the mark if the answer is not verified.
+// Creates a card. `load` gets the options for `ask`, and returns the result of `ask` or `told`. `draw` turns
+// the answer into elements. `unmarked` replaces the "verified" mark if the answer is not verified. The card's
+// `loaded` is a promise for its first reading.
 export function panel(title, { signal, load, draw, live = false, leastRest = REST, unmarked = "as the peers report it" }) {
   const mark = h("button", { type: "button", class: "verdict soft", disabled: true }, "reading…");
   const body = h("div", {}, h("div", { class: "waits", role: "progressbar", "aria-label": "Reading and verifying" }));

@@ -1,4 +1,4 @@
-// What the peers report of themselves and of the collectors. The page cannot verify that.
+// Shows the status that peers report of themselves and of the collectors. The page cannot verify it.
 import { containerLink, count, h, link, name, note, quote, table } from "./draw.js";
 import { span } from "./time.js";
 
@@ -12,7 +12,8 @@ export const lastHeard = (collector) => `${span(Date.now() - collector.last_time
 const alarm = (who, { severity, code, message, help }) =>
   h("p", { class: severity === "warning" ? "warn" : "bad" }, name(who), ": ", quote(`${severity} [${code}] ${message}. See ${help}`));
 
-// What is wrong with a peer, compared with the others as `e2l status peers` does; null if nothing is.
+// Describes a peer's problem by comparing it with the others, as `e2l status peers` does; null if it has
+// none.
 function fault(peer, all) {
   if (peer.error) return h("span", { class: "bad" }, "does not answer");
   const isSettled = (one) => one.applied_height === peer.final_height && one.final_height === peer.final_height;
@@ -31,7 +32,7 @@ export const peers = (all) => [
   all.map((peer) => peer.alarms?.map((one) => alarm(peer.actor, one))),
 ];
 
-// One line, unless something is wrong.
+// Summarises the peers' health: in one line, unless something is wrong.
 export function health(all) {
   if (all.some((peer) => peer.alarms?.length || fault(peer, all))) return peers(all);
   const height = Math.max(...all.map((peer) => peer.final_height));

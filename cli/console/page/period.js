@@ -1,4 +1,4 @@
-// The period and the filter of a view. Both stand in the view's address.
+// The period and the filter of a view. Both are parameters of the view's address.
 import { folded, count, h, link, name, note, quote, table } from "./draw.js";
 import { DAY, HOUR, dayOf, monthOf, parse, stamp, typed, zone } from "./time.js";
 
@@ -13,10 +13,10 @@ const PRESETS = new Map([
   ["this-month", (now) => [monthOf(now), now]],
   ["last-month", (now) => [monthOf(now, -1), monthOf(now)]],
 ]);
-// The ledger's nanoseconds end in the year 2262.
+// The latest allowed time, in milliseconds: the ledger's 64-bit nanoseconds end in the year 2262.
 const LATEST = 9e12;
 
-// The address of a view with the current parameters, some of them changed. `null` removes one.
+// Returns the address of a view with the current parameters and these changes. `null` removes a parameter.
 export function addressWith(changes, path = location.pathname) {
   const query = new URLSearchParams(location.search);
   for (const [key, value] of Object.entries(changes)) {
@@ -28,7 +28,7 @@ export function addressWith(changes, path = location.pathname) {
 
 export const addressOf = (since, until) => addressWith({ since: Math.floor(since), until: Math.ceil(until), last: null });
 
-// The period that an address names, or else the preset `usual`.
+// Returns the period that an address names, or else the preset `usual`.
 export function periodOf(query, usual) {
   if (!query.has("since")) {
     const last = PRESETS.has(query.get("last")) ? query.get("last") : usual;
@@ -40,7 +40,7 @@ export function periodOf(query, usual) {
   return { since, until };
 }
 
-// With `isByDay` it offers no hours.
+// Draws the controls for choosing a period. With `isByDay` they offer only whole days.
 export function periodPicker({ since, until, last }, go, isByDay = false) {
   const field = (label, moment) =>
     h("input", { type: "datetime-local", step: 1, required: true, "aria-label": `${label} (${zone()})`, value: typed(moment) });
@@ -57,7 +57,7 @@ export function periodPicker({ since, until, last }, go, isByDay = false) {
     h("nav", { "aria-label": "Period" }, presets), from, to, h("button", {}, "Show"));
 }
 
-// Says which containers a view is limited to, and leads to the same in another view.
+// Says which containers a view is limited to, and links to another view with the same filter.
 export const filterNote = (of, otherPath, otherName) => of && h("p", { class: "bar" },
   h("strong", {}, "Only ", name(of.replace("=", " "))),
   link(addressWith({ by: null }, otherPath), otherName),
@@ -73,7 +73,7 @@ const gapsTable = (gaps) => gaps?.count > 0 && folded(
   ], gaps.latest),
 );
 
-// Says what an answer about a period may lack.
+// Warns that a period may be incomplete, because of gaps or a collector that started late.
 export const gapsNote = ({ gaps, began }) => [
   gapsTable(gaps),
   gaps?.without_inventory.map((collector) => note(name(collector), " has no inventory near this period. Its quiet containers may be missing.")),
@@ -81,5 +81,5 @@ export const gapsNote = ({ gaps, began }) => [
   began && note(name(began.collector), ` began to record at ${stamp(began.time)} ${zone()}.`),
 ];
 
-// In place of a view of a period in which nothing ran.
+// The note that replaces a view if no container ran in the period.
 export const nothingRan = () => note("No container is known to have run in this period. Choose a longer one, or start a container on a host with a collector.");

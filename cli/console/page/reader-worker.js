@@ -1,5 +1,6 @@
-// Runs the verifier beside the page, so that nothing there stutters. It fetches what peers send, and the verifier proves it from the genesis.
-// The functions are called as the component model's canonical ABI has it: texts are UTF-8, as a place in memory and a length.
+// Runs the verifier in a web worker, so that the page stays responsive. The worker fetches the peers'
+// answers, and the verifier checks them against the genesis. Calls follow the component model's canonical
+// ABI: a string is UTF-8, passed as a pointer and a length.
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -13,7 +14,7 @@ function put(bytes) {
 
 const putText = (text) => put(encoder.encode(text));
 
-// A function that returns a text.
+// Calls an export of the verifier that returns a string.
 function textOf(name, ...values) {
   const result = wasm[name](...values);
   const [place, length] = new Uint32Array(wasm.memory.buffer, result, 2);
@@ -22,7 +23,7 @@ function textOf(name, ...values) {
   return text;
 }
 
-// A browser drops its requests when the machine's network changes, even those to loopback. So they are tried again.
+// Retries a request. A browser drops its requests when the machine's network changes, even those to loopback.
 const retried = (load, tries = 3) => load().catch(async (error) => {
   if (tries === 1) throw error;
   await new Promise((resolve) => setTimeout(resolve, 300));
@@ -58,7 +59,7 @@ function fetchProof(path) {
   return fetched.catch(() => ({ why: "The console's program does not answer. Is `e2l console` still running?" }));
 }
 
-// Puts the verifier's needs into as few requests as is useful.
+// Combines the verifier's requests into few HTTP requests.
 function requestsFor(needs) {
   const requests = [];
   let open = null;
@@ -75,7 +76,8 @@ function requestsFor(needs) {
   return requests;
 }
 
-// An answer has parts, each after its length (u32, little-endian). Pages that were fetched together get one part each.
+// Passes a response to the verifier. It consists of parts, each prefixed by its length (u32, little-endian).
+// Log pages that were fetched together get one part each.
 function deliver(reading, ids, { content, why }) {
   if (!content) return ids.forEach((id) => wasm.fail(reading, id, ...putText(why)));
   let offset = 0;
@@ -90,7 +92,7 @@ async function read(number, question) {
   await ready;
   const reading = wasm.begin(...putText(JSON.stringify(question)));
   const underWay = new Map();
-  // `busy` is the time that the verifier has computed, without its waiting for the peer.
+  // `busy` is the verifier's computing time, without the time spent waiting for the peer.
   let [bytes, busy] = [0, 0];
   for (;;) {
     const began = performance.now();

@@ -1,4 +1,4 @@
-// Asks the verifier. Its answers are proven from the genesis, or they fail.
+// Sends questions to the verifier. An answer is either proven from the genesis, or fails.
 import { KEYED } from "./key.js";
 
 // A worker has no local storage, so it gets the key's path as its name.
@@ -11,8 +11,8 @@ let epoch = 0;
 
 worker.onmessage = ({ data }) => waiting.get(data.number)?.(data);
 
-// Returns `answer`, and in `verified` the block that it was verified against.
-// `signal` ends the reading early. `progress` is told how many bytes were verified so far.
+// Asks the verifier a question. Returns `answer`, and in `verified` the block that it was verified against.
+// `signal` aborts the reading. `progress` is called with the number of bytes verified so far.
 export function ask(question, { signal, progress }) {
   const number = (lastNumber += 1);
   const known = highest;
@@ -35,7 +35,7 @@ export function ask(question, { signal, progress }) {
   });
 }
 
-// Asks the console's program. The page verifies nothing of the answer.
+// Fetches an answer from the console's server, without verifying it.
 export async function told(path, signal) {
   const response = await fetch(`${KEYED}/api/v1/${path}`, { signal });
   const answer = await response.json();

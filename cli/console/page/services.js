@@ -1,16 +1,16 @@
-// When the containers of each service ran.
+// The view of when each service's containers ran.
 import { containerLink, count, h, heading, link, name, note } from "./draw.js";
 import { panel } from "./panel.js";
 import { addressOf, addressWith, filterNote, gapsNote, nothingRan, periodOf, periodPicker } from "./period.js";
 import { ask } from "./reader.js";
 import { axis, draggable, hasFailed, legend, mostAtOnce, timeline } from "./timeline.js";
 
-// Rows that are drawn at a time.
+// The number of rows that are drawn at a time.
 const ROWS = 50;
 
 const row = (label, content) => h("div", { class: "row" }, h("div", {}, label), content);
 
-// The first rows of a list, and a button for more.
+// Draws the first rows of a list, and a button for more.
 function someRows(items, draw) {
   const rest = items.slice(ROWS);
   const onclick = ({ target }) => {
@@ -22,7 +22,7 @@ function someRows(items, draw) {
   return rest.length ? [...rows, h("button", { type: "button", onclick }, `Show more (${rest.length} left)`)] : rows;
 }
 
-// `group` is a filter, such as `service=shop`.
+// Draws the label of a group of containers. `group` is a filter, such as `service=shop`.
 function groupLabel(group, containers, period) {
   const runs = containers.flatMap((one) => one.runs);
   const failed = runs.filter(hasFailed).length;

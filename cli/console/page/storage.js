@@ -1,4 +1,4 @@
-// What the ledger takes on the peers' disks, as `e2l status storage` shows it. The page cannot verify that.
+// Shows the ledger's disk usage on each peer, like `e2l status storage`. The page cannot verify it.
 import { count, h, name, note, share, table } from "./draw.js";
 
 const HORIZON_DAYS = 3650;
@@ -26,7 +26,7 @@ const shares = (title, all) => table([
   ["Share", ([, size]) => share(size, total(all)), "wide"],
 ], Object.entries(all).sort(([, one], [, other]) => other - one), "Nothing was submitted yet.");
 
-// All peers have the same ledger, so one of them shows how it is divided.
+// Draws the disk usage. All peers have the same ledger, so the breakdown comes from one of them.
 export function storage(all, actor) {
   const measured = all.filter((peer) => peer.storage);
   const shown = measured.find((peer) => peer.actor === actor) ?? measured[0];

@@ -1,4 +1,4 @@
-// Moments are milliseconds since the Unix epoch.
+// Formats times and durations. A moment is given in milliseconds since the Unix epoch.
 
 export const SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
 const NAME = "e2l-zone";
@@ -7,7 +7,7 @@ export const isLocal = () => localStorage.getItem(NAME) === "local";
 export const setLocal = (local) => localStorage.setItem(NAME, local ? "local" : "utc");
 export const zone = () => (isLocal() ? Intl.DateTimeFormat().resolvedOptions().timeZone : "UTC");
 
-// A moment, moved so that its UTC fields are those of the chosen zone.
+// Shifts a moment so that its UTC fields show the time in the chosen zone.
 const shown = (moment) => new Date(isLocal() ? moment - new Date(moment).getTimezoneOffset() * MINUTE : moment);
 
 export function stamp(moment, parts = 19) {
@@ -16,24 +16,24 @@ export function stamp(moment, parts = 19) {
 
 export const clock = (moment) => stamp(moment).slice(11);
 
-// The beginning of a moment's day, or of the day `later` days after it. Not every local day has 24 hours.
+// Returns the start of a moment's day, or of the day `later` days after it. Not every local day has 24 hours.
 export function dayOf(moment, later = 0) {
   if (!isLocal()) return (Math.floor(moment / DAY) + later) * DAY;
   const date = new Date(moment);
   return new Date(date.getFullYear(), date.getMonth(), date.getDate() + later).getTime();
 }
 
-// The beginning of a moment's month, or of the month `later` months after it.
+// Returns the start of a moment's month, or of the month `later` months after it.
 export function monthOf(moment, later = 0) {
   const date = shown(moment);
   const [year, month] = [date.getUTCFullYear(), date.getUTCMonth() + later];
   return isLocal() ? new Date(year, month, 1).getTime() : Date.UTC(year, month, 1);
 }
 
-// How far the chosen zone is ahead of UTC at a moment.
+// Returns the chosen zone's offset from UTC at a moment, in milliseconds.
 export const offsetAt = (moment) => shown(moment) - new Date(moment);
 
-// `2 d 3 h`, `5 min 7 s`: the two largest units.
+// Formats a duration in its two largest units: `2 d 3 h`, `5 min 7 s`.
 export function span(exact) {
   // Rounded to seconds, as `e2l usage` does.
   const length = exact < SECOND ? exact : Math.round(exact / SECOND) * SECOND;
@@ -47,6 +47,6 @@ export function span(exact) {
   return `${whole} ${name}${rest ? ` ${rest} ${below}` : ""}`;
 }
 
-// Text of a field for a moment, in the chosen zone, and back.
+// Converts between a moment and the text of a date input, in the chosen zone.
 export const typed = (moment) => stamp(moment).replace(" ", "T");
 export const parse = (text) => (isLocal() ? new Date(text).getTime() : Date.parse(`${text}Z`));

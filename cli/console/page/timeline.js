@@ -1,4 +1,5 @@
-// Timelines. Runs are merged into the pixels that they touch, so the drawing of 100,000 costs as much as that of a few.
+// Draws timelines. Runs are merged into the pixels that they touch, so drawing 100,000 costs as much as
+// drawing a few.
 import { count, h, picture } from "./draw.js";
 import { DAY, MINUTE, SECOND, clock, offsetAt, stamp, zone } from "./time.js";
 
@@ -13,7 +14,7 @@ export const hasFailed = (run) => run.end === "ended" && Boolean(run.code || run
 const place = (moment, { since, until }, width) => ((moment - since) / (until - since)) * width;
 const column = (moment, period, width) => Math.min(width - 1, Math.max(0, Math.floor(place(moment, period, width))));
 
-// The most intervals that overlap within each column of pixels.
+// Returns, for each column of pixels, the highest number of intervals that overlap in it.
 function heights(intervals, period, width) {
   const starts = Float64Array.from(intervals, ([from]) => Math.max(from, period.since)).sort();
   const ends = Float64Array.from(intervals, ([from, to]) => Math.max(to, from + 0.01)).sort();
@@ -33,8 +34,8 @@ function heights(intervals, period, width) {
 
 export const mostAtOnce = (runs, period) => heights(runs.map((run) => [run.from, run.to]), period, 1)[0];
 
-// How many of the containers ran at each moment. For one container that is its life as a bar.
-// `inferred` are moments that a collector has not seen, but concluded from the engine's state.
+// Draws how many of the containers ran at each moment. For one container that is a bar for each run.
+// `inferred` are the times of events that a collector has inferred from the container engine's state.
 export function timeline(containers, period, height, inferred = []) {
   const runs = containers.flatMap((one) => one.runs);
   const failures = runs.filter(hasFailed).map((run) => run.to);
@@ -65,7 +66,7 @@ export function timeline(containers, period, height, inferred = []) {
   });
 }
 
-// Times below a timeline, as many as there is room for.
+// Draws the time axis below a timeline, with as many labels as fit.
 export function axis(period) {
   return picture(20, `From ${stamp(period.since)} to ${stamp(period.until)} ${zone()}`, (context, width, _, colour) => {
     const step = STEPS.find((step) => ((period.until - period.since) / step) * 80 < width) ?? STEPS.at(-1);
@@ -82,7 +83,7 @@ export function axis(period) {
   });
 }
 
-// Lets the reader drag over a timeline. `choose` gets the two moments.
+// Lets the user select a period by dragging over a timeline. `choose` gets its start and end.
 export function draggable(canvas, period, choose) {
   const band = h("div", { class: "band", hidden: true });
   let start = null;

@@ -1,4 +1,4 @@
-// How long containers ran, and what they had reserved.
+// The usage view: how long containers ran, and their CPU and memory limits.
 import { bars } from "./chart.js";
 import { h, heading, link, name, note, numbers, quote, share, table } from "./draw.js";
 import { panel } from "./panel.js";
@@ -9,7 +9,7 @@ import { DAY, dayOf, span, stamp, zone } from "./time.js";
 const KEYS = ["service", "project", "image", "host", "container"];
 const KUBERNETES_KEYS = ["workload", "namespace", "pod", "image", "node", "container"];
 const ALL_KEYS = [...new Set([...KEYS, ...KUBERNETES_KEYS])];
-// On Kubernetes these have the same values under another name.
+// The Kubernetes names of the grouping keys, which yield the same groups.
 const IN_KUBERNETES = { service: "workload", project: "namespace", host: "node" };
 const MOST_BARS = 100;
 const GIB_HOUR = 3600 * 2 ** 30;
@@ -30,7 +30,8 @@ const totals = (total) => numbers([
   [failures(total).toLocaleString("en"), "failed", failures(total) > 0 && "bad"],
 ]);
 
-// The beginnings of the chart's bars, and the end of the last. In a long period a bar has several days.
+// Returns the starts of the chart's bars, and the end of the last one. In a long period a bar covers several
+// days.
 function boundsOf({ since, until }) {
   const days = Math.ceil((until - since) / DAY / MOST_BARS);
   const bounds = [dayOf(since)];

@@ -1,6 +1,7 @@
-//! Allocates the amounts of lines to services.
+//! Allocates the amounts of a statement's lines to services.
 //!
-//! Each service bears a line in proportion to its part of the line's quantity. So free units and tiers benefit all services alike.
+//! Each service bears a line in proportion to its share of the line's quantity. So free units and tiers
+//! benefit all services alike.
 
 use crate::book::{Book, Scope};
 use crate::lines::{billed, priced};
@@ -12,10 +13,11 @@ use billing_terms::{Rounding, Unit};
 use e2l_usage::Key;
 use std::collections::BTreeMap;
 
-/// Most groups that are listed.
+/// Maximum number of cost groups in a statement.
 const MAX_GROUPS: usize = 20;
 
-/// Divides one amount for each line among the groups. The amounts and their parts have `decimals`, and both have the same sum.
+/// Divides `amounts`, one for each tariff line, among the cost groups. The amounts and the resulting parts
+/// have `decimals` decimals, and both have the same sum.
 pub fn allocate(
     scopes: &[Scope<'_>],
     book: &Book<'_>,
@@ -26,7 +28,7 @@ pub fn allocate(
     for ((scope, priced), amount) in priced(scopes).zip(amounts) {
         let weights = weights(scope, priced, book);
         let all: Exact = weights.iter().map(|(_, weight)| weight).sum();
-        // Rounding the running sum, and not each part, loses no cent.
+        // Round the running sum rather than each part, so that no cent is lost.
         let (mut weight_so_far, mut allocated) = (whole(0), whole(0));
         for (group, weight) in weights {
             weight_so_far += weight;
@@ -38,7 +40,7 @@ pub fn allocate(
     parts
 }
 
-/// The quantity that each group adds to a line. All are above zero.
+/// Returns the quantity that each cost group adds to a line. Groups that add nothing are omitted.
 fn weights(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<(CostGroup, Exact)> {
     if priced.rate.per == Unit::Month {
         return vec![(CostGroup::Fees, whole(1))];
@@ -60,7 +62,8 @@ fn weights(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<(CostGroup
         .collect()
 }
 
-/// The largest groups first. Those beyond [`MAX_GROUPS`] become one.
+/// Sorts the cost groups by descending amount, and merges the smallest ones so that at most [`MAX_GROUPS`]
+/// remain.
 pub fn largest(parts: BTreeMap<CostGroup, Exact>, decimals: u8) -> Vec<ServiceAmount> {
     let mut parts = Vec::from_iter(parts);
     parts.sort_by(|(_, one), (_, other)| other.cmp(one));

@@ -1,7 +1,8 @@
-//! A bill: one HTML file that is both an invoice and its proof (docs/spec/billing.md, "Files").
+//! Writes a bill: one HTML file that is both an invoice and its proof (docs/spec/billing.md, "Files").
 //!
-//! The whole file is a function of the [`StatementFile`] that it carries, and of the record that this proves. A verifier therefore
-//! writes the file again, and compares the bytes. A change of the markup, the style or any sentence needs a new version of the file.
+//! The whole text is a function of the embedded statement file and of the tariff record that this file
+//! proves. A verifier therefore writes the bill again, and compares the bytes. Any change of the markup, the
+//! style or a sentence needs a new version of the file.
 
 use crate::file::StatementFile;
 use crate::record::Record;
@@ -14,16 +15,17 @@ const STYLE: &str = include_str!("bill.css");
 /// The markup before and after the JSON of the statement file.
 const DATA: (&str, &str) = ("<template id=\"e2l-proofs\">", "</template>");
 
-/// The JSON of the statement file in a bill; `None` if the text is no bill.
+/// Extracts the JSON of the statement file from a bill; `None` if the text is not a bill.
 pub fn data_of(html: &str) -> Option<&str> {
     let is_html = html.trim_start_matches('\u{feff}').trim_start().starts_with('<');
     let (_, rest) = html.split_once(DATA.0).filter(|_| is_html)?;
     Some(rest.split_once(DATA.1)?.0)
 }
 
-/// Writes the bill. `record` is the tariff's, as the file's proofs have it.
+/// Writes the bill of a statement. `json` is the statement file to embed, and `record` the tariff record that
+/// it proves.
 pub fn write(file: &StatementFile, record: &Record) -> String {
-    // Text, numbers and lists always have a form in JSON. These characters occur only in its strings.
+    // `<` and `&` occur only within JSON strings, where these escapes do not change the value.
     let json = serde_json::to_string(file).unwrap_or_default();
     let json = json.replace('<', "\\u003c").replace('&', "\\u0026");
     format!(
@@ -34,8 +36,11 @@ pub fn write(file: &StatementFile, record: &Record) -> String {
     )
 }
 
-/// The first lines in which a bill differs from the true one, without their tags; `None` if they are equal. Mail programs and editors
-/// may change line ends or add a byte order mark, and browsers ignore both.
+/// Compares a bill with the correct one. Returns the text of the first differing line of each, or `None` if
+/// they are equal.
+///
+/// Line ends and a byte order mark are ignored: mail programs and editors change them, and browsers do not
+/// show them.
 pub fn difference(shown: &str, written: &str) -> Option<(String, String)> {
     let shown = shown.strip_prefix('\u{feff}').unwrap_or(shown);
     let mut pairs = shown
@@ -55,7 +60,7 @@ pub fn difference(shown: &str, written: &str) -> Option<(String, String)> {
     Some((text(shown), text(written)))
 }
 
-/// The visible part. Each line of it has at most one row of a table.
+/// Writes the visible part of a bill. Each line of the HTML has at most one table row.
 fn page(statement: &Statement, record: &Record) -> String {
     let issued = record.issued(statement.number).map(|(_, said)| said.time_nano);
     let (kind, banner) = match (issued, record.cancelled(statement.number), &statement.invoice) {
@@ -166,7 +171,7 @@ fn page(statement: &Statement, record: &Record) -> String {
     )
 }
 
-/// Adds days to a date such as `2026-12-01`. Days of UTC all have the same length.
+/// Adds days to a date such as `2026-12-01`. It uses UTC, where all days are equally long.
 fn days_later(date: &str, days: u16) -> Option<String> {
     let utc = Calendar::default();
     Some(format!(
@@ -175,7 +180,8 @@ fn days_later(date: &str, days: u16) -> Option<String> {
     ))
 }
 
-/// The issuer writes the legal details, so they never stand without the actor whose keys have signed.
+/// Writes the address block of the seller or the buyer. The issuer chooses the legal details freely, so the
+/// actor's name on the ledger is always shown with them.
 fn party(title: &str, actor: &str, legal: Option<&Party>) -> String {
     let name = legal.map_or(actor, |party| &party.name);
     let details = legal.into_iter().flat_map(|party| {
@@ -209,7 +215,7 @@ fn row(row: &Row) -> String {
     )
 }
 
-/// Nothing for an empty text.
+/// Writes a paragraph with a CSS class, or nothing if the text is empty.
 fn paragraph(class: &str, text: &str) -> String {
     match text {
         "" => String::new(),

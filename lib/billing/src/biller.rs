@@ -1,4 +1,4 @@
-//! Computes statements from verified reading.
+//! The [`Biller`] type, and the computation of one statement.
 
 mod check;
 mod corrections;
@@ -32,36 +32,36 @@ use e2l_usage::{Container, Gathered, Interval, Key, RULES, label_days};
 use reading::View;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Until when a new statement bills.
+/// The end of a new statement's period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Until {
-    /// Up to this moment, nanoseconds since the Unix epoch.
+    /// A given time, in nanoseconds since the Unix epoch.
     Moment(i64),
-    /// As far as all collectors have reported.
+    /// The time up to which all awaited collectors have reported.
     Reported,
 }
 
-/// What a new statement is to be.
+/// The parameters of a new statement.
 #[derive(Debug, Clone)]
 pub struct Draft {
-    /// Until when it bills. It begins where the one before ends.
+    /// The end of the period. The period begins where the previous statement ends.
     pub until: Until,
-    /// It is computed from the ledger as of this height.
+    /// The ledger height as of which the statement is computed.
     pub height: u64,
-    /// Amounts that are not computed from the ledger.
+    /// Credits and one-time fees that the issuer adds. They are not computed from the ledger.
     pub extras: Vec<Extra>,
 }
 
-/// Computes statements of one tariff.
+/// Computes the statements of one tariff from verified ledger data.
 pub struct Biller<'a, S> {
     verifier: &'a Verifier<S>,
-    /// The chaincode that keeps events.
+    /// Name of the events contract.
     events: &'a str,
     name: TariffName,
     shelf: Option<&'a dyn Shelf>,
 }
 
-/// A time that is billed, as of a height.
+/// A billing period, and the ledger height as of which it is computed.
 #[derive(Debug, Clone, Copy)]
 struct Billed {
     time: Interval,
@@ -69,7 +69,7 @@ struct Billed {
 }
 
 impl<'a, S: Source> Biller<'a, S> {
-    /// Reads events from the chaincode `events`.
+    /// Creates a biller for the tariff `name`. `events` is the name of the events contract.
     pub fn new(verifier: &'a Verifier<S>, events: &'a str, name: TariffName) -> Self {
         Self {
             verifier,
@@ -87,13 +87,14 @@ impl<'a, S: Source> Biller<'a, S> {
         }
     }
 
-    /// Computes the next statement.
+    /// Computes the tariff's next statement, without issuing it.
     ///
     /// # Errors
-    /// As for [`record`](Self::record); nobody has agreed to the tariff, or there is nothing to bill.
+    /// The ledger cannot be read or proven, the customer has not agreed to the tariff, or the period is
+    /// empty.
     pub async fn draft(&self, record: &Record, draft: &Draft) -> Result<Statement, BillingError<S::Error>> {
         if record.height < draft.height {
-            // A version, or a statement, may have come since.
+            // The record is too old: it may lack a newer version or statement.
             let (shown, newest) = (record.height, draft.height);
             return Err(BillingError::Source(Unproven::Older { shown, newest }.into()));
         }
@@ -124,7 +125,7 @@ impl<'a, S: Source> Biller<'a, S> {
         self.statement(record, number, billed, &draft.extras).await
     }
 
-    /// What an issued statement bills, and its extras.
+    /// Returns the period, the height and the extras of an issued statement.
     fn as_issued<'r>(
         &self,
         record: &'r Record,
@@ -136,10 +137,10 @@ impl<'a, S: Source> Biller<'a, S> {
         Ok((billed, &issued.extras))
     }
 
-    /// The runs behind every line of a statement, and then those behind every correction.
+    /// Returns the runs behind each line of a statement, followed by the runs behind each correction.
     ///
     /// # Errors
-    /// As for [`record`](Self::record).
+    /// The ledger cannot be read or proven, or this release cannot compute the tariff.
     pub async fn runs_of(
         &self,
         record: &Record,
@@ -163,10 +164,12 @@ impl<'a, S: Source> Biller<'a, S> {
         Ok(runs)
     }
 
-    /// Whether statements can be computed by a version of the tariff.
+    /// Checks that statements can be computed from a tariff version. Nobody should agree to a version that
+    /// fails.
     ///
     /// # Errors
-    /// Says why not. Nobody should agree to such a version.
+    /// `recorded_by` names no actor of the network, or a selector uses a label that the actors have not
+    /// agreed on.
     pub fn can_bill(&self, terms: &Terms) -> Result<(), BillingError<S::Error>> {
         self.check_recorder(terms)?;
         let selectors = terms.containers.iter().map(|filter| (filter, true));
@@ -227,7 +230,7 @@ impl<'a, S: Source> Biller<'a, S> {
         })
     }
 
-    /// The containers that were read as of a height.
+    /// Builds the [`Book`] of the containers in `read`, with the labels that were agreed up to `height`.
     fn book<'b>(&self, versions: &'b [Terms], read: &'b [Gathered], height: u64) -> Book<'b> {
         Book::of(
             versions,
@@ -261,7 +264,7 @@ impl<'a, S: Source> Biller<'a, S> {
         }
         let versions = self.versions(record, number)?;
         let scopes = scopes(&versions, billed.time);
-        // After the tariff's end a statement has no lines, and can still bring corrections.
+        // A statement after the tariff's end has no lines, but can still carry corrections.
         let Some(last) = versions
             .iter()
             .rfind(|terms| terms.from < billed.time.to.min(terms.until))
@@ -337,7 +340,8 @@ impl<'a, S: Source> Biller<'a, S> {
         })
     }
 
-    /// Up to when the collectors of the customer's containers have reported. Without such containers, all whose recordings count.
+    /// Returns the time up to which the collectors of the customer's containers have reported. If there are
+    /// no such containers, all collectors of `recorded_by` count.
     async fn reported(&self, versions: &[Terms], view: &View) -> Result<i64, BillingError<S::Error>> {
         let read = self.read(versions, view).await?;
         let mut reported = Words::of(read.iter().flat_map(Gathered::watches), versions).all();
@@ -362,13 +366,15 @@ impl<'a, S: Source> Biller<'a, S> {
     }
 }
 
-/// The first moment that a statement bills: where the one before it ends, or where the tariff begins. `None` if nobody has agreed to one.
+/// Returns the start of a statement's period: the end of the previous statement, or else the start of the
+/// tariff. `None` if no version is agreed.
 fn begin(record: &Record, number: u32, versions: &[Terms]) -> Option<i64> {
     let before = record.before(number).map(|issued| issued.until_nano);
     before.or_else(|| versions.first().map(|first| first.from))
 }
 
-/// What a statement bills. Its issuer says only where that ends. `None` if it is no time.
+/// Returns the period and height of an issued statement; `None` if the period is empty. The start is derived,
+/// not taken from the issuer.
 fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed> {
     let since = begin(record, issued.number, versions).filter(|since| *since < issued.until_nano)?;
     Some(Billed {
@@ -377,7 +383,7 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
     })
 }
 
-/// A version's taxes, each on the net sum alone, and the total with them.
+/// Computes a version's taxes, each on the net sum alone. Returns them, and the total including taxes.
 fn taxes(tariff: &Tariff, net: &Exact, decimals: u8) -> (Vec<TaxAmount>, Exact) {
     let mut total = net.clone();
     let taxes = Vec::from_iter(tariff.taxes.iter().filter_map(|tax| {
@@ -396,13 +402,13 @@ fn taxes(tariff: &Tariff, net: &Exact, decimals: u8) -> (Vec<TaxAmount>, Exact) 
     (taxes, total)
 }
 
-/// Decimals of the amounts: the most of all versions.
+/// Returns the number of decimals of a statement's amounts: the maximum over all versions.
 fn decimals(versions: &[Terms]) -> u8 {
     let each = versions.iter().map(|terms| terms.tariff.decimals());
     each.max().unwrap_or_default()
 }
 
-/// Each recording once, although several selectors may have found it.
+/// Returns the distinct recordings in `read`. Several selectors may have found the same recording.
 fn recordings(read: &[Gathered]) -> Vec<&Container> {
     let all = read.iter().flat_map(Gathered::recordings);
     let distinct = BTreeMap::from_iter(all.map(|(one, _)| ((&one.recorder, &one.id, one.begun()), one)));

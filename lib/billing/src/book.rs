@@ -10,29 +10,31 @@ use e2l_usage::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How far an event's time may differ from the start or end that it reports, nanoseconds.
+/// Maximum difference between an event's time and the start or end that it reports, in nanoseconds.
 const REPORTED_WITHIN: i64 = 1_000_000_000;
-/// Where more runs of a container than this begin at the same moment, each shows only this many events. No engine tells such runs.
+/// If more runs of a container than this start at the same time, each lists only this many events. That
+/// bounds the cost of forged events: no container engine reports such runs.
 const SHARED_EVENTS: usize = 8;
 
-/// A container, as those have recorded it whose word counts.
+/// A container's runs, according to the collectors that the tariff's `recorded_by` names.
 pub struct Ran<'a> {
     pub container: &'a Container,
     pub life: Life,
     pub watch: &'a Watch,
-    /// From its first run to the end of its last, and what is unknown besides.
+    /// The smallest interval that contains all runs, and all times in which the container may have run.
     hull: Interval,
-    /// The event that first records each run; `None` if the container has no deciding event.
+    /// The event that first records each run; `None` if the container has no event that affects usage.
     first_records: Vec<Option<&'a EventRef>>,
 }
 
 impl<'a> Ran<'a> {
-    /// The events from the start of a run up to the start of the next.
+    /// Returns the events from the start of `run` up to the start of the next run.
     pub fn events_of(&self, run: &Run) -> Vec<EventRef> {
         events_of(run, &self.life.runs, |time| self.container.deciding_events(time))
     }
 
-    /// What each run adds to a line within a scope; last, without a run, what may have run besides. `life` is its own, or a variant.
+    /// Returns the quantity that each run adds to a line within a scope. The last item has no run: it is the
+    /// time in which the container may have run besides. `life` is `self.life`, or a modified copy.
     pub fn quantities<'b>(
         &'b self,
         life: &'b Life,
@@ -53,12 +55,13 @@ impl<'a> Ran<'a> {
             .of_runs(life, self.watch, (scope.since, scope.time), earliest)
     }
 
-    /// The event that first records a run, by the run's number from 0.
+    /// Returns the event that first records the run with this index.
     pub fn first_record(&self, number: usize) -> Option<&'a EventRef> {
         *self.first_records.get(number)?
     }
 
-    /// Whether the container ran within a scope's time. The line's minimum duration is added to its last run.
+    /// Returns whether the container may add to a line within a scope. The line's minimum duration extends
+    /// its last run.
     fn is_near(&self, scope: Scope<'_>, priced: &Priced) -> bool {
         let until = self.hull.to.saturating_add(priced.measure.minimum.max(1));
         Interval::new(self.hull.from, until).common(scope.time).is_some()
@@ -93,7 +96,8 @@ impl<'a> Ran<'a> {
     }
 }
 
-/// The first event on the ledger that reports a run's start or its end. `next` is the start of the next run.
+/// Returns the first event on the ledger that reports a run's start or end. `next` is the start of the next
+/// run.
 fn first_record<'a>(container: &'a Container, run: &Run, next: i64) -> Option<&'a EventRef> {
     let from = run.time.from.saturating_sub(REPORTED_WITHIN);
     let events = container.deciding_events(Interval::new(from, next.max(run.time.from.saturating_add(1))));
@@ -105,14 +109,15 @@ fn first_record<'a>(container: &'a Container, run: &Run, next: i64) -> Option<&'
     events.iter().filter(reports).min_by_key(|event| event.height)
 }
 
-/// A container's first deciding event from a moment on, or else its last one.
+/// Returns a container's first usage-relevant event at or after `from`, or else its last one.
 fn next_event(container: &Container, from: i64) -> Option<&EventRef> {
     let [before, after] = [(i64::MIN, from), (from, i64::MAX)]
         .map(|(from, to)| container.deciding_events(Interval::new(from, to)));
     after.first().or(before.last())
 }
 
-/// The events that show one of the ascending `runs`. `within` returns the container's events within a time.
+/// Returns the events that belong to `run`, which is one of the ascending `runs`. `within` returns the
+/// container's events within an interval.
 fn events_of<'a>(run: &Run, runs: &[Run], within: impl Fn(Interval) -> &'a [EventRef]) -> Vec<EventRef> {
     let first = runs.partition_point(|other| other.time.from < run.time.from);
     let next = runs.partition_point(|other| other.time.from <= run.time.from);
@@ -126,10 +131,10 @@ fn events_of<'a>(run: &Run, runs: &[Run], within: impl Fn(Interval) -> &'a [Even
     events.iter().take(most).cloned().collect()
 }
 
-/// What each collector has recorded of one container, with what it says of itself.
+/// The recordings of one container by collector, each with that collector's reports.
 type Recordings<'a> = BTreeMap<&'a Recorder, (&'a Container, &'a Watch)>;
 
-/// The customer's containers, for each `recorded_by` of the tariff's versions.
+/// The customer's containers with their runs, for each `recorded_by` of the tariff's versions.
 pub struct Book<'a> {
     ran: BTreeMap<&'a str, Vec<Ran<'a>>>,
     /// Pairs of recording actor and id, for Docker and Podman containers.
@@ -138,12 +143,13 @@ pub struct Book<'a> {
 }
 
 impl<'a> Book<'a> {
-    /// From all that was read. A container that several collectors have recorded is there once.
+    /// Builds the book from the gathered recordings. The recordings that several collectors have of one
+    /// container are merged.
     pub fn of(versions: &'a [Terms], read: &'a [Gathered], labels: LabelDays) -> Self {
         let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
         let mut ids = BTreeSet::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
-            // Ids of containerd are names. Another host, or a later container, may have the same one.
+            // A containerd id is a name: another host, or a later container, may have the same id.
             let holder = container
                 .id
                 .contains('/')
@@ -176,13 +182,14 @@ impl<'a> Book<'a> {
         }
     }
 
-    /// The containers whose recordings count for a version.
+    /// Returns the containers that were recorded by the `recorded_by` of the scope's version.
     pub fn recorded_for(&self, scope: Scope<'_>) -> &[Ran<'a>] {
         let ran = self.ran.get(scope.terms.tariff.recorded_by.as_str());
         ran.map_or(&[][..], Vec::as_slice)
     }
 
-    /// Whether a selector is the id of another container. Anybody can give a container such a name.
+    /// Returns whether a `container=` selector is the id of a different container. Anybody could name a
+    /// container like that id, so such a name must not match.
     fn is_id_of_another(&self, filter: &Filter, container: &Container) -> bool {
         let (actor, value) = (container.recorder.actor.as_str(), filter.value.as_str());
         if filter.key != Key::Container || value.len() < SHORT_ID {
@@ -194,7 +201,7 @@ impl<'a> Book<'a> {
         !is_meant && meant.next().is_some()
     }
 
-    /// The parts of a version's time in which one of its lines bills a container, ascending.
+    /// Returns the parts of a scope's time in which a line bills a container, ascending.
     pub fn billed(&self, ran: &Ran<'_>, scope: Scope<'_>, priced: &Priced) -> Vec<Interval> {
         if priced.rate.per == Unit::Month {
             return Vec::new();
@@ -205,8 +212,9 @@ impl<'a> Book<'a> {
         self.labels.billed(scope.terms, priced, scope.time, holds)
     }
 
-    /// The containers that a line of a version bills, and that ran within its time or shortly before. Each comes with the time for which
-    /// it is billed, and comes again for each further one.
+    /// Returns the containers that a line bills and that ran within the scope's time, or shortly before it. A
+    /// container occurs once for each interval in which it is billed, with the scope narrowed to that
+    /// interval.
     pub fn selected<'b>(
         &'b self,
         scope: Scope<'b>,
@@ -223,16 +231,17 @@ impl<'a> Book<'a> {
     }
 }
 
-/// A version of the tariff, and the part of a statement's time for which it holds.
+/// A tariff version, and the part of a statement's period in which it applies.
 #[derive(Debug, Clone, Copy)]
 pub struct Scope<'a> {
     pub terms: &'a Terms,
     pub time: Interval,
-    /// When the tariff's first version began.
+    /// Start of the tariff's first version, in nanoseconds since the Unix epoch.
     pub since: i64,
 }
 
-/// When each version holds within a time: from its first day up to that of the next one, or to the tariff's end.
+/// Splits an interval among the tariff's versions. Each applies from its first day until the next version
+/// begins, or the tariff ends.
 pub fn scopes(versions: &[Terms], time: Interval) -> Vec<Scope<'_>> {
     let nexts = versions.iter().skip(1).map(|terms| terms.from);
     let held = versions.iter().zip(nexts.chain([i64::MAX]));
@@ -250,7 +259,8 @@ mod tests {
     use e2l_ledger::Digest;
     use e2l_usage::End;
 
-    /// How many events each run shows, if the runs begin at these moments. One event happens at each moment before `until`.
+    /// How many events each run shows, if the runs begin at these moments. One event happens at each moment
+    /// before `until`.
     fn shown(starts: &[i64], until: i64) -> Vec<usize> {
         let run = |from: &i64| Run {
             time: Interval::new(*from, *from),

@@ -1,4 +1,5 @@
-//! Which of an issuer's tariffs bill a container, and when. Usage that none covers is unpaid; usage that two cover is paid twice.
+//! Finds which of an issuer's tariffs bill a container, and when. Usage that no tariff covers is unpaid, and
+//! usage that two cover is paid twice.
 
 use crate::book::scopes;
 use crate::record::{Record, TariffName};
@@ -9,11 +10,12 @@ use e2l_ledger::proof::Anchor;
 use e2l_usage::{Container, Interval, Life, Watch, merged};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The agreed versions of some tariffs.
+/// The agreed versions of several tariffs, for finding usage that is billed twice or not at all.
 pub struct Coverage(Vec<(TariffName, Vec<Terms>, LabelDays)>);
 
 impl Coverage {
-    /// Of these tariffs. One that this release cannot compute with covers nothing.
+    /// Collects the agreed versions of these tariffs. A tariff that this release cannot compute covers
+    /// nothing.
     pub fn of(records: &[Record], anchor: &Anchor) -> Self {
         let tariffs = records.iter().map(|record| {
             let versions = record.agreed(u32::MAX).unwrap_or_default();
@@ -23,7 +25,7 @@ impl Coverage {
         Self(tariffs.collect())
     }
 
-    /// The tariffs that bill a container within a time, each with the parts of that time, ascending.
+    /// Returns each tariff with the parts of `time` in which it bills a container, ascending.
     pub(crate) fn billing<'a>(
         &'a self,
         container: &'a Container,
@@ -43,7 +45,8 @@ impl Coverage {
         })
     }
 
-    /// A container's run time within a period, in nanoseconds, by the tariffs that bill it. The empty set has the time that none bills.
+    /// Splits a container's run time within a period by the set of tariffs that bill it. The values are
+    /// nanoseconds. The empty set has the time that no tariff bills.
     pub fn run_time(
         &self,
         (container, watch): (&Container, &Watch),
@@ -74,7 +77,8 @@ impl Coverage {
         run_time
     }
 
-    /// The tariffs that have one of these terms' selectors too, at some time from its first day on. Each comes with that selector.
+    /// Returns the tariffs that share a selector with `terms` at some time after `terms` begins, each with
+    /// that selector.
     pub fn with_same_selector<'a>(&'a self, terms: &'a Terms) -> BTreeSet<(&'a TariffName, String)> {
         let mut same = BTreeSet::new();
         for (name, versions, _) in &self.0 {

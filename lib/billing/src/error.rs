@@ -1,12 +1,12 @@
-//! Why there is no statement.
+//! The error type of billing.
 
-/// `E` is the error of the source of the answers.
+/// Why a statement or a cost cannot be computed. `E` is the error type of the ledger's source.
 #[derive(Debug, thiserror::Error)]
 pub enum BillingError<E> {
     /// The ledger cannot be read, or a peer's answer is not proven.
     #[error(transparent)]
     Source(E),
-    /// The tariff does not exist, is not agreed, or cannot be computed with.
+    /// The tariff does not exist, is not agreed, or cannot be computed by this release.
     #[error("{what}")]
     Tariff {
         /// The problem.
@@ -14,7 +14,7 @@ pub enum BillingError<E> {
         /// What the user can do about it.
         next: String,
     },
-    /// A tariff selects by a label with this key, on which the actors have not agreed.
+    /// A tariff selects by the label with this key, but the actors have not agreed on that label.
     #[error("the actors have not agreed on the label `{0}`, so it selects nothing")]
     Label(String),
     /// The requested statement does not exist, or cannot be computed.
@@ -25,7 +25,7 @@ pub enum BillingError<E> {
         /// What the user can do about it.
         next: &'static str,
     },
-    /// The issuer has chosen rules or a height that the customer need not accept.
+    /// The issuer has chosen rules or a height that make the statement invalid.
     #[error("{0}")]
     Invalid(String),
 }
@@ -40,7 +40,7 @@ impl<E> BillingError<E> {
         Self::Request { what, next }
     }
 
-    /// A statement's period is empty or malformed.
+    /// Returns the error for a statement whose period is empty or malformed.
     pub(crate) fn no_period(number: u32) -> Self {
         Self::request(
             format!("statement {number} bills no time"),

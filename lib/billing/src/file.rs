@@ -1,4 +1,5 @@
-//! A statement in a file, with all proofs that it rests on.
+//! Statement files: a statement with all proofs that are needed to recompute it (docs/spec/billing.md,
+//! "Files").
 
 use crate::{Bill, Biller, BillingError, Comparison, Record, Said, Statement, TariffName, bill, reconcile};
 use billing_terms::Message;
@@ -9,25 +10,27 @@ use e2l_usage::EVENTS_CONTRACT;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// Version of the form.
+/// Version of the file format.
 const VERSION: u32 = 1;
-/// Largest size of the proofs, uncompressed, bytes: enough for about three million events.
+/// Maximum size of the uncompressed proofs, in bytes: enough for about three million events.
 const MAX_PROOFS: usize = 1 << 30;
-/// Largest size of the compressed proofs, bytes. They take twice as much in the file, and `e2l verify` reads 256 MiB.
+/// Maximum size of the compressed proofs, in bytes. Hexadecimal doubles that, and `e2l verify` reads up to
+/// 256 MiB.
 const MAX_PACKED: usize = 120 << 20;
-/// No LZ4 block unpacks to more than this many times its size. A file that claims more is refused before memory is taken. A lower bound
-/// would let a member make statement files impossible, by recording texts that compress well.
+/// The highest compression ratio that LZ4 can reach. A file that claims more is refused before memory is
+/// allocated. With a lower bound, a member could prevent statement files by recording texts that compress
+/// well.
 const MOST_PACKED: usize = 255;
 
-/// Says that a file is a statement.
+/// The `kind` field that marks a JSON file as a statement file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum StatementKind {
-    /// It is.
+    /// The only value, written as `statement`.
     Statement,
 }
 
-/// See the module.
+/// A statement with the proofs from which anybody can recompute it, without a peer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StatementFile {
@@ -35,37 +38,39 @@ pub struct StatementFile {
     version: u32,
     /// The statement.
     pub statement: Statement,
-    /// Another system's bill that was compared with it.
+    /// Another system's bill that was compared with the statement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     bill: Option<Bill>,
-    /// The receipt of each of the customer's agreements, in hexadecimal digits. It has the customer's signature.
+    /// The receipt of each of the customer's agreements, in hexadecimal. A receipt contains the customer's
+    /// signature.
     agreements: Vec<String>,
-    /// Pages of the ledger's lists, compressed, in hexadecimal digits.
+    /// The proven log pages: an encoded [`Answers`], compressed with LZ4, in hexadecimal.
     proofs: String,
 }
 
-/// What a file proves.
+/// The facts that a verified statement file proves.
 #[derive(Debug, Clone)]
 pub struct Verified {
-    /// Who has issued the statement, and when; `None` for a draft.
+    /// The message that issued the statement; `None` for a draft.
     pub issued: Option<Said>,
-    /// The oldest block that the proofs rest on. The file shows the ledger up to it.
+    /// The oldest block that any of the proofs refers to. The file shows the ledger up to this block.
     pub block: Header,
-    /// The actors whose peers have signed that block.
+    /// The actors whose peers have endorsed `block`.
     pub signed_by: Vec<String>,
     /// The customer's agreements to the tariff, each with the certificate that has signed it.
     pub agreements: Vec<(Said, Certificate)>,
-    /// In what the bill that the file brings differs from the ledger; `None` if it brings none.
+    /// How the attached bill of another system differs from the statement; `None` if no bill is attached.
     pub comparison: Option<Comparison>,
-    /// The tariff's record up to that block.
+    /// The tariff's messages up to `block`.
     pub record: Record,
 }
 
 impl Verified {
-    /// What a valid statement is, for people.
+    /// The sentence that explains the verdict "valid" to people.
     pub const VALID: &str = "every charge follows from the signed events and the agreed tariff";
 
-    /// The reasons not to pay the verified statement as it is, each a clause that can follow "but".
+    /// Returns the reasons not to pay the verified statement as it is. Each is a clause that can follow
+    /// "but".
     pub fn reservations(&self, statement: &Statement) -> Vec<String> {
         let all = [
             self.issued
@@ -85,20 +90,21 @@ impl Verified {
         all.into_iter().flatten().collect()
     }
 
-    /// Whether only the issuer's own peer has signed the ledger. One actor can make up such a ledger, so the statement is not proven.
+    /// Returns whether only the issuer's own peer has endorsed the ledger. A single actor can forge such a
+    /// ledger, so the statement is then not proven.
     pub fn rests_on_issuer(&self) -> bool {
         let issuer = &self.record.name.issuer;
         self.record.exchange.customer != *issuer && self.signed_by.iter().all(|actor| actor == issuer)
     }
 }
 
-/// Why a statement in a file is not to be believed.
+/// Why a statement file or a bill fails verification.
 #[derive(Debug, thiserror::Error)]
 pub enum NotValid {
-    /// The file is of another release.
+    /// The file has a format version that this release cannot read.
     #[error("the file has version {0}, and this release reads version {VERSION}")]
     Version(u32),
-    /// The statement in the file differs from this one, which follows from the proofs.
+    /// The statement in the file differs from the one that its proofs yield, which is enclosed.
     #[error("its data were changed: they do not follow from its proofs")]
     Other(Box<Statement>),
     /// The visible page of a bill differs from the one that follows from its proofs.
@@ -111,19 +117,20 @@ pub enum NotValid {
     Page {
         /// The text of the first line that differs.
         shown: String,
-        /// The text that belongs there.
+        /// The text that this line should have.
         proven: String,
     },
-    /// Anything else.
+    /// Any other failure, with its description.
     #[error("{0}")]
     Unproven(String),
 }
 
 impl StatementFile {
-    /// A statement that was computed from these answers. `agreements` are the receipts of [`Record::agreements`].
+    /// Packs a statement with the `answers` that it was computed from. `agreements` are the receipts of
+    /// [`Record::agreements`].
     ///
     /// # Errors
-    /// The proofs are too large for a file. The error is their size, bytes.
+    /// The proofs are too large for a file. The error is their uncompressed size in bytes.
     pub fn new(statement: Statement, answers: &Answers, agreements: &[Receipt]) -> Result<Self, usize> {
         let proofs = answers.write();
         let packed = lz4_flex::compress_prepend_size(&proofs);
@@ -149,23 +156,26 @@ impl StatementFile {
         Self { bill, ..self }
     }
 
-    /// Writes it as a bill: an HTML page that carries the file. `record` must be the one that its proofs have.
+    /// Writes the bill: an HTML page that embeds this file. `record` must be the tariff record that the
+    /// file's proofs contain.
     pub fn to_html(&self, record: &Record) -> String {
         bill::write(self, record)
     }
 
-    /// Reads the file that a bill carries; `None` if the text is no bill. Check the bill with [`verify_html`](Self::verify_html).
+    /// Extracts the statement file from a bill; `None` if the text is not a bill. Verify the bill with
+    /// [`verify_html`](Self::verify_html).
     ///
     /// # Errors
-    /// The bill's data are malformed.
+    /// The embedded JSON is malformed.
     pub fn from_html(html: &str) -> Option<Result<Self, serde_json::Error>> {
         bill::data_of(html).map(serde_json::from_str)
     }
 
-    /// Like [`verify`](Self::verify), and checks that `html` is exactly the bill that follows from the proofs.
+    /// Verifies the file like [`verify`](Self::verify), and checks that `html` is exactly the bill that
+    /// follows from the proofs.
     ///
     /// # Errors
-    /// As for `verify`; the page was changed.
+    /// As for `verify`, and [`NotValid::Page`] if the HTML was changed.
     pub async fn verify_html(&self, html: &str, anchor: Arc<Anchor>) -> Result<Verified, NotValid> {
         let verified = self.verify(anchor).await?;
         match bill::difference(html, &self.to_html(&verified.record)) {
@@ -174,7 +184,7 @@ impl StatementFile {
         }
     }
 
-    /// Whether a text is such a file, whatever is in it.
+    /// Returns whether a text is JSON with the `kind` of a statement file. The other fields are not checked.
     pub fn is_one(text: &str) -> bool {
         #[derive(Deserialize)]
         struct Kind {
@@ -184,7 +194,7 @@ impl StatementFile {
         serde_json::from_str::<Kind>(text).is_ok()
     }
 
-    /// The pages of lists that it rests on, each with its proof; `None` if they cannot be read.
+    /// Decompresses the file's proven log pages; `None` if they are malformed or too large.
     pub fn answers(&self) -> Option<Answers> {
         let packed = hex::decode(&self.proofs).ok()?;
         let size = u32::from_le_bytes(*packed.first_chunk()?) as usize;
@@ -192,10 +202,11 @@ impl StatementFile {
         Answers::read(&lz4_flex::decompress_size_prepended(&packed).ok()?)
     }
 
-    /// Computes the statement anew from the proofs, with no peer, and compares the bill with it again if there is one.
+    /// Recomputes the statement from the file's proofs, without a peer. An attached bill is compared with the
+    /// statement again.
     ///
     /// # Errors
-    /// The ledger gives another statement, or the file does not prove what it gives.
+    /// The proofs are invalid or incomplete, or they yield a different statement.
     pub async fn verify(&self, anchor: Arc<Anchor>) -> Result<Verified, NotValid> {
         let shown = &self.statement;
         let wrong = |why: &str| NotValid::Unproven(why.to_owned());
@@ -243,7 +254,8 @@ impl StatementFile {
         })
     }
 
-    /// The certificate that has signed an agreement, by the agreement's number from 0. `None` if the file does not prove that.
+    /// Returns the certificate that has signed the agreement with this index; `None` if the file's receipt
+    /// does not prove that agreement.
     fn signer(&self, number: usize, agreement: &Said, anchor: &Anchor) -> Option<Certificate> {
         let receipt = Receipt::decode(&hex::decode(self.agreements.get(number)?).ok()?).ok()?;
         let proven = receipt.verify(anchor).ok()?;
@@ -258,10 +270,12 @@ fn is_readable(proofs: usize, packed: usize) -> bool {
     proofs <= MAX_PROOFS && packed <= MAX_PACKED && proofs / MOST_PACKED <= packed
 }
 
-/// Computes a statement anew and compares. Returns who has issued it, and when; `None` for a draft.
+/// Recomputes a statement and checks that it equals `shown`. Returns the message that issued it; `None` for a
+/// draft.
 ///
 /// # Errors
-/// The ledger gives another statement, does not prove what it gives, or its issuer has put something else on the ledger.
+/// The proofs are invalid or yield a different statement. Or the issuer has cancelled the statement, has
+/// issued it too early, or has put a different one on the ledger.
 pub async fn confirm<'r>(
     biller: &Biller<'_, Answers>,
     record: &'r Record,
@@ -287,7 +301,7 @@ pub async fn confirm<'r>(
         return Err(NotValid::Unproven(why));
     }
     if Some(issued) != computed.issued().as_ref() {
-        let why = "its issuer has put something else on the ledger";
+        let why = "its issuer has put a different statement on the ledger";
         return Err(NotValid::Unproven(why.to_owned()));
     }
     Ok(Some(said))

@@ -6,11 +6,12 @@ use crate::terms::unit_name;
 use billing_terms::{Basis, Unit};
 use serde_json::{Map, Value, json};
 
-/// Decimals of a quantity. What is listed is this quantity times the price; `x_Amount` is what the statement says.
+/// Decimals of a quantity. `ListCost` is the rounded quantity times the price, and `x_Amount` is the
+/// statement's amount.
 const DECIMALS: u8 = 12;
 
-/// All columns, in their order. Those with `x_` are ours. `ProviderName` and `PublisherName` are for tools that read FOCUS 1.2, such as the
-/// FinOps Foundation's validator.
+/// The names of all columns, in order. Those that begin with `x_` are custom columns. `ProviderName` and
+/// `PublisherName` are for tools that read FOCUS 1.2, such as the FinOps Foundation's validator.
 pub const COLUMNS: [&str; 36] = [
     "BilledCost",
     "BillingAccountId",
@@ -50,25 +51,27 @@ pub const COLUMNS: [&str; 36] = [
     "x_Status",
 ];
 
-/// How far a statement has come. All rows that were ever written of a period add up to what is owed for it.
+/// The state of an exported statement. All rows that were ever exported for a period add up to what is owed
+/// for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
-    /// Its costs and quantities are 0, and it has no invoice id.
+    /// Not issued yet: the rows have costs and quantities of 0, and no invoice id.
     Draft,
-    /// Its rows have its amounts.
+    /// Issued: the rows have the statement's amounts.
     Issued,
-    /// Its rows are corrections that reverse those of the issued statement.
+    /// Cancelled: the rows are corrections that reverse those of the issued statement.
     Cancelled,
 }
 
-/// Makes the rows of one statement.
+/// Writes the FOCUS rows of one statement.
 struct Writer<'a> {
     statement: &'a Statement,
     status: Status,
     is_issuer: bool,
 }
 
-/// One row for each line or tier, correction, extra and tax. `BilledCost` is 0 unless whoever exports the rows issues the bill.
+/// Converts a statement to FOCUS rows: one for each line or tier, correction, extra and tax. `BilledCost` is
+/// 0 unless `is_issuer` says that the exporting actor issues the bill.
 pub fn rows(statement: &Statement, status: Status, is_issuer: bool) -> Vec<Value> {
     let writer = Writer {
         statement,
@@ -107,7 +110,7 @@ pub fn rows(statement: &Statement, status: Status, is_issuer: bool) -> Vec<Value
 }
 
 impl Writer<'_> {
-    /// A line's rows: one for each tier. The last one has the line's rounding.
+    /// Returns a line's rows, one for each tier. The last row absorbs the line's rounding.
     fn line(&self, line: &Line) -> Vec<Value> {
         let mut tiers = Vec::from_iter(line.tiers.iter().map(|tier| (&tier.quantity, &tier.price)));
         tiers.extend(tiers.is_empty().then_some((&line.quantity, &line.price)));
@@ -152,7 +155,7 @@ impl Writer<'_> {
         rows.collect()
     }
 
-    /// A cost or quantity, as the statement's status has it.
+    /// Formats a cost or quantity: 0 for a draft, and negated for a cancelled statement.
     fn signed(&self, number: &Exact) -> Value {
         let factor = match self.status {
             Status::Draft => 0,
@@ -211,7 +214,7 @@ impl Writer<'_> {
     }
 }
 
-/// A number with a decimal point. Tools that guess the types of a CSV's columns would take `5` for an integer.
+/// Appends `.0` to a whole number. Tools that guess the types of CSV columns would take `5` for an integer.
 fn decimal(number: &str) -> String {
     match number.contains('.') {
         true => number.to_owned(),
@@ -223,13 +226,13 @@ fn sku(statement: &Statement, line: &Line) -> String {
     format!("{}/{}/{}", statement.issuer, statement.tariff, line.name)
 }
 
-/// A moment without its fraction: FOCUS counts in whole seconds.
+/// Drops the fraction of a second from an RFC 3339 time, because FOCUS uses whole seconds.
 fn second(moment: &str) -> String {
     let whole = moment.split('.').next().unwrap_or(moment);
     format!("{}Z", whole.trim_end_matches('Z'))
 }
 
-/// FOCUS has the plural, each word with a capital letter.
+/// Returns a unit's name as FOCUS spells it: in the plural and capitalised, such as `CPU-Hours`.
 fn unit(unit: Unit) -> String {
     let name = unit_name(unit, Basis::Limits);
     let words = name.split('-').map(|word| {

@@ -49,7 +49,7 @@ pub use statement::{
 pub use terms::{Terms, unit_name};
 pub use words::{Note, Row, deed_in_words};
 
-/// What the contract keeps, and the names of its logs.
+/// The billing contract's messages, rules and log names.
 pub use billing_terms as contract;
 
 /// Name of the contract that keeps tariffs and statements.

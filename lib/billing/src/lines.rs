@@ -1,4 +1,4 @@
-//! The lines of a tariff, for what ran within a time.
+//! Prices the lines of a tariff: quantities, tiers, amounts, and the runs behind them.
 
 use crate::book::{Book, Ran, Scope};
 use crate::money::{Exact, exact, fixed, round, whole};
@@ -12,32 +12,35 @@ use e2l_usage::{End, EventRef, HostCap, Interval, Life, Run, Share};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What one run adds to a line.
+/// The contribution of one run to a line of a statement.
 #[derive(Debug, Clone)]
 pub struct RunPart {
-    /// Id of its container.
+    /// The container's id.
     pub container: String,
     /// The container's name.
     pub name: String,
-    /// Who has recorded it, as `ACTOR/COLLECTOR`.
+    /// The collector that has recorded the run, as `ACTOR/COLLECTOR`.
     pub recorder: String,
-    /// The run; `None` for one that a gap may hide.
+    /// The run; `None` for a possible run that a gap may hide.
     pub run: Option<Run>,
-    /// The events that show the run.
+    /// The events that report the run.
     pub events: Vec<EventRef>,
-    /// The part of it that the line bills; `None` for one that a gap may hide, and where runs are counted and not their time.
+    /// The part of the run that the line bills. `None` if `run` is `None`, or if the line counts runs rather
+    /// than time.
     pub time: Option<Interval>,
-    /// How long it was paused in that part, nanoseconds.
+    /// How long the container was paused within `time`, in nanoseconds.
     pub paused: u64,
-    /// The container's own limits in that part, each with the moment from which it holds. `None`: they are not known.
+    /// The container's own limits within `time`, each with the time from which it applies. `None` stands for
+    /// unknown limits.
     pub limits: Vec<(i64, Option<Share>)>,
     /// Whether the line counts limits or requests.
     pub basis: Basis,
-    /// What it adds to the line's quantity. In a correction it is the change.
+    /// The run's contribution to the line's quantity, in the line's unit. In a correction it is the change.
     pub exact: Exact,
     /// Whether the quantity is lower because the container's limit exceeds its host's size.
     pub is_capped: bool,
-    /// See [`Life::unconfirmed_since`]. `None` if that is after the billed time.
+    /// Since when the collector cannot confirm the run: see [`Life::unconfirmed_since`]. `None` if the run is
+    /// confirmed for the whole billed time.
     pub unconfirmed_since: Option<i64>,
     /// The line's `minimum_seconds`, in nanoseconds.
     pub minimum: i64,
@@ -46,12 +49,12 @@ pub struct RunPart {
 }
 
 impl RunPart {
-    /// What it adds to the line's quantity, as text: a decimal number, or a fraction.
+    /// Formats the run's contribution to the line's quantity, as a decimal number or a fraction.
     pub fn quantity(&self) -> String {
         exact(&self.exact)
     }
 
-    /// The exit code of its run, if that has ended with one.
+    /// Returns the run's exit code, if the run has ended and the code is known.
     pub fn exit_code(&self) -> Option<i64> {
         match self.run.as_ref()?.end {
             End::Ended { exit_code, .. } => exit_code,
@@ -59,7 +62,8 @@ impl RunPart {
         }
     }
 
-    /// Its limits for people, or its requests if the line counts those. Each text comes with the moment from which it holds.
+    /// Describes the container's limits for people, or its requests if the line counts those. Each text comes
+    /// with the time from which it applies.
     pub fn limits_in_words(&self) -> Vec<(i64, String)> {
         let words = |share: &Option<Share>| match (share, self.basis) {
             (None, _) => "not known".to_owned(),
@@ -72,7 +76,8 @@ impl RunPart {
     }
 }
 
-/// Sorts runs for people: the containers with the largest quantity come first. The runs of a container keep their order.
+/// Sorts runs for people: the containers with the largest quantity come first. The runs of a container keep
+/// their order.
 pub fn sort_by_container(runs: &mut [RunPart]) {
     let mut sums = BTreeMap::<String, Exact>::new();
     for run in &*runs {
@@ -87,26 +92,26 @@ pub fn sort_by_container(runs: &mut [RunPart]) {
     });
 }
 
-/// A line before it is written.
+/// A priced line of a statement, with the exact numbers behind its text.
 pub struct Sum {
     pub line: Line,
-    /// Exact, in the tariff's currency.
+    /// The exact amount, in the tariff's currency.
     pub exact: Exact,
-    /// Rounded.
+    /// The rounded amount, in the tariff's currency.
     pub amount: Exact,
-    /// How much of that is for usage that the record does not prove.
+    /// The part of `amount` that is for unproven usage.
     pub uncertain: Exact,
-    /// The recordings that add to it, each by the place of its first event.
+    /// The recordings that add to the line, each identified by the height and index of its first event.
     pub billed: BTreeSet<(u64, u32)>,
 }
 
-/// Each line of each version, with the scope of that version.
+/// Iterates over the lines of all tariff versions in `scopes`, each with its version's scope.
 pub fn priced<'a>(scopes: &'a [Scope<'a>]) -> impl Iterator<Item = (Scope<'a>, &'a Priced)> {
     let each = scopes.iter();
     each.flat_map(|scope| scope.terms.lines.iter().map(|priced| (*scope, priced)))
 }
 
-/// All lines of a statement, with numbers from 1 on.
+/// Prices all lines of a statement, and numbers them from 1.
 pub fn lines(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Sum> {
     let numbered = priced(scopes).zip(1..);
     numbered
@@ -114,7 +119,7 @@ pub fn lines(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Sum> {
         .collect()
 }
 
-/// A line's rounded amount in the tariff's currency, and how much of that the record does not prove.
+/// Returns a line's rounded amount in the tariff's currency, and the part of it that is for unproven usage.
 pub fn amount(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Exact, Exact) {
     let (least, most) = by_tier(scope, priced, book);
     let [proven, amount] =
@@ -122,19 +127,19 @@ pub fn amount(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Exact, Exa
     (amount.clone(), (amount - proven).max(whole(0)))
 }
 
-/// A line's exact amount in the tariff's currency.
+/// Returns a line's exact amount in the tariff's currency.
 pub fn exact_amount(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Exact {
     cost(&billed(by_tier(scope, priced, book), scope), priced)
 }
 
-/// The runs behind each line, in the order of the lines.
+/// Returns the runs behind each line, in the order of the lines.
 pub fn parts(scopes: &[Scope<'_>], book: &Book<'_>) -> Vec<Vec<RunPart>> {
     priced(scopes)
         .map(|(scope, priced)| parts_of(scope, priced, book))
         .collect()
 }
 
-/// The runs behind one line.
+/// Returns the runs behind one line.
 pub fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPart> {
     let mut parts = Vec::new();
     for (ran, scope) in book.selected(scope, priced) {
@@ -187,7 +192,8 @@ pub fn parts_of(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> Vec<RunPa
     parts
 }
 
-/// The limits that hold within a time. Those that were read first hold for the time before, too.
+/// Returns a container's limits within `time`, each with its start. The earliest known limits also apply
+/// before they were read.
 fn limits_within(life: &Life, time: Interval) -> Vec<(i64, Option<Share>)> {
     let first = life
         .resources
@@ -200,7 +206,7 @@ fn limits_within(life: &Life, time: Interval) -> Vec<(i64, Option<Share>)> {
     limits
 }
 
-/// Whether the limit that a line counts changes within a scope.
+/// Returns whether the CPU or memory limit that a line counts changes within a scope.
 fn has_changed_limit(ran: &Ran<'_>, scope: Scope<'_>, priced: &Priced) -> bool {
     let known = ran
         .life
@@ -213,7 +219,7 @@ fn has_changed_limit(ran: &Ran<'_>, scope: Scope<'_>, priced: &Priced) -> bool {
         .any(|((_, before), (since, limit))| before != limit && scope.time.contains(since))
 }
 
-/// Of a lowest and a highest value, the one that a version bills.
+/// Picks the lowest or the highest value, as the tariff's `bills` field says.
 pub fn billed<T>((least, most): (T, T), scope: Scope<'_>) -> T {
     match scope.terms.tariff.bills {
         Bills::Lowest => least,
@@ -225,7 +231,7 @@ pub fn rounded(exact: &Exact, scope: Scope<'_>) -> Exact {
     round(exact, scope.terms.tariff.decimals(), scope.terms.tariff.rounding)
 }
 
-/// The exact price of a line's quantities in each tier.
+/// Returns the exact cost of `quantities`, which has one quantity for each of the line's tiers.
 fn cost(quantities: &[Exact], priced: &Priced) -> Exact {
     quantities
         .iter()
@@ -234,7 +240,7 @@ fn cost(quantities: &[Exact], priced: &Priced) -> Exact {
         .sum()
 }
 
-/// The lowest and the highest quantity of a line within a scope.
+/// Returns the lowest and the highest quantity of a line within a scope.
 fn quantity(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Exact, Exact) {
     if priced.rate.per == Unit::Month {
         let months = scope.terms.months(scope.time);
@@ -251,7 +257,8 @@ fn quantity(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Exact, Exact
     all.in_units(&priced.measure)
 }
 
-/// The lowest and the highest quantity, each divided into the line's tiers. Tiers count a whole month, also what earlier statements have billed of it.
+/// Returns the lowest and the highest quantity of a line, each divided among the line's tiers. Tiers count
+/// the usage of a whole month, including what earlier statements have billed.
 fn by_tier(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Vec<Exact>, Vec<Exact>) {
     let within = |time| quantity(Scope { time, ..scope }, priced, book);
     if priced.tiers.len() == 1 {
@@ -271,7 +278,7 @@ fn by_tier(scope: Scope<'_>, priced: &Priced, book: &Book<'_>) -> (Vec<Exact>, V
     (least, most)
 }
 
-/// Adds a quantity to the tiers, in a month that has used `before` already.
+/// Distributes the quantity `added` among the tiers, given that the month's earlier usage is `before`.
 fn fill(quantities: &mut [Exact], priced: &Priced, before: Exact, added: &Exact) {
     let mut until = &before + added;
     for (quantity, (above, _)) in quantities.iter_mut().zip(&priced.tiers).rev() {

@@ -1,32 +1,32 @@
-//! Exact numbers, and how they are rounded and written.
+//! Exact rational numbers: parsing, rounding and formatting.
 
 use billing_terms::Rounding;
 use num_bigint::{BigInt, Sign};
 use num_rational::BigRational;
 
-/// Longest number that is read, characters.
+/// Maximum length of a parsed number, in characters.
 const MAX_DIGITS: usize = 100;
 
-/// An exact number.
+/// A rational number of arbitrary precision. All quantities and amounts use it.
 pub type Exact = BigRational;
 
-/// A whole number.
+/// Converts an integer to an exact number.
 pub fn whole(number: impl Into<BigInt>) -> Exact {
     Exact::from_integer(number.into())
 }
 
-/// Ten to a power.
+/// Returns 10 to the given power.
 fn ten(power: u32) -> BigInt {
     BigInt::from(10).pow(power)
 }
 
-/// Reads a decimal number such as `-0.05`; `None` for anything else.
+/// Parses a decimal number such as `-0.05`; `None` if the text is malformed or has more than 100 digits.
 pub fn parse(text: &str) -> Option<Exact> {
     let (is_negative, digits) = match text.strip_prefix('-') {
         Some(digits) => (true, digits),
         None => (false, text),
     };
-    // Computing with longer ones takes time that grows with the square of their length.
+    // Arithmetic takes time quadratic in the number of digits, so the length must be bounded.
     if digits.len() > MAX_DIGITS {
         return None;
     }
@@ -40,14 +40,14 @@ pub fn parse(text: &str) -> Option<Exact> {
     Some(Exact::new(number, ten(u32::try_from(fraction.len()).ok()?)))
 }
 
-/// A number of a statement: a decimal number or a fraction. Anything else counts as 0.
+/// Parses a number of a statement: a decimal number or a fraction. Any other text yields 0.
 pub fn number(text: &str) -> Exact {
     parse(text)
         .or_else(|| text.parse().ok())
         .unwrap_or_else(|| whole(0))
 }
 
-/// Rounds to so many decimals.
+/// Rounds a number to `decimals` decimal places.
 pub fn round(number: &Exact, decimals: u8, rounding: Rounding) -> Exact {
     let unit = ten(decimals.into());
     let scaled = number * whole(unit.clone());
@@ -66,7 +66,7 @@ pub fn round(number: &Exact, decimals: u8, rounding: Rounding) -> Exact {
     rounded / whole(unit)
 }
 
-/// An amount with so many decimals. It must have no more.
+/// Formats an amount with exactly `decimals` decimal places. Round it first: further digits are cut off.
 pub fn fixed(amount: &Exact, decimals: u8) -> String {
     let decimals = usize::from(decimals);
     let scaled = (amount * whole(ten(decimals as u32))).to_integer();
@@ -83,7 +83,7 @@ pub fn fixed(amount: &Exact, decimals: u8) -> String {
     }
 }
 
-/// Exactly: a decimal number where it has an end, else a fraction such as `1/3`.
+/// Formats a number without loss: as a decimal if that terminates, and otherwise as a fraction such as `1/3`.
 pub fn exact(number: &Exact) -> String {
     let mut decimals = 0_u8;
     let mut rest = number.denom().clone();
@@ -105,7 +105,8 @@ pub fn exact(number: &Exact) -> String {
     }
 }
 
-/// An exact number for people, with at most so many decimals. One that has more is rounded.
+/// Rounds the text of a decimal or a fraction to at most `decimals` decimal places, for display. Other text
+/// is returned unchanged.
 pub fn shortened(number: &str, decimals: u8) -> String {
     let Some(exact) = parse(number).or_else(|| number.parse().ok()) else {
         return number.to_owned();

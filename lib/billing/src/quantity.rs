@@ -1,29 +1,29 @@
-//! How much of something a container has used, run by run.
+//! Measures a container's runs in the unit of a tariff line.
 
 use crate::money::{Exact, whole};
 use billing_terms::{Basis, Unit};
 use e2l_usage::{End, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
 use std::ops::AddAssign;
 
-/// Nanoseconds of a second.
+/// Nanoseconds per second.
 const SECOND: u64 = 1_000_000_000;
-/// Seconds of an hour.
+/// Seconds per hour.
 const HOUR: u64 = 3600;
 
-/// What is counted of a container's life.
+/// The rule by which a tariff line measures a container's runs.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Measure {
-    /// The unit.
+    /// The unit that the line is priced in.
     pub unit: Unit,
     /// Whether the unit counts limits or requests.
     pub basis: Basis,
-    /// What paused time counts.
+    /// The factor by which paused time is multiplied.
     pub paused: Exact,
-    /// A shorter run counts as long as this, nanoseconds.
+    /// The minimum billed duration of a run, in nanoseconds.
     pub minimum: i64,
 }
 
-/// An amount while containers ran and one while they were paused, in the smallest parts of a unit.
+/// A quantity split into running and paused time, in the unit's integer subunits (see [`parts_of`]).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Parts {
     running: u128,
@@ -37,7 +37,7 @@ impl AddAssign for Parts {
     }
 }
 
-/// The lowest and the highest that it may be. Mostly they are equal.
+/// The lowest and the highest possible quantity. They are equal unless the usage is uncertain.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Quantity {
     least: Parts,
@@ -52,12 +52,12 @@ impl AddAssign for Quantity {
 }
 
 impl Quantity {
-    /// Whether it is nothing for certain.
+    /// Returns whether both the lowest and the highest quantity are zero.
     pub fn is_nothing(&self) -> bool {
         *self == Self::default()
     }
 
-    /// Lowest and highest, in units.
+    /// Converts the lowest and the highest quantity to the measure's unit, with paused time weighted.
     pub fn in_units(&self, measure: &Measure) -> (Exact, Exact) {
         let of = |parts: Parts| {
             (whole(parts.running) + whole(parts.paused) * &measure.paused) / parts_of(measure.unit)
@@ -77,16 +77,16 @@ impl Quantity {
     }
 }
 
-/// How many of its smallest parts a unit has.
+/// Returns the number of integer subunits in one unit.
 fn parts_of(unit: Unit) -> Exact {
     let second = whole(SECOND);
     match unit {
         Unit::Second => second,
         Unit::Hour => second * whole(HOUR),
-        // Billionths of a CPU, times nanoseconds.
+        // The subunit is a billionth of a CPU for one nanosecond.
         Unit::CpuSecond => second * whole(SECOND),
         Unit::CpuHour => second * whole(SECOND) * whole(HOUR),
-        // Bytes, times nanoseconds.
+        // The subunit is one byte for one nanosecond.
         Unit::GbSecond => second * whole(1_000_000_000_u64),
         Unit::GbHour => second * whole(HOUR) * whole(1_000_000_000_u64),
         Unit::GibSecond => second * whole(1_u64 << 30),
@@ -96,8 +96,11 @@ fn parts_of(unit: Unit) -> Exact {
 }
 
 impl Measure {
-    /// What each run comes to within a period; last, without a run, what may have run besides. What had ended before `since` is no matter of
-    /// this tariff. `earliest` gives the moment from which a time may be billed: that of a run, by its number, or else one that begins at a moment.
+    /// Measures each run within `period`. The last item has no run: it is the time in which the container may
+    /// have run besides. Runs that ended before `since`, the start of the tariff, count as nothing.
+    ///
+    /// `earliest` returns the earliest billable time. It gets the run's index, or `None` for time outside any
+    /// run, and the start of the interval.
     pub fn of_runs<'a>(
         &'a self,
         life: &'a Life,
@@ -121,7 +124,7 @@ impl Measure {
         }
         let mut before = i64::MIN;
         let runs = life.runs.iter().enumerate().map(move |(number, run)| {
-            // An engine may tell of a start some milliseconds before the end of the run before it.
+            // A container engine may report a start some milliseconds before the previous run's end.
             let from = run.time.from.max(before);
             before = before.max(run.time.to);
             let period = Interval::new(
@@ -146,12 +149,13 @@ impl Measure {
         runs.chain(std::iter::once((None, hidden)))
     }
 
-    /// Whether runs are counted, and not their time.
+    /// Returns whether the unit counts runs or containers, rather than time.
     pub fn counts_runs(&self) -> bool {
         matches!(self.unit, Unit::Start | Unit::Container)
     }
 
-    /// The limit or request that it counts, if it counts one: billionths of a CPU, or bytes. `Some(0)` is none.
+    /// Returns the limit or request that the unit counts, in billionths of a CPU or in bytes. `Some(0)` means
+    /// that the container has none, and `None` that the unit counts neither.
     pub fn limit(&self, share: &Share) -> Option<u64> {
         let (cpus, memory) = match self.basis {
             Basis::Limits => (share.nano_cpus, share.memory),
@@ -164,20 +168,21 @@ impl Measure {
         }
     }
 
-    /// The time for which a run is billed.
+    /// Returns the interval for which a run is billed, extended to the minimum duration.
     fn time(&self, run: &Run) -> Interval {
         let least = self.least_end(run).unwrap_or(run.time.to);
         Interval::new(run.time.from, run.time.to.max(least))
     }
 
-    /// Up to when a run is billed at least; `None` while it goes on.
+    /// Returns the end of a run's minimum duration; `None` while the run is open.
     fn least_end(&self, run: &Run) -> Option<i64> {
         (run.end != End::Open).then(|| run.time.from.saturating_add(self.minimum))
     }
 
-    /// What a part of a run comes to. `unknown` are the times in which the container may have run or not, ascending.
+    /// Measures the part `time` of a run. `unknown` are the ascending intervals in which it is uncertain
+    /// whether the container ran.
     fn of_time(&self, meter: &Meter<'_>, (run, time): (&Run, Interval), unknown: &[Interval]) -> Quantity {
-        // However long a run lasted, it comes to the minimum.
+        // The minimum duration is billed in any case, so uncertainty only matters after it.
         let after_minimum = Interval::new(self.least_end(run).unwrap_or(time.from).max(time.from), time.to);
         let unknown: Vec<Interval> = after_minimum.common_with(unknown).collect();
         let mut quantity = Quantity::default();
@@ -233,11 +238,11 @@ impl Measure {
 enum State {
     Running,
     Paused,
-    /// One of both.
+    /// Either running or paused: it is not known which.
     Doubtful,
 }
 
-/// Cuts a time into the pieces that were told as paused and those that were not.
+/// Splits an interval into its paused and its running pieces.
 fn cut(time: Interval, pauses: &[Interval]) -> impl Iterator<Item = (Interval, State)> {
     let paused = time.common_with(pauses).map(|piece| (piece, State::Paused));
     paused.chain(

@@ -1,18 +1,19 @@
-//! Why the lowest and the highest amount of a line differ.
+//! Collects the reasons why the lowest and the highest amount of a line differ.
 
 use e2l_usage::{Interval, Life, Recorder, Watch, Why, merged};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the module.
+/// The reasons why a line's usage is uncertain, collected container by container.
 pub struct Reasons<'a> {
     time: Interval,
     of_containers: BTreeSet<&'a Why>,
-    /// For each collector, the runs that its gaps overlap. Its gaps are read once for all of them.
+    /// For each collector, the runs that its gaps overlap. This way its gaps are scanned once, not once per
+    /// container.
     runs: BTreeMap<&'a Recorder, (&'a Watch, Vec<Interval>)>,
 }
 
 impl<'a> Reasons<'a> {
-    /// No reasons yet, for a line that bills this time.
+    /// Creates an empty set of reasons for a line that bills `time`.
     pub fn within(time: Interval) -> Self {
         Self {
             time,
@@ -21,7 +22,7 @@ impl<'a> Reasons<'a> {
         }
     }
 
-    /// Adds the reasons of a container. `watch` is what `recorder` says of itself.
+    /// Adds the reasons of one container. `watch` has the reports of its collector, `recorder`.
     pub fn add(&mut self, recorder: &'a Recorder, life: &'a Life, watch: &'a Watch) {
         let unknown = [&life.unknown, &life.unknown_pauses, &life.unknown_limits]
             .into_iter()
@@ -35,7 +36,7 @@ impl<'a> Reasons<'a> {
         runs.extend(&life.runs_with_gaps);
     }
 
-    /// Each reason once, as a statement writes it.
+    /// Returns the code of each distinct reason, as statements write it.
     pub fn codes(self) -> Vec<String> {
         let mut all: BTreeSet<Why> = self.of_containers.into_iter().cloned().collect();
         for (watch, runs) in self.runs.into_values() {

@@ -1,7 +1,8 @@
 //! Compares another system's bill with a statement.
 //!
-//! A bill may cut a run into any rows. So the rows of each container and line are added up, and these sums are compared. What the bill's
-//! [`Precision`] explains is no difference, and is reported as one sum.
+//! Such a bill may split a run into any number of rows. So the rows of each container and line are added up,
+//! and the sums are compared. Deviations within the bill's [`Precision`] count as rounding, and are reported
+//! as one sum.
 
 mod accounts;
 mod row;
@@ -15,40 +16,41 @@ use accounts::{Account, Charge};
 use billing_terms::Rounding;
 use e2l_usage::{DAY, EventRef, Interval};
 
-/// Events that a difference names, at most.
+/// Maximum number of events that a [`Difference`] lists.
 const EVENTS: usize = 8;
 
-/// The result of a comparison.
+/// The result of comparing another system's bill with a statement.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Comparison {
-    /// By their first row; what is missing comes last.
+    /// The differences, ordered by their first row in the bill. Those about missing rows come last.
     pub differences: Vec<Difference>,
     /// How much the bill's rounding adds to the statement's amounts.
     pub rounding: Exact,
-    /// The names of the statement's taxes that the bill does not have. A bill may be net.
+    /// The names of the statement's taxes that the bill lacks. They are not differences, because a bill may
+    /// show net amounts.
     pub missing_taxes: Vec<String>,
 }
 
-/// What a bill has otherwise than the ledger.
+/// One way in which another system's bill differs from the statement.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Difference {
-    /// What it is.
+    /// The kind of difference.
     pub what: What,
-    /// Rows of the bill, from 1 on; none for what is missing.
+    /// The numbers of the bill's rows that are concerned, from 1. Empty if the difference is a missing row.
     pub rows: Vec<u64>,
-    /// The container; empty where it is not about one.
+    /// The container's id or name; empty if the difference is not about a single container.
     pub container: String,
-    /// The first events that show its true runs.
+    /// The first events of the container's recorded runs.
     pub events: Vec<EventRef>,
-    /// The line of the statement; empty if the bill names none.
+    /// The name of the statement's line; empty if the bill names none.
     pub line: String,
-    /// For people.
+    /// An explanation for people.
     pub explained: String,
-    /// How much too much is billed; below zero for too little.
+    /// The overcharged amount; negative if the bill charges too little.
     pub amount: Exact,
 }
 
-/// Kinds of differences.
+/// The kind of a [`Difference`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum What {
     /// Usage that is not billed, or a credit that is not given.
@@ -57,24 +59,24 @@ pub enum What {
     Invented,
     /// The same time is billed again.
     Doubled,
-    /// A higher quantity than the ledger gives.
+    /// The bill has a higher quantity than the ledger.
     Longer,
-    /// A lower one.
+    /// The bill has a lower quantity than the ledger.
     Shorter,
-    /// Time before or after the statement's period.
+    /// The bill charges for time before or after the statement's period.
     Outside,
-    /// Another price.
+    /// The bill has a different unit price than the tariff.
     Price,
     /// An amount that does not follow from quantity and price.
     Amount,
-    /// What has become known of earlier bills is left out.
+    /// The bill omits a correction of an earlier statement.
     Correction,
     /// An amount that belongs to no container, and that the statement does not have.
     Extra,
 }
 
 impl What {
-    /// One word for programs.
+    /// Returns the kind's name in machine-readable output.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Missing => "missing",
@@ -92,7 +94,7 @@ impl What {
 }
 
 impl Difference {
-    /// One that is as large as these rows.
+    /// Creates a difference whose amount is the sum of `rows`.
     fn of_rows(what: What, rows: &[&BilledRow], explained: &str) -> Self {
         let common = |text: fn(&BilledRow) -> &str| {
             let first = rows.first().map_or("", |row| text(row));
@@ -116,7 +118,7 @@ impl Difference {
 
 /// Compares a bill with a statement. `parts` are the runs behind each line of the statement.
 pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> Comparison {
-    // A bill may have its times in another zone.
+    // Allow a day on each side, because the bill's times may be in another time zone.
     let period = statement
         .time()
         .map(|time| Interval::new(time.from.saturating_sub(DAY), time.to.saturating_add(DAY)));
@@ -127,7 +129,8 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> 
     };
     let (outside, rows): (Vec<_>, Vec<_>) =
         without_sums(statement, bill).partition(|row| !row.container.is_empty() && is_outside(row));
-    // A spreadsheet drops the zeros at the end of an amount, and floating point adds digits that mean nothing.
+    // Spreadsheets drop trailing zeros and floating point adds spurious digits, so bound the precision on
+    // both sides.
     let decimals = statement
         .total
         .split_once('.')
@@ -177,7 +180,8 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> 
     }
 }
 
-/// A bill's rows without its totals. Those name no container and no line, and have the sum of two or more rows above them.
+/// Returns a bill's rows without its total rows. A total row names no container and no line, and equals the
+/// sum of two or more rows above it.
 fn without_sums<'a>(statement: &'a Statement, bill: &'a Bill) -> impl Iterator<Item = &'a BilledRow> {
     let (mut sum, mut count) = (whole(0), 0);
     bill.rows.iter().filter(move |row| {
@@ -200,8 +204,10 @@ fn without_sums<'a>(statement: &'a Statement, bill: &'a Bill) -> impl Iterator<I
     })
 }
 
-/// Takes the rows of the taxes, by amount or by name, and returns the names of those that have none. A tax may differ by less than
-/// `tolerance`, because the net sum does.
+/// Removes the tax rows from `rows`, matching them by amount or by name. Returns the names of the taxes
+/// without a row.
+///
+/// A tax may differ by less than `tolerance`, because rounding changes the net sum.
 fn compare_taxes(
     statement: &Statement,
     rows: &mut Vec<&BilledRow>,
@@ -236,7 +242,8 @@ fn compare_taxes(
     missing
 }
 
-/// Compares the rows of one line. Returns what rounding has added to its amount.
+/// Compares the bill's rows for one line with the statement, and adds the differences. Returns the amount
+/// that the bill's rounding has added.
 fn compare(
     charge: &Charge<'_>,
     precision: Precision,
@@ -250,7 +257,7 @@ fn compare(
             .flat_map(|account| &account.rows)
             .chain(&charge.general)
     };
-    // With tiers a bill may list only the units that cost something.
+    // A bill may list only the units beyond the free ones, so a line with tiers passes if its sum is right.
     if charge.has_tiers
         && distance(&(rows().map(|row| &row.amount).sum::<Exact>() - &charge.exact))
             < last_digit(precision.amount)
@@ -259,7 +266,7 @@ fn compare(
     }
     let (mut rounded, mut allowed) = (whole(0), whole(0));
     for account in &charge.accounts {
-        // A fee may be in a row of any name.
+        // A monthly fee is matched by its amount, whatever its row is called.
         if account.rows.is_empty()
             && account.runs.is_empty()
             && take(others, &charge.amount, &last_digit(precision.amount))
@@ -281,7 +288,7 @@ fn compare(
             check.note(What::Amount, &account.rows, explained, rest);
         }
     }
-    // Only a whole line has a price if it has tiers. A row without a container may bring the free units.
+    // A line with tiers can only be checked as a whole. A row without a container may credit the free units.
     rounded += charge.general.iter().map(|row| &row.amount).sum::<Exact>();
     allowed += last_digit(precision.amount) * whole(charge.general.len());
     if rounded != whole(0) && distance(&rounded) >= allowed {
@@ -299,7 +306,7 @@ fn compare(
         - round(&charge.exact, charge.decimals, Rounding::HalfUp)
 }
 
-/// The comparison of one account.
+/// The state for comparing the billed rows of one [`Account`] with its recorded runs.
 struct Check<'a> {
     charge: &'a Charge<'a>,
     account: &'a Account<'a>,
@@ -308,12 +315,13 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    /// Notes the differences that have a name. Returns how much too much is left unexplained, and below which amount that is rounding.
+    /// Records the account's differences of known kinds. Returns the overcharge that remains unexplained, and
+    /// the tolerance below which it counts as rounding.
     fn explain(&mut self) -> (Exact, Exact) {
         let (account, digit) = (self.account, last_digit(self.precision.amount));
         let mut rest = account.rows.iter().map(|row| &row.amount).sum::<Exact>() - &account.due;
         let is_paid = distance(&rest) < digit;
-        // Quantities in other units, or cut in another way, do not matter if the money is right.
+        // If the amount is right, other units or another split into rows do not matter.
         if is_paid && !self.charge.has_tiers {
             return (rest, digit);
         }
@@ -324,7 +332,7 @@ impl Check<'_> {
             return (whole(0), digit);
         }
         let (again, rows) = doubled(&account.rows, account.containers);
-        // Rows that name no line overlap if there are several lines.
+        // Look for duplicates only within a single line: rows of several unnamed lines overlap legitimately.
         let rows = if self.charge.unit.is_some() && !again.is_empty() && self.is_too_much() {
             let amount: Exact = again.iter().map(|row| &row.amount).sum();
             rest -= self.note(
@@ -365,7 +373,8 @@ impl Check<'_> {
         (rest, digit * count + tolerance * self.price())
     }
 
-    /// How many of the rows the runs can fill. Further rows must not widen what counts as rounding.
+    /// Returns how many of the rows the recorded runs can fill. Surplus rows must not widen the rounding
+    /// tolerance.
     fn needed(&self, rows: &[&BilledRow]) -> usize {
         let ran: u64 = self
             .account
@@ -384,7 +393,8 @@ impl Check<'_> {
         })
     }
 
-    /// How many of the rows may have a rounded quantity: those that use their last digit, and one for each run.
+    /// Returns how many rows may have a rounded quantity: those whose last digit is not zero, and one for
+    /// each run.
     fn rounded(&self, rows: &[&BilledRow]) -> usize {
         let scale = last_digit(self.precision.quantity) * whole(10);
         let uses_digit = |row: &&&BilledRow| {
@@ -396,7 +406,7 @@ impl Check<'_> {
             .min(rows.iter().filter(uses_digit).count() + self.account.runs.len())
     }
 
-    /// Whether all rows together bill more than the ledger gives.
+    /// Returns whether the account's rows together bill more than the ledger shows.
     fn is_too_much(&self) -> bool {
         let rows = &self.account.rows;
         match self.billed_quantity(rows) {
@@ -407,13 +417,14 @@ impl Check<'_> {
         }
     }
 
-    /// The sum of the rows' quantities, if they all have one of the same unit.
+    /// Returns the sum of the rows' quantities; `None` if a row has no quantity, or if their units may
+    /// differ.
     fn billed_quantity(&self, rows: &[&BilledRow]) -> Option<Exact> {
         self.charge.unit?;
         rows.iter().map(|row| row.quantity.as_ref()).sum()
     }
 
-    /// The average price of the account's units.
+    /// Returns the average price of the account's units.
     fn price(&self) -> Exact {
         match self.account.quantity == whole(0) {
             true => self.charge.prices.last().cloned().unwrap_or_else(|| whole(0)),
@@ -421,7 +432,7 @@ impl Check<'_> {
         }
     }
 
-    /// The last digit of a quantity.
+    /// Returns the rounding tolerance of a billed quantity: the value of its last digit, or 0 if it is exact.
     fn quantity_digit(&self) -> Exact {
         match (
             self.precision.quantity,
@@ -432,7 +443,8 @@ impl Check<'_> {
         }
     }
 
-    /// The quantity of one second at each end of each run, times a weight. It is 0 for a bill with finer times.
+    /// Returns the tolerance for a bill with times in whole seconds: the quantity of two seconds of each run,
+    /// multiplied by `weight`. It is 0 for a bill with finer times.
     fn seconds(&self, weight: impl Fn(&RunPart) -> Exact) -> Exact {
         let runs = self.account.runs.iter().filter(|_| self.precision.whole_seconds);
         let each = runs.filter_map(|part| {
@@ -445,7 +457,7 @@ impl Check<'_> {
         each.map(|amount| round(&amount, 12, Rounding::HalfUp)).sum()
     }
 
-    /// Notes the rows that have another price than the tariff. Returns what that comes to.
+    /// Records the rows whose price differs from the tariff's. Returns the resulting overcharge.
     fn check_prices(&mut self, rows: &[&BilledRow]) -> Exact {
         let (prices, usual) = (&self.charge.prices, self.price());
         let wrong = Vec::from_iter(
@@ -467,7 +479,8 @@ impl Check<'_> {
         self.note(What::Price, &wrong, explained, amounts.sum())
     }
 
-    /// Notes the rows whose amount is not their own quantity times their price. Returns what that comes to.
+    /// Records the rows whose amount is not their quantity times their price. Returns the resulting
+    /// overcharge.
     fn check_amounts(&mut self, rows: &[&BilledRow]) -> Exact {
         let only = self
             .charge
@@ -492,7 +505,7 @@ impl Check<'_> {
         )
     }
 
-    /// Notes a difference, and returns its amount.
+    /// Records a difference, and returns its amount.
     fn note(&mut self, what: What, rows: &[&BilledRow], explained: String, amount: Exact) -> Exact {
         let events = self.account.runs.iter().flat_map(|part| &part.events);
         self.differences.push(Difference {
@@ -508,7 +521,8 @@ impl Check<'_> {
     }
 }
 
-/// Splits off the rows that repeat the time of another one more often than there are containers.
+/// Splits rows into duplicates and the rest. A row is a duplicate if its time, quantity and price occur more
+/// often than there are `containers`.
 fn doubled<'a>(rows: &[&'a BilledRow], containers: usize) -> (Vec<&'a BilledRow>, Vec<&'a BilledRow>) {
     let mut counts = std::collections::BTreeMap::new();
     rows.iter().partition(|row| {
@@ -522,7 +536,7 @@ fn doubled<'a>(rows: &[&'a BilledRow], containers: usize) -> (Vec<&'a BilledRow>
     })
 }
 
-/// Compares the amounts that belong to no container.
+/// Compares the rows without a container with the statement's corrections and extras.
 fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>) -> Vec<Difference> {
     let lacking = |what, line: &str, amount: Exact, explained: &str| Difference {
         line: line.to_owned(),
@@ -566,7 +580,8 @@ fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>) -> Vec<Diffe
     found
 }
 
-/// Removes a row that has this amount, or differs by less than `tolerance`. Returns whether there is one.
+/// Removes the first row whose amount equals `amount`, or differs by less than `tolerance`. Returns whether
+/// there was such a row.
 fn take(rows: &mut Vec<&BilledRow>, amount: &Exact, tolerance: &Exact) -> bool {
     let place = rows
         .iter()
@@ -574,12 +589,12 @@ fn take(rows: &mut Vec<&BilledRow>, amount: &Exact, tolerance: &Exact) -> bool {
     place.map(|place| rows.remove(place)).is_some()
 }
 
-/// The value of the last of so many decimals.
+/// Returns the value of the last decimal place, such as 0.01 for two decimals.
 fn last_digit(decimals: u8) -> Exact {
     whole(10).pow(-i32::from(decimals))
 }
 
-/// A number's distance from 0.
+/// Returns the absolute value.
 fn distance(number: &Exact) -> Exact {
     number.clone().max(-number)
 }

@@ -1,4 +1,4 @@
-//! What the ledger has of a tariff and its statements.
+//! The messages on the ledger about one tariff, and the state of its versions and statements.
 
 use crate::statement::Statement;
 use crate::terms::Terms;
@@ -10,12 +10,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
-/// Which tariff: `ISSUER/NAME`.
+/// The full name of a tariff, written as `ISSUER/NAME`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TariffName {
-    /// The actor who issues it.
+    /// The actor who issues the tariff.
     pub issuer: String,
-    /// Its name.
+    /// The tariff's name, unique for its issuer.
     pub name: String,
 }
 
@@ -40,37 +40,37 @@ impl FromStr for TariffName {
     }
 }
 
-/// One thing that was said.
+/// A valid message about a tariff, with its sender and its position on the ledger.
 #[derive(Debug, Clone)]
 pub struct Said {
-    /// What.
+    /// The content of the message, such as an agreement or a dispute.
     pub deed: Deed,
-    /// By whom.
+    /// The member who sent the message.
     pub by: Member,
-    /// In which transaction.
+    /// Id of the transaction that carried the message.
     pub transaction: Digest,
-    /// At which height.
+    /// Height of the message's block.
     pub height: u64,
-    /// Time of that block, nanoseconds since the Unix epoch.
+    /// Time of the message's block, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
 }
 
-/// All that was said about one tariff, in the order of the ledger.
+/// All valid messages about one tariff, and the state that results from them.
 #[derive(Debug, Clone)]
 pub struct Record {
-    /// The tariff.
+    /// The tariff's name.
     pub name: TariffName,
-    /// What was said.
+    /// The valid messages, in ledger order.
     pub said: Vec<Said>,
-    /// What has become of it.
+    /// The state of the tariff's versions, statements and exclusions after these messages.
     pub exchange: Exchange,
-    /// All of that is so as of this height.
+    /// The height up to which the record is complete.
     pub height: u64,
-    /// Each exclusion that has begun or ended, with the height at which it did.
+    /// Each time an exclusion came into force or ended: the height, and the exclusion.
     exclusion_changes: Vec<(u64, Exclusion)>,
 }
 
-/// The number of the statement that a message is about; `None` if it is about the tariff.
+/// Returns the number of the statement that a message is about; `None` if it is about the tariff itself.
 pub fn statement_of(deed: &Deed) -> Option<u32> {
     match deed {
         Deed::Issue(issued) => Some(issued.number),
@@ -83,14 +83,15 @@ pub fn statement_of(deed: &Deed) -> Option<u32> {
     }
 }
 
-/// Whether `wide` excludes every event that `narrow` does.
+/// Returns whether `wide` excludes every event that `narrow` excludes.
 fn covers(wide: &Exclusion, narrow: &Exclusion) -> bool {
     let names = [narrow.recorded_by.as_str(), actor_of(&narrow.recorded_by)];
     names.contains(&wide.recorded_by.as_str()) && wide.first <= narrow.first && narrow.last <= wide.last
 }
 
 impl Record {
-    /// From the entries of its log. What breaks the rules counts for nothing: another version of the contract may have taken it.
+    /// Replays the entries of a tariff's log, which is complete up to `height`. Messages that break the rules
+    /// are ignored: another version of the contract may have accepted them.
     pub fn of(name: TariffName, entries: &[LogEntry], height: u64) -> Self {
         let mut record = Self {
             name,
@@ -132,14 +133,14 @@ impl Record {
         }
     }
 
-    /// The messages about a statement.
+    /// Returns the messages about statement `number`, in ledger order.
     pub fn said_about(&self, number: u32) -> impl DoubleEndedIterator<Item = &Said> {
         self.said
             .iter()
             .filter(move |said| statement_of(&said.deed) == Some(number))
     }
 
-    /// The exclusions that only one side wants, each with the actor who has not agreed.
+    /// Returns the exclusions that only one side has requested, each with the actor who has not agreed.
     pub fn requested_exclusions(&self) -> impl Iterator<Item = (&Exclusion, &str)> {
         let wanted = &self.exchange.exclusions;
         let requested = wanted.of_issuer.symmetric_difference(&wanted.of_customer);
@@ -149,7 +150,8 @@ impl Record {
         })
     }
 
-    /// The exclusions that `actor` wants and a statement does not apply. The other side may have ended them just for this statement.
+    /// Returns the exclusions that `actor` requests but a statement does not apply. The other side may have
+    /// withdrawn them just for this statement.
     pub fn unapplied_exclusions<'a>(&'a self, actor: &str, statement: &'a Statement) -> Vec<&'a Exclusion> {
         let wanted = &self.exchange.exclusions;
         let wanted = match actor {
@@ -163,7 +165,7 @@ impl Record {
         unapplied.filter(|one| one.first <= statement.height).collect()
     }
 
-    /// The exclusions that were in force after the block at this height.
+    /// Returns the exclusions that were in force after the block at `height`.
     pub(crate) fn exclusions_at(&self, height: u64) -> BTreeSet<Exclusion> {
         let mut in_force = BTreeSet::new();
         for (_, exclusion) in self.exclusion_changes.iter().take_while(|(at, _)| *at <= height) {
@@ -174,26 +176,29 @@ impl Record {
         in_force.into_iter().cloned().collect()
     }
 
-    /// Whether a statement is accepted. It cannot be cancelled then, so its issuer's choice of rules, height and time is not judged any more.
+    /// Returns whether the customer has accepted a statement. The issuer's choice of rules, height and time
+    /// is then no longer checked, because the statement cannot be cancelled.
     pub(crate) fn is_accepted(&self, number: u32) -> bool {
         self.state(number).is_some_and(|state| state.is_accepted)
     }
 
-    /// A collector for which the issuer of a statement should have waited. `None` if the statement is not issued, or is accepted.
+    /// Returns a collector that the issuer should have waited for before issuing a statement. `None` if there
+    /// is none, or if the statement is a draft or is accepted.
     pub fn not_waited_for<'s>(&self, statement: &'s Statement) -> Option<&'s str> {
         let (_, said) = self
             .issued(statement.number)
             .filter(|_| !self.is_accepted(statement.number))?;
-        // A leader can backdate the block by half a day.
+        // A leader can backdate the block by half a day, so allow for that.
         statement
             .awaited_at(said.time_nano.saturating_add(DAY / 2))
             .next()
     }
 
-    /// Versions on which both sides had agreed before statement `number` was issued, or have agreed now; ascending.
+    /// Returns the tariff versions that were agreed before statement `number` was issued, ascending. If it is
+    /// not issued, returns all agreed versions.
     ///
     /// # Errors
-    /// One cannot be computed with.
+    /// This release cannot compute one of the versions. The error says why.
     pub fn agreed(&self, number: u32) -> Result<Vec<Terms>, String> {
         let (mut proposed, mut agreed) = (Vec::new(), Vec::new());
         for said in self.said_before(number) {
@@ -206,7 +211,8 @@ impl Record {
                 _ => {}
             }
         }
-        // An end lies after its block, so it changes no statement that was issued before.
+        // A tariff's end is later than the block that sets it, so it cannot change a statement issued
+        // earlier.
         let until = self.exchange.until_nano.unwrap_or(i64::MAX);
         agreed
             .into_iter()
@@ -214,7 +220,8 @@ impl Record {
             .collect()
     }
 
-    /// Numbers of the statements before this one that were not cancelled when it was issued, or are not now; ascending.
+    /// Returns the numbers of the earlier statements that were not cancelled when statement `number` was
+    /// issued, ascending. If it is not issued, returns all that are not cancelled now.
     pub fn valid_before(&self, number: u32) -> impl DoubleEndedIterator<Item = u32> {
         let mut valid = BTreeSet::new();
         for said in self.said_before(number) {
@@ -227,7 +234,8 @@ impl Record {
         valid.into_iter()
     }
 
-    /// The number of the last valid statement that corrects this one, as its issuer has signed it.
+    /// Returns the number of the last valid statement that corrects statement `number`, according to the
+    /// issuer's messages.
     pub fn corrected_by(&self, number: u32) -> Option<u32> {
         let corrects = |later: &u32| {
             self.issued(*later)
@@ -236,38 +244,39 @@ impl Record {
         self.valid_before(u32::MAX).rfind(corrects)
     }
 
-    /// The customer's agreements on which a statement rests.
+    /// Returns the customer's agreements to the versions that statement `number` is based on.
     pub fn agreements(&self, number: u32) -> impl Iterator<Item = &Said> {
         self.said_before(number)
             .filter(|said| matches!(said.deed, Deed::Agree { .. }))
     }
 
-    /// What was said before a statement was issued; all, if it was not.
+    /// Returns the messages before statement `number` was issued, or all messages if it is not issued.
     fn said_before(&self, number: u32) -> impl Iterator<Item = &Said> {
         let is_issue =
             move |said: &&Said| matches!(&said.deed, Deed::Issue(issued) if issued.number == number);
         self.said.iter().take_while(move |said| !is_issue(said))
     }
 
-    /// The last of them, as it was issued.
+    /// Returns the last valid statement before statement `number`, as it was issued.
     pub fn before(&self, number: u32) -> Option<&Issued> {
         let before = self.valid_before(number).next_back()?;
         self.issued(before).map(|(issued, _)| issued)
     }
 
-    /// How far a statement has come; `None` if it was not issued.
+    /// Returns the contract's state of a statement; `None` if it was not issued.
     pub fn state(&self, number: u32) -> Option<&StatementState> {
         let place = (number as usize).checked_sub(1)?;
         self.exchange.statements.get(place)
     }
 
-    /// Who has taken a statement back, and when; `None` if nobody has.
+    /// Returns the message that cancelled a statement; `None` if it is not cancelled.
     pub fn cancelled(&self, number: u32) -> Option<&Said> {
         let is_cancel = |said: &&Said| matches!(said.deed, Deed::Cancel { statement } if statement == number);
         self.said.iter().find(is_cancel)
     }
 
-    /// A statement as it was issued, and by whom.
+    /// Returns what the issuer put on the ledger for a statement, and the message that carried it. `None` if
+    /// it was not issued.
     pub fn issued(&self, number: u32) -> Option<(&Issued, &Said)> {
         self.said.iter().find_map(|said| match &said.deed {
             Deed::Issue(issued) if issued.number == number => Some((issued, said)),

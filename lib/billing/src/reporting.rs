@@ -1,4 +1,4 @@
-//! How far the collectors have reported.
+//! Decides which collectors a statement must wait for (docs/spec/billing.md, "Waiting for collectors").
 
 use crate::statement::Reporting;
 use crate::terms::Terms;
@@ -6,12 +6,15 @@ use e2l_reader::rfc3339;
 use e2l_usage::{DAY, Recorder, Watch};
 use std::collections::BTreeMap;
 
-/// When each collector whose recordings count has reported last. A collector that is a day or more behind the newest report is not waited for: it may
-/// be gone for good. What it reports later becomes a correction.
+/// The time of the last report of each collector whose recordings count.
+///
+/// A collector that is a day or more behind the newest report is not awaited, because it may be gone for
+/// good. What it reports later becomes a correction.
 pub struct Words<'a> {
-    /// Time of each collector's last report, in nanoseconds since the Unix epoch. `None` if the collector has never reported.
+    /// Time of each collector's last report, in nanoseconds since the Unix epoch. `None` if the collector has
+    /// never reported.
     last: BTreeMap<&'a Recorder, Option<i64>>,
-    /// The newest of them.
+    /// Time of the newest report of any collector.
     newest: i64,
 }
 
@@ -33,13 +36,14 @@ impl<'a> Words<'a> {
         self.newest.saturating_sub(last) < DAY
     }
 
-    /// The time up to which every awaited collector has reported. `None` if no collector has reported.
+    /// Returns the time up to which every awaited collector has reported; `None` if no collector has
+    /// reported.
     pub fn all(&self) -> Option<i64> {
         let words = self.last.values().flatten().copied();
         words.filter(|last| self.is_waited_for(*last)).min()
     }
 
-    /// The state of each collector, for a statement that ends at `until`.
+    /// Returns each collector's entry for a statement that ends at `until`.
     pub fn reporting(&self, until: i64) -> Vec<Reporting> {
         let each = self.last.iter().map(|(recorder, last)| Reporting {
             collector: recorder.to_string(),

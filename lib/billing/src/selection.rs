@@ -1,4 +1,5 @@
-//! When a tariff's selectors match a container. A label selects only on the days on which the actors had agreed on it.
+//! When a tariff's selectors match a container. A label selects only on the days on which the actors had
+//! agreed on it.
 
 use crate::terms::{Priced, Terms};
 use e2l_ledger::event::labels::is_always_recorded;
@@ -6,11 +7,11 @@ use e2l_ledger::proof::Anchor;
 use e2l_usage::{Filter, Interval, Key, label_days, merged};
 use std::collections::BTreeMap;
 
-/// The days on which each label of some tariffs selects.
+/// For each label that a tariff selects by, the days on which the actors had agreed on that label.
 pub struct LabelDays(BTreeMap<String, Vec<Interval>>);
 
 impl LabelDays {
-    /// For all labels of these versions, by the configurations up to a height.
+    /// Looks up the days of all labels that `versions` use, in the configurations up to `height`.
     pub fn of(versions: &[Terms], anchor: &Anchor, height: u64) -> Self {
         let mut days = BTreeMap::new();
         for terms in versions {
@@ -28,7 +29,8 @@ impl LabelDays {
         Self(days)
     }
 
-    /// The parts of `time` in which a line bills a container, ascending. `holds` says whether a selector matches it.
+    /// Returns the parts of `time` in which a line bills a container, ascending. `holds` says whether a
+    /// selector matches that container.
     pub fn billed(
         &self,
         terms: &Terms,
@@ -41,7 +43,8 @@ impl LabelDays {
         }
         let matching = terms.containers.iter().filter(|filter| holds(filter));
         let selected = merged(matching.flat_map(|filter| self.within(filter, time)).collect());
-        // A line only narrows, so it needs no list of containers: it can use a label that is recorded without an agreement.
+        // A line's selector only narrows the selection and needs no index, so an always-recorded label needs
+        // no agreement.
         let narrowing = line
             .of
             .as_ref()
@@ -55,7 +58,7 @@ impl LabelDays {
         }
     }
 
-    /// The parts of a time in which a selector counts.
+    /// Returns the parts of `time` in which a selector is effective.
     fn within(&self, filter: &Filter, time: Interval) -> Vec<Interval> {
         match &filter.key {
             Key::Label(key) => self

@@ -8,15 +8,15 @@ use std::fmt;
 /// The state of an issued statement. Lines are numbered from 1.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum State {
-    /// The customer has neither accepted nor disputed it.
+    /// The customer has neither accepted nor disputed the statement.
     Issued,
     /// The customer disputes these lines, and the issuer has not answered all of them.
     Disputed(BTreeSet<u32>),
     /// The issuer has answered all these disputed lines.
     Answered(BTreeSet<u32>),
-    /// The customer has accepted it.
+    /// The customer has accepted the statement.
     Accepted,
-    /// The issuer has cancelled it.
+    /// The issuer has cancelled the statement.
     Cancelled,
 }
 
@@ -39,7 +39,7 @@ impl fmt::Display for State {
 }
 
 impl Record {
-    /// The state of a statement; `None` if it was not issued.
+    /// Returns the state of a statement; `None` if it was not issued.
     pub fn state_of(&self, number: u32) -> Option<State> {
         let state = self.state(number)?;
         let lines = state.disputed.clone();
@@ -52,7 +52,7 @@ impl Record {
         })
     }
 
-    /// Whether the last message about a line is the issuer's answer.
+    /// Returns whether the issuer has answered the last dispute of line `wanted` of statement `number`.
     pub fn is_answered(&self, number: u32, wanted: u32) -> bool {
         let last = self.said.iter().rev().find_map(|said| match said.deed {
             Deed::Dispute { statement, line, .. } if (statement, line) == (number, wanted) => Some(false),

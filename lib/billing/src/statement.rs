@@ -1,4 +1,4 @@
-//! A statement, as it is written.
+//! The fields of a statement. Their JSON is hashed, so names and order are fixed (docs/spec/billing.md).
 
 use billing_terms::{Basis, Exclusion, Extra, Invoice, Issued, Unit};
 use e2l_ledger::{Digest, Domain};
@@ -7,126 +7,128 @@ use e2l_usage::{DAY, Interval};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// What a customer is to pay for a time. Numbers are text and exact. The same ledger gives the same bytes.
+/// What a customer owes for one period. Numbers are exact, and written as text. The same ledger always yields
+/// the same bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Statement {
     /// Hash of the network's genesis.
     pub network: Digest,
-    /// The actor who issues it.
+    /// The actor who issues the statement.
     pub issuer: String,
     /// The actor who pays.
     pub customer: String,
     /// The tariff's name.
     pub tariff: String,
-    /// The newest version on which both sides had agreed.
+    /// The newest tariff version on which both sides had agreed.
     pub tariff_version: u32,
-    /// 1, 2, 3 and so on.
+    /// The statement's number within its tariff, from 1.
     pub number: u32,
-    /// The legal details in that version; omitted if it has none.
+    /// The legal details from the newest agreed tariff version; omitted if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invoice: Option<Invoice>,
-    /// The first moment that it bills, RFC 3339.
+    /// Start of the billed period, in RFC 3339.
     pub since: String,
-    /// The first moment after that.
+    /// End of the billed period, exclusive, in RFC 3339.
     pub until: String,
     /// The tariff's time zone, and its POSIX rule; omitted for UTC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<(String, String)>,
-    /// It is computed from the ledger as of this height.
+    /// The ledger height as of which the statement is computed.
     pub height: u64,
-    /// By which version of the rules it is computed: [`RULES`](e2l_usage::RULES).
+    /// The version of the computation rules: [`RULES`](e2l_usage::RULES).
     pub rules: u32,
-    /// Three capital letters.
+    /// The currency code: three capital letters, such as `EUR`.
     pub currency: String,
-    /// One for each line of the tariff, and of each version that held.
+    /// One line for each line of each tariff version that applied in the period.
     pub lines: Vec<Line>,
-    /// The sum of the lines, divided by service: the largest first, and at most 20.
+    /// The sum of the lines, divided among at most 20 services, largest first.
     pub services: Vec<ServiceAmount>,
-    /// What has become known since about earlier statements.
+    /// Adjustments of lines of earlier statements.
     pub corrections: Vec<Correction>,
-    /// What rounding has added to the exact amounts.
+    /// The sum of the lines' rounded amounts, minus the sum of their exact amounts.
     pub rounding: String,
-    /// Credits, discounts and one-time fees: not computed from the ledger.
+    /// Credits, discounts and one-time fees that the issuer has added. They are not computed from the ledger.
     pub extras: Vec<Extra>,
     /// The sum of lines, corrections and extras.
     pub net: String,
-    /// The tariff's taxes on that sum.
+    /// The tariff's taxes on `net`.
     pub taxes: Vec<TaxAmount>,
     /// The amount due with taxes, as a decimal in the currency of the tariff.
     pub total: String,
-    /// How much of the lines and corrections is for usage that the record does not prove.
+    /// The part of the lines' and corrections' amounts that is for unproven usage.
     pub uncertain: String,
     /// Run time that is not billed, because it was recorded too late.
     pub late: Vec<LateRun>,
-    /// What the tariff's witnesses have recorded otherwise.
+    /// The billed containers that a witness of the tariff has recorded differently.
     pub contradictions: Vec<Contradiction>,
-    /// Containers of the customer that were read.
+    /// The number of the customer's containers that were read.
     pub containers_read: u64,
-    /// Their events.
+    /// The number of events in the histories of the containers that were read.
     pub events_read: u64,
-    /// How many of these events count, and why the others do not.
+    /// The breakdown of `events_read` into billed and unbilled events.
     pub events: EventCounts,
-    /// The events that both sides have agreed to leave out. They are in none of the counts.
+    /// The exclusions that apply: events that both sides have agreed to leave out. No event count includes
+    /// them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub excluded: BTreeSet<Exclusion>,
     /// The collectors whose recordings count, and how far they have reported.
     pub reporting: Vec<Reporting>,
 }
 
-/// What became of the events of the customer's containers.
+/// The breakdown of the events that were read for a statement into billed and unbilled ones.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EventCounts {
     /// Events of the containers that the lines bill.
     pub counted: u64,
-    /// Left out: health checks and steps of an `exec`, which cost nothing.
+    /// Health checks and steps of an `exec`, which cost nothing.
     pub routine: u64,
-    /// Left out: no line bills this recording of a container in this period.
+    /// Events of the recordings that no line bills in this period.
     pub not_billed: u64,
 }
 
-/// One line: quantity times price.
+/// One line of a statement: quantity times price.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Line {
-    /// 1, 2, 3 and so on.
+    /// The line's number in the statement, from 1.
     pub number: u32,
-    /// As the tariff calls it.
+    /// The line's name in the tariff.
     pub name: String,
-    /// The version of the tariff that holds.
+    /// The tariff version that the line belongs to.
     pub tariff_version: u32,
-    /// From when on that is, within the statement.
+    /// Start of the part of the period in which that tariff version applies, in RFC 3339.
     pub since: String,
-    /// Until when.
+    /// End of the part of the period that the line bills, exclusive, in RFC 3339.
     pub until: String,
-    /// What is counted.
+    /// The unit of `quantity`.
     pub per: Unit,
-    /// Which CPUs or memory that is; omitted for limits.
+    /// Whether CPU and memory are counted by limits or by requests; omitted for limits.
     #[serde(default, skip_serializing_if = "Basis::is_limits")]
     pub basis: Basis,
-    /// How much of it is billed, exactly.
+    /// The billed quantity, as an exact decimal or fraction.
     pub quantity: String,
     /// Price of one unit.
     pub price: String,
-    /// The quantity in each tier that has some; omitted if the line has one price.
+    /// The quantity in each tier that is used; omitted if the line has a single price.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tiers: Vec<TierPart>,
-    /// Quantity times price, exactly.
+    /// Quantity times price, before rounding.
     pub exact: String,
-    /// The same, rounded: what is to be paid.
+    /// The amount to pay: `exact`, rounded as the tariff says.
     pub amount: String,
-    /// The lowest amount that the record allows.
+    /// The lowest amount that is consistent with the recorded events.
     pub lowest: String,
-    /// The highest.
+    /// The highest amount that is consistent with the recorded events.
     pub highest: String,
-    /// Containers behind the line.
+    /// The number of containers that the line bills.
     pub containers: u64,
-    /// Their runs.
+    /// The number of runs that the line bills.
     pub runs: u64,
-    /// Containers whose limit or request, which this line counts, has changed in this time.
+    /// The number of containers whose billed limit or request has changed during the period.
     pub changed_limits: u64,
-    /// Why lowest and highest differ.
+    /// The codes of the reasons why `lowest` and `highest` differ.
     pub reasons: Vec<String>,
 }
 
@@ -134,25 +136,25 @@ pub struct Line {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TierPart {
-    /// The month's quantity above which this price holds.
+    /// The monthly quantity above which this price applies.
     pub above: String,
-    /// How many units have it.
+    /// The number of units that are billed at this price.
     pub quantity: String,
-    /// Price of one unit; 0 for free ones.
+    /// Price of one unit; 0 for free units.
     pub price: String,
 }
 
-/// One part of the sum of a statement's lines.
+/// The share of one service, or another cost group, in the sum of a statement's lines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceAmount {
-    /// What it is charged for.
+    /// The service or other group that the amount is allocated to.
     pub group: CostGroup,
-    /// A decimal number.
+    /// The allocated amount before taxes, as a decimal number.
     pub amount: String,
 }
 
-/// What a cost is allocated to.
+/// A group that costs are allocated to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CostGroup {
@@ -170,29 +172,31 @@ pub enum CostGroup {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TaxAmount {
-    /// As the tariff calls it.
+    /// The tax's name in the tariff.
     pub name: String,
-    /// Its rate.
+    /// The tax rate, in percent.
     pub percent: String,
-    /// Rounded half up.
+    /// The tax amount, rounded half up.
     pub amount: String,
 }
 
-/// A part of a run that lies more than `late_days` before the block that first records the run, or that was reported after its period had closed.
+/// A part of a run that is not billed because it was recorded too late. It lies more than `late_days` before
+/// the block that first records the run, or was reported after its period had closed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LateRun {
-    /// Id of its container.
+    /// The container's id.
     pub container: String,
     /// The container's name.
     pub name: String,
-    /// When the part begins, RFC 3339.
+    /// Start of the unbilled part, in RFC 3339.
     pub since: String,
-    /// When it ends.
+    /// End of the unbilled part, in RFC 3339.
     pub until: String,
 }
 
-/// A billed container that a witness has recorded otherwise, or not at all although it has watched the same host.
+/// A billed container that a witness has recorded differently, or has not recorded although it watched the
+/// same host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Contradiction {
@@ -202,25 +206,25 @@ pub struct Contradiction {
     pub container: String,
     /// The container's name.
     pub name: String,
-    /// For how long within this period they differ, a decimal number.
+    /// For how many seconds of the period the recordings differ, as a decimal number.
     pub seconds: String,
 }
 
-/// A line of an earlier statement that is other than it was billed.
+/// An adjustment of an earlier statement's line, whose amount has changed since it was billed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Correction {
-    /// The earlier statement.
+    /// The number of the earlier statement.
     pub statement: u32,
-    /// Number of its line.
+    /// The number of the line in the earlier statement.
     pub line: u32,
     /// The line's name.
     pub name: String,
-    /// What was billed for it up to now.
+    /// The amount that was billed for the line so far.
     pub before: String,
-    /// What it comes to now.
+    /// The line's recomputed amount.
     pub now: String,
-    /// The difference.
+    /// The amount of the correction: `now` minus `before`.
     pub amount: String,
 }
 
@@ -230,32 +234,33 @@ pub struct Correction {
 pub struct Reporting {
     /// The collector, as `ACTOR/NAME`.
     pub collector: String,
-    /// When it spoke last of itself, RFC 3339; null if it never did.
+    /// Time of the collector's last report, in RFC 3339; null if it has never reported.
     pub until: Option<String>,
-    /// Whether it must still report past the statement's end.
+    /// Whether the statement must still wait for this collector to report past the period's end.
     pub is_awaited: bool,
 }
 
 impl Statement {
-    /// Its name, and its invoice number: `ISSUER/TARIFF/NUMBER`.
+    /// Returns the statement's name, which is also its invoice number: `ISSUER/TARIFF/NUMBER`.
     pub fn name(&self) -> String {
         format!("{}/{}/{}", self.issuer, self.tariff, self.number)
     }
 
-    /// Its digest, which the issuer puts on the ledger.
+    /// Returns the digest of the statement's JSON, which the issuer puts on the ledger.
     pub fn digest(&self) -> Digest {
-        // Text, numbers and lists always have a form in JSON.
+        // Serialising strings, numbers and lists cannot fail.
         let json = serde_json::to_vec(self).unwrap_or_default();
         Domain::Value.hash(&json)
     }
 
-    /// What it bills; `None` if that is no time.
+    /// Returns the billed period; `None` if it is empty or malformed.
     pub fn time(&self) -> Option<Interval> {
         let (since, until) = (nano_of(&self.since)?, nano_of(&self.until)?);
         (since < until).then(|| Interval::new(since, until))
     }
 
-    /// What its issuer puts on the ledger of it.
+    /// Returns the summary that the issuer puts on the ledger to issue this statement; `None` if the period
+    /// is empty or malformed.
     pub fn issued(&self) -> Option<Issued> {
         let time = self.time()?;
         Some(Issued {
@@ -276,8 +281,9 @@ impl Statement {
         })
     }
 
-    /// Collectors that must still report before the statement can be issued, at this time in nanoseconds since the Unix epoch. A day
-    /// after the statement's end none is awaited, because they may all be gone for good.
+    /// Returns the collectors that must still report before the statement can be issued at `now_nano`
+    /// (nanoseconds since the Unix epoch). From a day after the period's end none is awaited, because they
+    /// may all be gone for good.
     pub fn awaited_at(&self, now_nano: i64) -> impl Iterator<Item = &str> {
         let is_overdue = self
             .time()

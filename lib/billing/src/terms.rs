@@ -1,14 +1,14 @@
-//! A tariff with its numbers and selectors read.
+//! A tariff version with its numbers and selectors parsed.
 
 use crate::money::{Exact, parse, whole};
 use crate::quantity::Measure;
 use billing_terms::{Basis, Calendar, Rate, Tariff, Unit};
 use e2l_usage::{DAY, Filter, Interval, Key};
 
-/// Nanoseconds of a second.
+/// Nanoseconds per second.
 const SECOND: i64 = 1_000_000_000;
 
-/// A unit's name for people, such as `CPU-hour` or `requested CPU-hour`.
+/// Returns a unit's name for people, such as `CPU-hour` or `requested CPU-hour`.
 pub fn unit_name(unit: Unit, basis: Basis) -> String {
     let name = match unit {
         Unit::Second => "second",
@@ -29,49 +29,51 @@ pub fn unit_name(unit: Unit, basis: Basis) -> String {
     }
 }
 
-/// A version of a tariff, ready to compute with.
+/// A validated tariff version, with its numbers and selectors parsed.
 #[derive(Debug, Clone)]
 pub struct Terms {
-    /// As it is on the ledger.
+    /// The version as it is stored on the ledger.
     pub tariff: Tariff,
-    /// The first moment for which it holds, nanoseconds since the Unix epoch.
+    /// When the version begins to apply, in nanoseconds since the Unix epoch.
     pub from: i64,
-    /// When the whole tariff ends; `i64::MAX` if it has no end.
+    /// When the whole tariff ends, in nanoseconds since the Unix epoch; `i64::MAX` if it has no end.
     pub until: i64,
-    /// Its days and months.
+    /// The days and months of the version's time zone.
     pub calendar: Calendar,
-    /// Which containers are the customer's.
+    /// The selectors of the customer's containers.
     pub containers: Vec<Filter>,
-    /// One for each line of the tariff.
+    /// The parsed lines, in the tariff's order.
     pub(crate) lines: Vec<Priced>,
 }
 
-/// A line of a tariff.
+/// A tariff line with its prices and its selector parsed.
 #[derive(Debug, Clone)]
 pub(crate) struct Priced {
     pub rate: Rate,
     pub of: Option<Filter>,
     pub price: Exact,
-    /// Pairs of a month's quantity and the price above it, ascending from 0. A line without `free` and `tiers` has one.
+    /// The tiers, as pairs of a monthly quantity and the price above it, ascending from 0. A line without
+    /// `free` and `tiers` has a single tier.
     pub tiers: Vec<(Exact, Exact)>,
     pub measure: Measure,
 }
 
 impl Terms {
-    /// Reads a tariff.
+    /// Validates and parses a tariff version.
     ///
     /// # Errors
-    /// Says what is wrong with it.
+    /// A field is invalid, or a selector uses a key that the ledger does not index. The error says which.
     pub fn of(tariff: Tariff) -> Result<Self, String> {
         tariff.check()?;
         let (calendar, from) = tariff.beginning()?;
         let containers = tariff.containers.iter().map(|text| {
             let filter = Filter::parse(text).map_err(|error| format!("`{}`: {error}", text.escape_debug()))?;
             match filter.key {
-                // Only lists prove that no container is missing.
+                // Only an index on the ledger can prove that no container is missing, and these keys have
+                // none.
                 Key::Image | Key::Host | Key::Node => Err(format!(
-                    "`{text}`: which containers are the customer's must be said by project, service, namespace, workload, pod, container \
-                     or label: the ledger has lists of these"
+                    "`{text}`: select the customer's containers by project, service, namespace, workload, pod, container \
+                     or label: the ledger indexes only these"
                 )),
                 Key::Workload | Key::Pod if !filter.value.contains('/') => Err(format!(
                     "`{text}` would bill every namespace that has one of this name: write {}=NAMESPACE/{}",
@@ -94,12 +96,12 @@ impl Terms {
         })
     }
 
-    /// `late_days` in nanoseconds.
+    /// Returns the tariff's `late_days` in nanoseconds.
     pub(crate) fn late(&self) -> i64 {
         i64::from(self.tariff.late_days).saturating_mul(DAY)
     }
 
-    /// The months that overlap a time, each with its part of that time.
+    /// Returns the calendar months that overlap `time`, each with the overlapping part.
     pub(crate) fn months(&self, time: Interval) -> impl Iterator<Item = (Interval, Interval)> {
         let month = |nano: i64| {
             let month = self.calendar.month(nano);
@@ -111,8 +113,8 @@ impl Terms {
         months.filter_map(move |month| Some((month, month.common(time)?)))
     }
 
-    /// The first moment whose usage can change what a time from `from` on costs. Tiers count from the month's start, and a minimum
-    /// prolongs an earlier run.
+    /// Returns the earliest time whose usage can affect the cost of a period that starts at `from`. Tiers
+    /// count from the start of the month, and a minimum duration can extend an earlier run.
     pub(crate) fn reaches_back_to(&self, from: i64) -> i64 {
         let each = self.lines.iter().map(|line| {
             let from = if line.tiers.len() > 1 {

@@ -1,4 +1,6 @@
-//! A statement in words. The terminal, the printed page and the console all show these rows and notes.
+//! Formats a statement for people. The terminal, the bill and the console all show these rows and notes.
+//!
+//! These texts are part of a bill's bytes: changing one needs a new version of the statement file.
 
 use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
 use crate::statement::{CostGroup, Line, Statement};
@@ -9,21 +11,21 @@ use e2l_usage::Why;
 use serde::Serialize;
 use std::fmt;
 
-/// Decimals of a quantity that people see.
+/// Maximum decimals of a displayed quantity.
 const DECIMALS: u8 = 6;
-/// Late runs, and contradictions, that are named. `-o json` has all.
+/// Maximum number of late runs, and of contradictions, that the notes list. The statement's JSON has all.
 const NAMED: usize = 5;
 
 /// One row of a statement's table. A cell that does not apply is empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Row {
-    /// The number by which it can be disputed; `None` for a tier or a sum.
+    /// The number by which the row can be disputed; `None` for a tier, a subtotal or the total.
     pub number: Option<u32>,
-    /// What it is for.
+    /// The description of the charge.
     pub text: String,
-    /// How many units, rounded to six decimals.
+    /// The number of units, rounded to six decimals.
     pub quantity: String,
-    /// The unit.
+    /// The unit's name, such as `CPU-hour`.
     pub per: String,
     /// Price of one unit.
     pub price: String,
@@ -45,7 +47,7 @@ impl Row {
 /// A sentence below a statement's table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Note {
-    /// Whether the customer should look at it before paying.
+    /// Whether the customer should read the note before paying.
     pub is_warning: bool,
     /// The sentence.
     pub text: String,
@@ -92,7 +94,8 @@ pub fn deed_in_words(deed: &Deed) -> String {
 }
 
 impl Statement {
-    /// Its period in the tariff's time zone. A period of whole days is named by its first and last day.
+    /// Formats the period in the tariff's time zone. A period of whole days is shown as its first and last
+    /// day.
     pub fn period_in_words(&self) -> String {
         let (since, until, zone) = (self.local(&self.since), self.local(&self.until), self.zone());
         let is_days = [&since, &until]
@@ -111,17 +114,17 @@ impl Statement {
         self.time_zone.as_ref().map_or("UTC", |(name, _)| name)
     }
 
-    /// The tariff's calendar; that of UTC if its rule is malformed.
+    /// Returns the tariff's calendar, or that of UTC if the time zone rule is malformed.
     pub(crate) fn calendar(&self) -> Calendar {
         Calendar::of(self.time_zone.as_ref().map(|(_, rule)| rule.as_str())).unwrap_or_default()
     }
 
-    /// An RFC 3339 moment in the tariff's time zone.
+    /// Converts an RFC 3339 time to the tariff's time zone, for display.
     fn local(&self, moment: &str) -> String {
         nano_of(moment).map_or_else(|| moment.to_owned(), |nano| self.calendar().show(nano))
     }
 
-    /// Its lines, corrections and extras.
+    /// Returns the table rows of the statement's lines, corrections and extras.
     pub fn rows(&self) -> Vec<Row> {
         let lines = self.lines.iter().flat_map(|line| self.rows_of(line));
         let corrections = self.corrections.iter().map(|one| {
@@ -143,7 +146,8 @@ impl Statement {
             .collect()
     }
 
-    /// The rows below those: the subtotal and the taxes if there are any, and last the total.
+    /// Returns the closing rows of the table: the subtotal and the taxes if there are taxes, and then the
+    /// total.
     pub fn sums(&self) -> Vec<Row> {
         let subtotal = (!self.taxes.is_empty()).then(|| Row::sum(None, "Subtotal".to_owned(), &self.net));
         let numbers = (1..).skip(self.lines.len() + self.corrections.len() + self.extras.len());
@@ -193,7 +197,7 @@ impl Statement {
         std::iter::once(whole_line).chain(tiers).collect()
     }
 
-    /// What a reader should know besides the table, the warnings first.
+    /// Returns the notes below the statement's table, warnings first.
     pub fn notes(&self) -> Vec<Note> {
         let note = |is_warning| move |text| Note { is_warning, text };
         let warnings = self.warnings().into_iter().map(note(true));
@@ -319,12 +323,13 @@ impl Statement {
         groups.into_iter().map(sentence).collect()
     }
 
-    /// An amount with at least the decimals of the others.
+    /// Pads an amount with zeros to at least the decimals of the statement's total.
     fn padded(&self, amount: &str) -> String {
         fixed(&number(amount), self.decimals().max(decimals_of(amount)))
     }
 
-    /// The sum of the charges that its issuer has added, with the currency; `None` if there is none. Credits do not count.
+    /// Returns the sum of the extra charges that the issuer has added, with the currency; `None` if there are
+    /// none. Credits do not count.
     pub(crate) fn added_charges(&self) -> Option<String> {
         let sum: Exact = self
             .extras
@@ -334,7 +339,7 @@ impl Statement {
         (sum > whole(0)).then(|| format!("{} {}", self.padded(&exact(&sum)), self.currency))
     }
 
-    /// Decimals of its amounts.
+    /// Returns the number of decimals in the statement's amounts.
     fn decimals(&self) -> u8 {
         decimals_of(&self.total)
     }
@@ -345,7 +350,7 @@ fn decimals_of(amount: &str) -> u8 {
     u8::try_from(fraction.len()).unwrap_or(u8::MAX)
 }
 
-/// The first sentences, and how many of `what` follow.
+/// Returns the first [`NAMED`] sentences, followed by one that counts the omitted `what`.
 fn first_few(sentences: impl ExactSizeIterator<Item = String>, what: &str) -> Vec<String> {
     let more = sentences.len().saturating_sub(NAMED);
     let rest = (more > 0).then(|| format!("and {more} more {what}: the statement's JSON has all"));

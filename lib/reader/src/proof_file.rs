@@ -1,5 +1,7 @@
-//! A proof as a file: what it proves in words, and the bytes that prove it. Only the bytes count; the words must
-//! be exactly what they prove.
+//! Proof files: JSON with a readable *claim* and the encoded proofs behind it.
+//!
+//! Only the proofs are trusted. Verification derives the claim from them, and requires the file's claim to be
+//! equal.
 
 mod entry_value;
 
@@ -15,64 +17,67 @@ use entry_value::entry_value;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// What a file proves.
+/// The kind of fact that a proof file proves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ProofKind {
-    /// That a transaction is on the ledger, and what became of it.
+    /// A transaction is on the ledger, with a given result.
     Receipt,
-    /// That a list of events is all that somebody has recorded of one container, service or collector.
+    /// A list of events is the complete history of a container, service or collector, by one recorder.
     History,
-    /// Who has recorded anything of a container or service; nobody, if it is not on the ledger.
+    /// A list of collectors is everyone who has recorded a container or service. It is empty if the id is not
+    /// on the ledger.
     Recordings,
-    /// That a member signed two statements that contradict each other.
+    /// A member has signed two contradictory messages.
     Evidence,
-    /// That a block is final.
+    /// A block is final.
     Checkpoint,
 }
 
-/// The file.
+/// A self-contained proof of one fact about the ledger, verifiable with only the genesis.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProofFile {
-    /// What it proves.
+    /// The kind of fact that is proven.
     pub kind: ProofKind,
-    /// Version of this file's form.
+    /// Version of the file format.
     pub version: u32,
     /// Hash of the network's genesis.
     pub network: Digest,
-    /// What is proven, in words.
+    /// The proven facts as readable JSON.
     #[serde(deserialize_with = "crate::strict_json::value")]
     pub claim: Value,
-    /// Canonical encodings, hexadecimal: one receipt, piece of evidence or final header, or the pages of a history.
+    /// The canonical encodings of the proofs, in hexadecimal: one receipt, piece of evidence or final header,
+    /// or the pages of a log.
     pub proofs: Vec<String>,
-    /// Canonical encodings of the changes of the configuration since the genesis that they rest on, in order.
+    /// The configuration changes since the genesis that the proofs depend on, in order, as hexadecimal
+    /// canonical encodings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub configurations: Vec<String>,
 }
 
-/// Why a file proves nothing.
+/// Why a proof file fails verification.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    /// Not hexadecimal.
+    /// A proof is not hexadecimal.
     #[error("its proof is not hexadecimal")]
     Hex,
-    /// Not one proof where there must be one.
+    /// The file holds this number of proofs, which is wrong for its kind.
     #[error("it holds {0} proofs")]
     Count(usize),
-    /// Not a proof.
+    /// A proof cannot be decoded.
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// A proof that does not hold.
+    /// A proof is invalid.
     #[error(transparent)]
     Proof(#[from] ProofError),
-    /// Pages that do not make one list.
+    /// The pages do not form one complete log of the expected kind.
     #[error("its pages do not make one whole list: {0}")]
     Pages(String),
-    /// A list that nobody would ever have filled.
+    /// The log could never have had entries, so proving it empty means nothing.
     #[error("it proves nothing: {0}")]
     Nothing(String),
-    /// Words that are not what is proven.
+    /// The claim differs from what the proofs show.
     #[error(
         "it claims that `{}` is {}, and proves that it is {}",
         short(.field), short(.claimed), short(.proven)
@@ -80,29 +85,29 @@ pub enum FileError {
     Claim {
         /// The first field that differs.
         field: String,
-        /// What the file says.
+        /// The field's value in the file's claim.
         claimed: Value,
-        /// What its proof says.
+        /// The field's value according to the proofs.
         proven: Value,
     },
-    /// Another version.
+    /// The file has a format version that this release cannot read.
     #[error("version {0} of proof files is unknown to this release")]
     Version(u32),
-    /// Another network.
+    /// The file belongs to a different network than the genesis.
     #[error("it says it is from network {found}, the genesis is that of {expected}")]
     OtherNetwork {
-        /// In the file.
+        /// The genesis hash in the file.
         found: Digest,
-        /// Of the genesis.
+        /// The hash of the trusted genesis.
         expected: Digest,
     },
 }
 
 const VERSION: u32 = 1;
-/// Most characters of a claim's part in an error.
+/// Maximum number of characters of a claimed value that an error message shows.
 const MAX_SHOWN: usize = 200;
 
-/// The beginning of what a file says, where it is long.
+/// Truncates a value from the file to [`MAX_SHOWN`] characters, for an error message.
 fn short(what: &impl ToString) -> String {
     let text = what.to_string();
     match text.char_indices().nth(MAX_SHOWN) {
@@ -112,24 +117,24 @@ fn short(what: &impl ToString) -> String {
 }
 
 impl ProofFile {
-    /// The file of a receipt.
+    /// Creates the proof file of a transaction's receipt.
     pub fn of_receipt(network: Digest, receipt: &Receipt, proven: &VerifiedTransaction) -> Self {
         Self::new(ProofKind::Receipt, network, receipt_claim(proven), [receipt])
     }
 
-    /// The file of a history.
+    /// Creates the proof file of a history, from all pages of its log.
     ///
     /// # Errors
-    /// The pages are not a whole history.
+    /// A proof is invalid, or the pages are not a complete history.
     pub fn of_history(network: Digest, pages: &[LogPageProof], anchor: &Anchor) -> Result<Self, FileError> {
         let claim = history_claim(pages, anchor)?;
         Ok(Self::new(ProofKind::History, network, claim, pages))
     }
 
-    /// The file of the list of those who have recorded an id.
+    /// Creates the proof file that lists who has recorded an id, from all pages of that list.
     ///
     /// # Errors
-    /// The pages are not such a list as a whole.
+    /// A proof is invalid, or the pages are not such a list, or are incomplete.
     pub fn of_recordings(
         network: Digest,
         pages: &[LogPageProof],
@@ -139,20 +144,21 @@ impl ProofFile {
         Ok(Self::new(ProofKind::Recordings, network, claim, pages))
     }
 
-    /// The file of a piece of evidence.
+    /// Creates the proof file of a piece of evidence.
     pub fn of_evidence(network: Digest, evidence: &Evidence, guilt: &Guilt) -> Self {
         Self::new(ProofKind::Evidence, network, evidence_claim(guilt), [evidence])
     }
 
-    /// The file of a checkpoint.
+    /// Creates the proof file of a checkpoint.
     pub fn of_checkpoint(network: Digest, proof: &FinalHeaderProof, block: &FinalHeader) -> Self {
         Self::new(ProofKind::Checkpoint, network, checkpoint_claim(block), [proof])
     }
 
-    /// Verifies that a header is final, and returns its checkpoint with the changes of the configuration that it rests on.
+    /// Verifies that a header is final, and returns its checkpoint file with the configuration changes that
+    /// it depends on.
     ///
     /// # Errors
-    /// The proof does not hold.
+    /// The proof is invalid.
     pub fn of_final_header(proof: &FinalHeaderProof, anchor: &Anchor) -> Result<Self, FileError> {
         let block = proof.verify(anchor)?;
         Ok(Self::of_checkpoint(*anchor.network(), proof, &block).resting_on(anchor))
@@ -177,7 +183,7 @@ impl ProofFile {
         }
     }
 
-    /// The same, with the changes of the configuration that its proofs need, as far as they were proven to whoever has this anchor.
+    /// Adds the configuration changes that the file's proofs depend on, as far as `anchor` knows them.
     pub fn resting_on(self, anchor: &Anchor) -> Self {
         let changes = anchor.changes_up_to(self.height(anchor).unwrap_or_default());
         Self {
@@ -189,9 +195,9 @@ impl ProofFile {
         }
     }
 
-    /// The height up to which a verifier must know the configurations.
+    /// Returns the height up to which a verifier must know the configurations.
     fn height(&self, anchor: &Anchor) -> Result<u64, FileError> {
-        // A resume is certified under the configuration that begins above it.
+        // A resume block is certified under the configuration that begins at the next height.
         let needed = |proof: &FinalHeaderProof| {
             let certified = proof.certified_header().height;
             certified.saturating_add(u64::from(anchor.resumes_at(certified)))
@@ -208,11 +214,11 @@ impl ProofFile {
         })
     }
 
-    /// Checks that the file proves what it claims to whoever has the genesis of this anchor, and nothing else. Returns that
-    /// genesis with the changes that the file rests on.
+    /// Verifies that the proofs show exactly the file's claim, trusting only the genesis of `genesis`.
+    /// Returns a new anchor with that genesis and the file's configuration changes.
     ///
     /// # Errors
-    /// The first check that fails.
+    /// The first check that fails: version, network, configuration changes, proofs, and then the claim.
     pub fn verify(&self, genesis: &Anchor) -> Result<Anchor, FileError> {
         let anchor = genesis.afresh();
         self.verify_after(&anchor)?;
@@ -242,10 +248,11 @@ impl ProofFile {
         compare(&self.claim, &proven)
     }
 
-    /// The events that the file shows, where it shows any. `anchor` is what [`ProofFile::verify`] returned.
+    /// Returns the events that a history or a receipt contains; other kinds have none. `anchor` is the result
+    /// of [`ProofFile::verify`].
     ///
     /// # Errors
-    /// A proof does not hold.
+    /// A proof is invalid.
     pub fn events(&self, anchor: &Anchor) -> Result<Vec<EventRecord>, FileError> {
         match self.kind {
             ProofKind::History => {
@@ -271,10 +278,10 @@ impl ProofFile {
         decode_all(&self.proofs)
     }
 
-    /// The only proof in the file.
+    /// Decodes the file's single proof.
     ///
     /// # Errors
-    /// It is none of this kind, or there are others.
+    /// The file does not hold exactly one proof of type `P`.
     pub fn only<P: Canonical>(&self) -> Result<P, FileError> {
         let mut all = self.all()?;
         match (all.pop(), all.len()) {
@@ -284,7 +291,7 @@ impl ProofFile {
     }
 }
 
-/// The event that a transaction brought, if it brought one.
+/// Returns the event in a transaction's call; `None` if the call's argument is not an event.
 fn event_of(proven: &VerifiedTransaction, anchor: &Anchor) -> Option<EventRecord> {
     let event = Event::decode(&proven.call.as_ref()?.argument).ok()?;
     let header = &proven.block.header;
@@ -317,7 +324,7 @@ fn decode_all<P: Canonical>(texts: &[String]) -> Result<Vec<P>, FileError> {
     texts.iter().map(decode).collect()
 }
 
-/// The words must be those of the proof, no more and no fewer.
+/// Checks that the file's claim equals the claim that the proofs yield.
 fn compare(claim: &Value, proven: &Value) -> Result<(), FileError> {
     let Some((field, claimed, proven)) = difference(claim, proven) else {
         return Ok(());
@@ -333,7 +340,8 @@ fn compare(claim: &Value, proven: &Value) -> Result<(), FileError> {
     })
 }
 
-/// The first part in which two values differ, such as `events.3.action`; `None` only if they are equal.
+/// Finds the first difference between two JSON values. Returns its path, such as `events.3.action`, and the
+/// two values there. `None` only if they are equal.
 pub fn difference<'a>(claimed: &'a Value, proven: &'a Value) -> Option<(String, &'a Value, &'a Value)> {
     if claimed == proven {
         return None;
@@ -364,11 +372,13 @@ pub fn difference<'a>(claimed: &'a Value, proven: &'a Value) -> Option<(String, 
         }
         _ => None,
     };
-    // One is longer, or they are no lists.
+    // The values differ as a whole: they are scalars, have different types, or are arrays of different
+    // lengths.
     part.or_else(|| Some((String::new(), claimed, proven)))
 }
 
-/// What a receipt proves, in words. Whom a refused statement names as its sender is not proven.
+/// Returns the claim that a receipt proves. The sender of a refused envelope is not proven, and is called
+/// `claimed_sender`.
 pub fn receipt_claim(proven: &VerifiedTransaction) -> Value {
     let block = &proven.block;
     let call = proven.call.as_ref().map(|call| {
@@ -407,7 +417,8 @@ pub fn receipt_claim(proven: &VerifiedTransaction) -> Value {
     })
 }
 
-/// What a history proves, in words. Only that of a whole id is one, and an empty one only where somebody could have filled it.
+/// Verifies the pages of a history, and returns their claim. The log must belong to a full id. An empty
+/// history is accepted only for an actor of the network.
 fn history_claim(pages: &[LogPageProof], anchor: &Anchor) -> Result<Value, FileError> {
     let whole = WholeLog::of(pages, anchor)?;
     let history = Recording::of_log(whole.log)
@@ -432,7 +443,7 @@ fn history_claim(pages: &[LogPageProof], anchor: &Anchor) -> Result<Value, FileE
     Ok(claim)
 }
 
-/// What the list of those who have recorded an id proves, in words.
+/// Verifies the pages of the list of who has recorded an id, and returns their claim.
 fn recordings_claim(pages: &[LogPageProof], anchor: &Anchor) -> Result<Value, FileError> {
     let whole = WholeLog::of(pages, anchor)?;
     let id = whole.log.strip_prefix(recorded("").as_slice());
@@ -453,7 +464,7 @@ fn recordings_claim(pages: &[LogPageProof], anchor: &Anchor) -> Result<Value, Fi
     Ok(claim)
 }
 
-/// Adds as of which block it holds, and who says so.
+/// Adds to a claim the block as of which it holds, and that block's endorsers.
 fn add_block(claim: &mut Value, block: &FinalHeader) {
     claim["as_of_height"] = json!(block.header.height);
     claim["as_of_time_nano"] = json!(block.header.time_nano);
@@ -466,7 +477,7 @@ fn unfit(why: &str) -> FileError {
     FileError::Pages(why.to_owned())
 }
 
-/// All entries of a log, and the block as of which they are all.
+/// All entries of a log, and the block as of which they are complete.
 struct WholeLog<'a> {
     chaincode: &'a str,
     log: &'a [u8],
@@ -475,7 +486,7 @@ struct WholeLog<'a> {
 }
 
 impl<'a> WholeLog<'a> {
-    /// What the proofs of its pages prove together.
+    /// Verifies each page, and that together they form one complete log.
     fn of(pages: &'a [LogPageProof], anchor: &Anchor) -> Result<Self, FileError> {
         let (Some(first), Some(last)) = (pages.first(), pages.last()) else {
             return Err(FileError::Count(0));
@@ -484,7 +495,7 @@ impl<'a> WholeLog<'a> {
         let mut block = None;
         for page in pages {
             if (&page.chaincode, &page.log, page.from) != (&first.chaincode, &first.log, found.length) {
-                return Err(unfit("one does not go on where the one before ended"));
+                return Err(unfit("a page does not begin where the previous page ends"));
             }
             let proven = page.verify(anchor)?;
             for digest in proven.digests {
@@ -497,7 +508,7 @@ impl<'a> WholeLog<'a> {
             return Err(unfit("entries are missing at its end"));
         }
         if found != last.head {
-            return Err(unfit("they are not the entries of the last one's list"));
+            return Err(unfit("the entries do not match the last page's log head"));
         }
         if first.chaincode == COLLECTOR {
             let why = format!("chaincode {COLLECTOR} is what collectors run, and keeps no events");

@@ -1,22 +1,23 @@
-//! The read limit: a reading that needs more memory fails with [`Unproven::TooLarge`]. No answer is ever cut short for it.
+//! Enforces the read limit. A read that needs more memory fails with [`Unproven::TooLarge`]; its result is
+//! never truncated.
 //!
-//! All sizes are estimates of memory, in bytes. They are computed from the ledger's content, and not measured.
+//! All sizes are estimates in bytes, computed from the ledger's content rather than measured.
 
 use crate::verify::Unproven;
 use e2l_ledger::event::Glance;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What an entry of a list or a map costs, without its texts.
+/// Estimated memory of one entry of a list or map, in bytes, without its strings.
 pub const ENTRY_BYTES: u64 = 192;
 
-/// What an encoded event takes once it is decoded.
+/// Estimates the memory of an encoded event after decoding, in bytes.
 pub fn decoded_size(encoded: &[u8]) -> u64 {
     let glance = Glance::of(encoded).and_then(Result::ok);
     let attributes = glance.map_or(0, |event| event.attributes().count());
     (1024 + 128 * attributes + encoded.len()) as u64
 }
 
-/// Counts the memory that one reading keeps.
+/// Counts the memory that one read holds, and enforces the read limit.
 #[derive(Debug)]
 pub struct MemoryUse {
     limit: u64,
@@ -24,7 +25,7 @@ pub struct MemoryUse {
 }
 
 impl MemoryUse {
-    /// Nothing is used yet of `limit` bytes.
+    /// Creates a counter at zero, with a limit of `limit` bytes.
     pub fn within(limit: u64) -> Self {
         Self {
             limit,
@@ -32,7 +33,7 @@ impl MemoryUse {
         }
     }
 
-    /// Counts more bytes.
+    /// Adds `bytes` to the memory in use.
     ///
     /// # Errors
     /// [`Unproven::TooLarge`]: the sum exceeds the limit.
@@ -48,12 +49,12 @@ impl MemoryUse {
         }
     }
 
-    /// Takes back bytes that were charged.
+    /// Subtracts `bytes` that were charged earlier.
     pub fn refund(&self, bytes: u64) {
         self.used.fetch_sub(bytes, Ordering::Relaxed);
     }
 
-    /// Begins the next reading. None may be under way.
+    /// Resets the counter for the next read. No read may be in progress.
     pub fn reset(&self) {
         self.used.store(0, Ordering::Relaxed);
     }

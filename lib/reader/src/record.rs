@@ -1,4 +1,4 @@
-//! An event of the ledger as every output shows it.
+//! An event with its position on the ledger, in the form that all outputs show.
 
 use e2l_ledger::attributes::CONFLICT;
 use e2l_ledger::event::{Event, EventError, Facts};
@@ -15,46 +15,48 @@ use time::macros::format_description;
 pub struct EventRecord {
     /// Id of the transaction.
     pub tx_id: Digest,
-    /// Height of its block.
+    /// Height of the event's block.
     pub height: u64,
-    /// Index in the block.
+    /// Index of the transaction in its block.
     pub index: u32,
-    /// What became of the transaction.
+    /// The transaction's result.
     pub validation_code: ValidationCode,
-    /// `container`, `service` or `collector`.
+    /// The kind of subject: `container`, `service` or `collector`.
     pub r#type: &'static str,
-    /// What happened.
+    /// What happened, such as `start` or `die`.
     pub action: String,
     /// Id of the container or service.
     pub actor_id: String,
-    /// Labels and facts that the engine attached.
+    /// The labels and other attributes that the container engine attached.
     pub attributes: BTreeMap<String, String>,
-    /// `local` or `swarm`.
+    /// Docker's scope of the event: `local` or `swarm`.
     pub scope: String,
-    /// The engine's time.
+    /// When the event happened, by the container engine's clock.
     pub time_nano: i64,
-    /// When the collector read it.
+    /// When the collector received the event.
     pub received_nano: i64,
-    /// Time of its block.
+    /// Time of the event's block.
     pub block_time_nano: i64,
-    /// `actor/name` of the collector that sent it; `None` when another role did.
+    /// The sending collector, as `ACTOR/NAME`; `None` if the sender has another role.
     pub collector: Option<String>,
-    /// Its number among the events of the collector's incarnation.
+    /// The event's sequence number within the collector's incarnation.
     pub sequence: u64,
-    /// `observed`, `inferred` or `gap`.
+    /// How the collector learned of the event: `observed`, `inferred` or `gap`.
     pub observed: &'static str,
-    /// What inspection said, where the collector asked: labels cannot forge it.
+    /// The result of inspecting the container, if the collector did. Unlike attributes, labels cannot forge
+    /// it.
     pub facts: Option<Facts>,
-    /// What its attributes claim and inspection denied, as its collector says; `None` where nothing was denied.
+    /// The attributes that the collector's inspection has contradicted; `None` if there are none.
     pub conflict: Option<String>,
-    /// Whether it is the Swarm task that its labels claim: `confirmed`, `contradicted` or `unconfirmed`. Whoever reads the
-    /// ledger finds out: no event says it. `None` where nothing is claimed, or was not looked for.
+    /// Whether the container is the Swarm task that its labels claim: `confirmed`, `contradicted` or
+    /// `unconfirmed`. Readers derive this; it is not stored in the event. `None` if there is no claim, or it
+    /// was not checked.
     pub swarm: Option<&'static str>,
-    /// Who says what of that.
+    /// The explanation of the verdict in `swarm`.
     pub swarm_why: Option<String>,
-    /// Whether it came outside the collection window.
+    /// Whether the event's time differs from its block's time by more than the collection window.
     pub late: bool,
-    /// Block time minus the engine's time, milliseconds.
+    /// The block's time minus the event's time, in milliseconds.
     pub delay_ms: i64,
     /// CommonName of the sender.
     pub sender: String,
@@ -62,14 +64,16 @@ pub struct EventRecord {
     pub actor: String,
     /// `final`, or `sealed` when every voting actor of its height has endorsed it.
     pub finality: &'static str,
-    /// Actors that endorsed its block, or a later one that rests on it, as far as is known.
+    /// The actors that are known to have endorsed the event's block, or a later block of the same chain.
     pub endorsed_by: Vec<String>,
 }
 
-/// Names the fields of an event's object once, with what each holds.
+/// Defines [`EVENT_FIELDS`] and the serialisation of [`EventRecord`] from one list, so that they cannot
+/// differ.
 macro_rules! event_fields {
     ($event:ident: $($name:literal = $value:expr,)*) => {
-        /// Fields of an event's object, in order: also the columns of a table of events.
+        /// The field names of a serialised [`EventRecord`], in order. They are also the columns of event
+        /// tables.
         pub const EVENT_FIELDS: &[&str] = &[$($name),*];
 
         impl Serialize for EventRecord {
@@ -83,7 +87,7 @@ macro_rules! event_fields {
     };
 }
 
-// Numbers beyond 2^53 are rounded by JavaScript and `jq`: so times are there as text, too.
+// JavaScript and `jq` round numbers beyond 2^53, so times are also given as text.
 event_fields! { event:
     "tx_id" = event.tx_id,
     "height" = event.height,
@@ -114,37 +118,37 @@ event_fields! { event:
     "endorsed_by" = event.endorsed_by,
 }
 
-/// A moment in UTC with all its nanoseconds, as RFC 3339 has it.
+/// Formats nanoseconds since the Unix epoch as RFC 3339, in UTC and with nine decimals.
 pub fn rfc3339(nano: i64) -> String {
     let form = format_description!("[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:9]Z");
     let moment = OffsetDateTime::from_unix_timestamp_nanos(nano.into()).ok();
-    // Every such number is a moment between the years 1677 and 2262.
+    // This cannot fail: every `i64` is a time between the years 1677 and 2262.
     moment
         .and_then(|moment| moment.format(form).ok())
         .unwrap_or_default()
 }
 
-/// Reads what [`rfc3339`] has written; `None` for another form.
+/// Parses the output of [`rfc3339`] into nanoseconds since the Unix epoch; `None` for any other format.
 pub fn nano_of(text: &str) -> Option<i64> {
     let moment = OffsetDateTime::parse(text, &Rfc3339).ok()?;
     let nano = i64::try_from(moment.unix_timestamp_nanos()).ok()?;
     (rfc3339(nano) == text).then_some(nano)
 }
 
-/// Where an event stands on the ledger, and who sent it.
+/// The position of an event on the ledger, and its sender.
 #[derive(Debug, Clone, Copy)]
 pub struct Place<'a> {
-    /// Id of its transaction.
+    /// Id of the event's transaction.
     pub transaction: Digest,
-    /// What became of that.
+    /// The transaction's result.
     pub code: ValidationCode,
-    /// Height of its block.
+    /// Height of the event's block.
     pub height: u64,
-    /// Index in the block.
+    /// Index of the transaction in its block.
     pub index: u32,
-    /// Time of the block.
+    /// Time of the block, in nanoseconds since the Unix epoch.
     pub block_time_nano: i64,
-    /// Its sender.
+    /// The member who sent the event.
     pub sender: &'a Member,
 }
 
@@ -152,7 +156,7 @@ impl<'a> From<&'a Provenance> for Place<'a> {
     fn from(entry: &'a Provenance) -> Self {
         Self {
             transaction: entry.transaction,
-            // Only valid calls have entries.
+            // Only valid transactions append to logs.
             code: ValidationCode::Valid,
             height: entry.height,
             index: entry.index,
@@ -162,12 +166,12 @@ impl<'a> From<&'a Provenance> for Place<'a> {
     }
 }
 
-/// Who has endorsed what is shown.
+/// The actors that have endorsed a block.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Endorsers {
-    /// Actors, sorted.
+    /// The actors' names, sorted.
     pub actors: Vec<String>,
-    /// Whether these are all voting actors.
+    /// Whether all voters have endorsed the block.
     pub sealed: bool,
 }
 
@@ -181,7 +185,7 @@ impl From<&FinalHeader> for Endorsers {
 }
 
 impl EventRecord {
-    /// An event at its place, with its [`lateness`].
+    /// Combines an event with its position on the ledger, its [`lateness`] and its block's endorsers.
     pub fn new(event: Event, place: &Place<'_>, (late, delay_ms): (bool, i64), endorsers: Endorsers) -> Self {
         let sender = place.sender;
         let from_collector = sender.role == Role::Collector;
@@ -214,10 +218,11 @@ impl EventRecord {
         }
     }
 
-    /// The event of an entry in a log of the events contract. `limits` are those of its block's height.
+    /// Decodes an entry in a log of the events contract. `limits` are the network's limits at the entry's
+    /// height.
     ///
     /// # Errors
-    /// The entry is no event.
+    /// The entry is not an event.
     pub fn of_entry(entry: &LogEntry, limits: &Limits, endorsers: Endorsers) -> Result<Self, EventError> {
         let event = Event::decode(&entry.value)?;
         let place = Place::from(&entry.provenance);
@@ -226,8 +231,10 @@ impl EventRecord {
     }
 }
 
-/// Whether an event lies outside the collection window of its block, and how long after its engine's time the block is, in
-/// milliseconds; negative if the engine's clock was ahead. Both times are nanoseconds since the Unix epoch.
+/// Returns whether an event lies outside its block's collection window, and the delay from event to block in
+/// milliseconds. The delay is negative if the container engine's clock was ahead.
+///
+/// Both arguments are nanoseconds since the Unix epoch.
 pub fn lateness(time_nano: i64, block_time_nano: i64, limits: &Limits) -> (bool, i64) {
     let delay_ms = block_time_nano.saturating_sub(time_nano) / 1_000_000;
     (delay_ms.unsigned_abs() > limits.collection_window_ms, delay_ms)

@@ -1,31 +1,33 @@
-//! JSON that others have written, read only where every reader finds the same in it: no object has a name twice, and an
-//! object is an object. Serde's own readers take the last of two, and lists in the place of objects.
+//! Parses untrusted JSON, and refuses texts that different parsers could read differently.
+//!
+//! No object may have a duplicate key, and a struct must be written as an object. Serde alone keeps the last
+//! of two equal keys, and accepts an array in place of a struct.
 
 use serde::de::{DeserializeOwned, Error as _, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Error, Map, Value};
 use std::fmt;
 
-/// Reads a value that is written as it is read.
+/// Parses JSON into `T`. Each value must have the JSON type that serialising `T` would give it.
 ///
 /// # Errors
-/// It is no JSON, has another form, or can be read in two ways.
+/// The text is not JSON, does not fit `T`, or has a duplicate key.
 pub fn read<T: DeserializeOwned + Serialize>(text: &str) -> Result<T, Error> {
     same_form(serde_json::from_str(text)?, &parse(text)?)
 }
 
-/// Reads any JSON text.
+/// Parses any JSON text into a [`Value`].
 ///
 /// # Errors
-/// It is not JSON, or an object has a name twice.
+/// The text is not JSON, or an object has a duplicate key.
 pub fn parse(text: &str) -> Result<Value, Error> {
     serde_json::from_str(text).map(|Plain(given)| given)
 }
 
-/// Like [`read`], for the result of [`parse`].
+/// Converts the result of [`parse`] to `T`, with the checks of [`read`].
 ///
 /// # Errors
-/// It has another form.
+/// The value does not fit `T`.
 pub fn convert<T: DeserializeOwned + Serialize>(given: &Value) -> Result<T, Error> {
     same_form(T::deserialize(given)?, given)
 }
@@ -37,15 +39,17 @@ fn same_form<T: Serialize>(read: T, given: &Value) -> Result<T, Error> {
     }
 }
 
-/// Reads any JSON. `Value`'s own reader takes one name for an internal marker, and anybody can give a container a label of that name.
+/// Deserialises any JSON value, for serde's `deserialize_with`. `Value`'s own deserialiser treats one key as
+/// an internal marker, and anybody can give a container a label with that key.
 ///
 /// # Errors
-/// It is no JSON, or an object has a name twice.
+/// The input is not JSON, or an object has a duplicate key.
 pub fn value<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Value, D::Error> {
     deserializer.deserialize_any(PlainVisitor)
 }
 
-/// Where something stands in another form than it would be written in, and in which.
+/// Finds the first value whose JSON type differs between `given` and `written`. Returns its path and both
+/// types, as text.
 fn misfit(given: &Value, written: &Value) -> Option<String> {
     match (given, written) {
         (Value::Object(given), Value::Object(written)) => given.iter().find_map(|(name, value)| {
@@ -65,7 +69,7 @@ fn misfit(given: &Value, written: &Value) -> Option<String> {
 fn form(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
-        Value::Bool(_) => "a truth value",
+        Value::Bool(_) => "a boolean",
         Value::Number(_) => "a number",
         Value::String(_) => "a string",
         Value::Array(_) => "an array",
@@ -73,7 +77,7 @@ fn form(value: &Value) -> &'static str {
     }
 }
 
-/// A value without names that stand twice.
+/// A JSON value without duplicate keys.
 struct Plain(Value);
 
 impl<'de> Deserialize<'de> for Plain {

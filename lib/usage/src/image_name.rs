@@ -1,8 +1,9 @@
-//! Names of images, of which one has several.
+//! Compares image names. One image has several spellings, such as `nginx` and
+//! `docker.io/library/nginx:latest`.
 
-/// What Docker leaves out of the names of its own registry's images, and Podman and containerd write.
+/// The registry prefixes of Docker Hub. Docker omits them, but Podman and containerd write them.
 const DOCKER_HUB: [&str; 2] = ["docker.io/", "index.docker.io/"];
-/// The same for the images that it publishes itself.
+/// The prefix of Docker Hub's official images, which Docker omits too.
 const OFFICIAL: &str = "library/";
 /// The tag of a name that has neither tag nor digest.
 const DEFAULT_TAG: &str = "latest";
@@ -21,7 +22,7 @@ impl<'a> ImageName<'a> {
             Some((name, digest)) => (name, Some(digest)),
             None => (name, None),
         };
-        // What follows the colon of a registry's port has a slash.
+        // A colon that is followed by a slash belongs to the registry's port, not to a tag.
         let (name, tag) = match name.rsplit_once(':') {
             Some((name, tag)) if !tag.contains('/') => (name, Some(tag)),
             _ => (name, None),
@@ -36,7 +37,8 @@ impl<'a> ImageName<'a> {
     }
 }
 
-/// Whether an image that was recorded as `name` is one that `wanted` stands for: what that leaves out, tag or digest, may be any.
+/// Returns whether the recorded image `name` matches `wanted`. If `wanted` has no tag or no digest, any tag
+/// or digest matches.
 pub fn is_image(name: &str, wanted: &str) -> bool {
     let (name, wanted) = (ImageName::of(name), ImageName::of(wanted));
     let tag = match (name.tag, name.digest) {

@@ -1,15 +1,17 @@
-//! Keeps only the newest gaps of each actor. A collector can record millions, and readers name three.
+//! Keeps only the newest gaps of each actor. A collector can record millions of gaps, but readers show only a
+//! few.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeMap;
 
-/// How many gaps of each actor a reader keeps. A reader that has so many must assume that there are more.
+/// Maximum number of gaps that a reader keeps per actor. If a reader has this many, it must assume that there
+/// are more.
 pub const GAPS_OF_ACTOR: usize = 100;
 
 /// Height and index of an event.
 type Place = (u64, u32);
 
-/// See the module. One actor's gaps never push out another's.
+/// The newest [`GAPS_OF_ACTOR`] gaps of each actor. One actor's gaps never push out another's.
 #[derive(Debug, BorshSerialize, BorshDeserialize)]
 pub struct NewestGaps<T>(BTreeMap<String, BTreeMap<Place, T>>);
 
@@ -29,7 +31,7 @@ impl<T> NewestGaps<T> {
         }
     }
 
-    /// Adds all of `other`.
+    /// Adds all gaps of `other`.
     pub fn append(&mut self, other: Self) {
         for (actor, gaps) in other.0 {
             gaps.into_iter()
@@ -37,7 +39,7 @@ impl<T> NewestGaps<T> {
         }
     }
 
-    /// The gaps, actor by actor.
+    /// Returns the gaps, grouped by actor, and oldest first within each actor.
     pub fn into_vec(self) -> Vec<T> {
         self.0.into_values().flat_map(BTreeMap::into_values).collect()
     }

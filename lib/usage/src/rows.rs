@@ -1,4 +1,4 @@
-//! Runs and usage as objects, for programs.
+//! Converts runs and usage to JSON objects, for machine-readable output.
 
 use crate::gather::{Container, Key};
 use crate::runs::{End, Line, Measured, Run, Watch};
@@ -7,7 +7,7 @@ use e2l_ledger::event::labels::WORKLOAD;
 use e2l_reader::rfc3339;
 use serde_json::{Map, Value, json};
 
-/// Fields that say which container it is: see [`container_fields`].
+/// The names of the fields that [`container_fields`] returns, in column order.
 pub const CONTAINER_FIELDS: &[&str] = &[
     "container",
     "name",
@@ -21,7 +21,7 @@ pub const CONTAINER_FIELDS: &[&str] = &[
     "collector",
 ];
 
-/// Fields of [`measured_fields`] that are quantities.
+/// The names of the quantities that [`measured_fields`] returns, in column order.
 pub const QUANTITY_FIELDS: &[&str] = &[
     "run_seconds",
     "run_seconds_most",
@@ -39,10 +39,10 @@ pub const QUANTITY_FIELDS: &[&str] = &[
     "seconds_without_memory_limit",
 ];
 
-/// Those that are counts.
+/// The names of the counts that [`measured_fields`] returns, in column order.
 pub const COUNT_FIELDS: &[&str] = &["starts", "restarts", "exits", "out_of_memory", "open"];
 
-/// Fields of [`run_object`], after those of its container.
+/// The names of the fields that [`run_object`] adds to those of the container.
 const OWN_RUN_FIELDS: &[&str] = &[
     "started",
     "started_nano",
@@ -56,12 +56,12 @@ const OWN_RUN_FIELDS: &[&str] = &[
     "exact",
 ];
 
-/// All fields of a run, in order.
+/// Returns the names of all fields of [`run_object`], in column order.
 pub fn run_fields() -> Vec<&'static str> {
     [CONTAINER_FIELDS, OWN_RUN_FIELDS].concat()
 }
 
-/// A run. While it goes on, it ends with its collector's last word.
+/// Converts a run to a JSON object. An open run is shown as ending at its collector's last report.
 pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
     let (end, exit_code, killed) = match run.end {
         End::Open => ("open", None, false),
@@ -88,13 +88,13 @@ pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
     object.into()
 }
 
-/// Most bytes of labels that each row of a container repeats.
+/// Maximum size of the labels that each row of a container repeats, in bytes.
 const MAX_LABEL_BYTES: usize = 32 << 10;
-/// Bytes that a label counts for besides its key and value.
+/// The bytes that each label counts for, in addition to its key and value.
 const LABEL_OVERHEAD: usize = 64;
 
-/// What a container is, and whose word that is. Every run and day repeats this, so texts are cut after 512 bytes, and labels
-/// are null if they take more than 32 KiB.
+/// Returns the fields that describe a container and its collector. Every row repeats them, so texts are cut
+/// after 512 bytes, and `labels` is null above 32 KiB.
 pub fn container_fields(container: &Container, watch: &Watch) -> Map<String, Value> {
     let (placement, cut) = (container.placement(), |text: Option<&str>| {
         Value::from(text.map(beginning))
@@ -126,7 +126,8 @@ fn labels_object<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> Value 
     object.into()
 }
 
-/// Quantities. Where lowest and highest differ, the first is the lowest.
+/// Converts measured usage to JSON fields. Of a range, the plain field has the lowest value, and the one
+/// ending in `_most` the highest.
 pub fn measured_fields(used: &Measured) -> Map<String, Value> {
     let seconds = |amount: u128| Value::from(decimal(amount, 9));
     let exits = used.exits.iter();
@@ -167,7 +168,7 @@ pub fn measured_fields(used: &Measured) -> Map<String, Value> {
     Map::from_iter(fields.map(|(name, value)| (name.to_owned(), value)))
 }
 
-/// Usage of a group.
+/// Converts the usage of one group to a JSON object.
 pub fn line_object(line: &Line) -> Value {
     let reasons: Vec<String> = line.reasons.iter().map(ToString::to_string).collect();
     let mut object = Map::from_iter([("group".to_owned(), Value::from(line.group.as_str()))]);
@@ -179,12 +180,13 @@ pub fn line_object(line: &Line) -> Value {
     object.into()
 }
 
-/// Nanoseconds that a run was paused.
+/// Returns how long a run was paused, in nanoseconds.
 pub fn paused(run: &Run) -> u128 {
     run.pauses.iter().map(|pause| u128::from(pause.length())).sum()
 }
 
-/// An amount without its last decimals, as a decimal fraction that is exact.
+/// Formats `amount` divided by 10 to the power of `decimals` as an exact decimal number, without trailing
+/// zeros. `decimals` must be at most 38.
 pub fn decimal(amount: u128, decimals: u32) -> String {
     let unit = 10_u128.pow(decimals);
     let fraction = format!("{:0width$}", amount % unit, width = decimals as usize);

@@ -1,16 +1,18 @@
-//! Bounds the texts that a collector controls, where they are copied or compared for each container, run or day.
+//! Formats numbers, and bounds the length of texts that a collector controls. Such texts are copied or
+//! compared for each container, run or day.
 
 use e2l_ledger::Domain;
 use e2l_ledger::event::report::Gap;
 use e2l_ledger::event::{Event, EventError};
 use std::borrow::Cow;
 
-/// The longest text that is kept as it is, bytes. Honest reasons and host names are shorter.
+/// Maximum length of a text that is kept unchanged, in bytes. Honest gap reasons and host names are shorter.
 const LONGEST: usize = 512;
 
-/// A short text as it is. Of a long text, the beginning and the digest of the whole.
+/// Replaces a text longer than [`LONGEST`] by its beginning and its digest.
 ///
-/// Different texts stay different: the digest tells long texts apart, and their shortened form is longer than any short text.
+/// Different texts stay different: the digest tells long texts apart, and their shortened form is longer than
+/// any short text.
 pub fn shortened(text: &str) -> Cow<'_, str> {
     if text.len() <= LONGEST {
         return Cow::Borrowed(text);
@@ -19,7 +21,8 @@ pub fn shortened(text: &str) -> Cow<'_, str> {
     Cow::Owned(format!("{} ({digest})", beginning(text)))
 }
 
-/// A short text as it is. Of a long text, the beginning and an ellipsis. Its cost does not depend on the text's length.
+/// Truncates a text longer than [`LONGEST`], and appends an ellipsis. The cost does not depend on the text's
+/// length.
 pub fn beginning(text: &str) -> Cow<'_, str> {
     if text.len() <= LONGEST {
         return Cow::Borrowed(text);
@@ -28,8 +31,8 @@ pub fn beginning(text: &str) -> Cow<'_, str> {
     Cow::Owned(format!("{}…", beginning.unwrap_or_default()))
 }
 
-/// An encoded gap with only what is needed to report it: whom it is about, when it was, and why. A collector can pad its gaps, and a reader
-/// keeps those of all collectors.
+/// Reduces an encoded gap event to what is needed to report it: its subject, time and reason. This bounds a
+/// reader's memory, because a collector can pad its gaps.
 ///
 /// # Errors
 /// The bytes are not an event.
@@ -43,7 +46,7 @@ pub fn brief_gap(encoded: &[u8]) -> Result<Vec<u8>, EventError> {
     };
     let brief = Event {
         attributes: said.attributes(),
-        // A gap that the contract has rejected can have any text in these.
+        // A gap that the contract has rejected can have any text in these fields.
         action: Gap::ACTION.to_owned(),
         actor_id: beginning(&gap.actor_id).into_owned(),
         scope: String::new(),

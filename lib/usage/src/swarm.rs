@@ -1,4 +1,8 @@
-//! Whether containers are the Swarm tasks that their labels claim, as far as the ledger tells.
+//! Checks whether containers are the Swarm tasks that their labels claim.
+//!
+//! Any container can carry a service's labels. But the collectors of Swarm managers record *task reports*,
+//! which list each service's real tasks. [`SwarmCheck`] compares an event's claim with the reports of the
+//! same actor.
 
 mod log;
 mod readings;
@@ -16,20 +20,20 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-/// Events whose claims are looked up together.
+/// The number of events whose claims are looked up together.
 const TOGETHER: usize = 512;
-/// Most containers whose lives are remembered.
+/// Maximum number of containers whose lifetimes are cached.
 const MOST_LIVES: usize = 100_000;
 
 /// Reads histories for a [`SwarmCheck`].
 pub trait Histories: Send {
-    /// Why one cannot be read.
+    /// The error of a failed read.
     type Error: Send + From<Unproven>;
 
-    /// A log, as [`SwarmLog::read`] reads it.
+    /// Reads one log, as [`SwarmLog::read`] does.
     fn log(&mut self, log: &[u8]) -> impl Future<Output = Result<SwarmLog, Self::Error>> + Send;
 
-    /// Those of these logs that are short, with few requests. A log without an answer is read by itself later.
+    /// Reads the short ones among `logs` with few requests. A log without a result is read singly later.
     fn short_logs(
         &mut self,
         _logs: &[Vec<u8>],
@@ -37,30 +41,30 @@ pub trait Histories: Send {
         std::future::ready(Ok(Vec::new()))
     }
 
-    /// The time since any moment that stays the same.
+    /// Returns the time on a monotonic clock with any fixed origin.
     fn now(&self) -> Duration;
 }
 
-/// Reads managers' statements as they are needed, and compares.
+/// Checks the Swarm claims of events against the managers' task reports, which it reads on demand.
 pub struct SwarmCheck<H> {
     histories: H,
-    /// What the managers' statements take.
+    /// The memory that the cached task reports take.
     memory: MemoryUse,
-    /// What managers said of services, by the log that has it.
+    /// The managers' task reports of each service, keyed by the service's log.
     services: Readings<Vec<u8>, ServiceTasks>,
-    /// When containers were there, by the log that says so.
+    /// The lifetime of each container, keyed by the container's log.
     lives: Readings<Vec<u8>, Option<Life>>,
 }
 
-/// When a container was there.
+/// A container's lifetime, or where to read it.
 enum LifeOf {
     Known(Option<Life>),
-    /// As the events of this log say, if that matters.
+    /// The lifetime is read from this log, if the verdict depends on it.
     Log(Vec<u8>),
 }
 
 impl<H: Histories> SwarmCheck<H> {
-    /// Nothing is read yet.
+    /// Creates a check with empty caches. `memory` limits the size of the cached task reports.
     pub fn new(histories: H, memory: MemoryUse) -> Self {
         Self {
             histories,
@@ -70,10 +74,10 @@ impl<H: Histories> SwarmCheck<H> {
         }
     }
 
-    /// Adds to each event that makes a claim what is known of it.
+    /// Sets `swarm` and `swarm_why` in each event whose container claims to be a Swarm task.
     ///
     /// # Errors
-    /// What managers said cannot be read, or is not proven.
+    /// A log cannot be read or proven, or the task reports exceed the read limit.
     pub async fn mark(&mut self, events: &mut [EventRecord]) -> Result<(), H::Error> {
         for events in events.chunks_mut(TOGETHER) {
             let mut claims: Vec<_> = events
@@ -93,13 +97,14 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// The same for each event of one history.
+    /// Like [`mark`](Self::mark), for the events of one container's history. The container's lifetime is
+    /// taken from these events.
     ///
     /// # Errors
-    /// See [`SwarmCheck::mark`].
+    /// As for [`mark`](Self::mark).
     pub async fn mark_history(&mut self, events: &mut [EventRecord]) -> Result<(), H::Error> {
         let life = LifeOf::Known(life_of(events));
-        // One container claims the same again and again.
+        // A container repeats the same claim in each event, so reuse the last verdict.
         let mut last: Option<(SwarmClaim, Judgement)> = None;
         for events in events.chunks_mut(TOGETHER) {
             let claims: Vec<_> = events
@@ -120,8 +125,8 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// Reads the short logs of these claims' services together. Labels can name any number of services, and a request for each would take
-    /// far longer than reading the events.
+    /// Reads the short logs of these claims' services together. Labels can name any number of services, and a
+    /// request for each would take far longer than reading the events.
     async fn read_services(
         &mut self,
         claims: impl Iterator<Item = &SwarmClaim> + Send,
@@ -137,7 +142,7 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// Reads the short ones among these containers' logs together.
+    /// Reads the short ones among these container logs together, and caches the lifetimes.
     async fn read_lives(&mut self, logs: BTreeSet<Vec<u8>>) -> Result<(), H::Error> {
         let (logs, began) = (self.lives.unread(logs), self.histories.now());
         let read = self.histories.short_logs(&logs).await?;
@@ -149,7 +154,7 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// Keeps a service's new reading in place of its old one.
+    /// Caches a service's task reports, replacing the earlier reading.
     fn keep_tasks(&mut self, log: Vec<u8>, read: SwarmLog, time: Range<Duration>) -> Result<(), Unproven> {
         let size = read.size();
         self.memory.refund(self.services.size(&log));
@@ -163,13 +168,14 @@ impl<H: Histories> SwarmCheck<H> {
         self.lives.keep(log, read.life(), read.size(), time);
     }
 
-    /// Whether the verdict on a claim may depend on when its container was there.
+    /// Returns whether the verdict on a claim may depend on the container's lifetime.
     fn needs_life(&self, claim: &SwarmClaim) -> bool {
         service_log(claim).is_some_and(|log| match self.services.known(&log) {
             Some(tasks) => {
                 tasks.has_statements() && tasks.judge(claim, None).verdict == SwarmVerdict::Unconfirmed
             }
-            // It is long, so managers have spoken.
+            // The service's log was too long to be read with the short ones, so assume that it has task
+            // reports.
             None => true,
         })
     }
@@ -186,14 +192,14 @@ impl<H: Histories> SwarmCheck<H> {
         let has_statements = self.tasks(claim, true).await?.has_statements();
         let life = match life {
             LifeOf::Known(life) => *life,
-            // Only where a manager has spoken can it have left this task out.
+            // The lifetime matters only if a manager's report exists that could have omitted this task.
             LifeOf::Log(_) if !has_statements => None,
             LifeOf::Log(log) => self.life(log).await?,
         };
         Ok(self.tasks(claim, false).await?.judge(claim, life))
     }
 
-    /// When a container was there, as was read a moment ago.
+    /// Returns a container's lifetime. Its log is read again if the cached reading is stale.
     async fn life(&mut self, log: &[u8]) -> Result<Option<Life>, H::Error> {
         let (key, began) = (log.to_vec(), self.histories.now());
         if self.lives.is_due(&key, true, began) {
@@ -203,7 +209,8 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(*self.lives.get(&key))
     }
 
-    /// What managers of the claim's actor said of the service that it names. With `wants_fresh` an old reading is repeated.
+    /// Returns the task reports of the claim's actor for the claimed service. With `wants_fresh`, a stale
+    /// reading is repeated.
     async fn tasks(&mut self, claim: &SwarmClaim, wants_fresh: bool) -> Result<&ServiceTasks, H::Error> {
         let (log, began) = (service_log(claim).unwrap_or_default(), self.histories.now());
         if !log.is_empty() && self.services.is_due(&log, wants_fresh, began) {
@@ -214,18 +221,18 @@ impl<H: Histories> SwarmCheck<H> {
     }
 }
 
-/// The log in which the claim's actor records the service. A label can hold any text, so it may not be a service id.
+/// Returns the log in which the claim's actor records the service; `None` if the label is not a service id.
 fn service_log(claim: &SwarmClaim) -> Option<Vec<u8>> {
     let service = Subject::of(&claim.service).filter(|subject| matches!(subject, Subject::Service(_)))?;
     Some(Recording::by(&claim.actor, "", service).log())
 }
 
-/// The log that an event is in.
+/// Returns the name of the history that an event belongs to.
 fn own_log(event: &EventRecord) -> Option<Vec<u8>> {
     Some(Recording::by(&event.actor, &event.sender, Subject::of(&event.actor_id)?).log())
 }
 
-/// The actor that writes a history.
+/// Returns the actor that writes a history, from the log's name.
 fn actor_of(log: &[u8]) -> &str {
     Recording::of_log(log).map_or("", Recording::actor)
 }

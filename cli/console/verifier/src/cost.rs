@@ -1,25 +1,28 @@
-//! The viewer's own tariffs: what they cost, and what waits for an answer.
+//! Answers questions about the viewer's own tariffs: their cost, and the decisions that await the viewer.
 
 use crate::money::{biller, failed, names_of, state};
 use crate::page_source::Failure;
 use crate::question::milliseconds;
 use crate::reading::Desk;
 use e2l_billing::contract::{Calendar, Deed, Exchange};
-use e2l_billing::{CHAINCODE, CostGroup, Record, State, TariffName, Terms, exact, fixed, shortened, unit_name};
+use e2l_billing::{
+    CHAINCODE, CostGroup, Record, State, TariffName, Terms, exact, fixed, shortened, unit_name,
+};
 use e2l_ledger::event::Day;
 use e2l_usage::{DAY, Interval};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// In a longer period a bar of the chart has several days.
+/// Maximum number of bars in the cost chart. In longer periods each bar covers several days.
 const MOST_BARS: usize = 100;
 
 /// The tariffs that the viewer issues or pays.
 #[derive(Default)]
 struct OwnTariffs {
-    /// Each with its newest agreed version.
+    /// The agreed tariffs, each with its newest agreed version.
     agreed: Vec<(Record, Terms)>,
-    /// Anybody can propose large tariffs, so only the contract's summary of these is read.
+    /// The tariffs without an agreed version. Anybody can propose large tariffs, so only the contract's
+    /// summary of each is read.
     proposed: Vec<(TariffName, Exchange)>,
 }
 
@@ -30,7 +33,11 @@ async fn own_tariffs(desk: &Desk) -> Result<OwnTariffs, Failure> {
     }
     for name in names_of(desk, &desk.viewer).await? {
         let biller = biller(desk, &name);
-        if let Some(summary) = biller.summary().await?.filter(|summary| summary.agreed_version().is_none()) {
+        if let Some(summary) = biller
+            .summary()
+            .await?
+            .filter(|summary| summary.agreed_version().is_none())
+        {
             own.proposed.push((name, summary));
             continue;
         }
@@ -53,22 +60,23 @@ fn group(group: &CostGroup) -> Value {
     json!({ "name": group.to_string(), "is_service": matches!(group, CostGroup::Service(_)) })
 }
 
-/// Whole days in a tariff's time zone. Which day it is depends on that zone.
+/// A range of whole days, counted in a tariff's time zone.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Days {
-    /// Up to the end of today.
+    /// The current month, up to the end of today.
     ThisMonth,
-    /// The month before.
+    /// The previous month.
     LastMonth,
-    /// So many, today included.
+    /// This number of days, ending with today.
     Last(u16),
-    /// The first and the last, such as `2026-12-01`.
+    /// The first and the last day, each written like `2026-12-01`.
     Between(String, String),
 }
 
 impl Days {
-    /// The same dates in UTC, where all days are equally long.
+    /// Returns the same dates as an interval in UTC, where all days are equally long. `None` if a date is
+    /// malformed.
     fn in_utc(&self, today: &str) -> Option<Interval> {
         let utc = Calendar::default();
         let tomorrow = utc.day(today)? + DAY;
@@ -82,22 +90,45 @@ impl Days {
     }
 }
 
-/// The cost of a period under each own tariff, and that of each bar of a chart. Nothing counts after `now_nano`.
+/// Returns the cost of `period`, and of each bar of `chart`, under each of the viewer's tariffs. Time after
+/// `now_nano` is not counted.
 pub async fn of_period(desk: &Desk, [period, chart]: [&Days; 2], now_nano: i64) -> Result<Value, Failure> {
     let mut shown = Vec::new();
     for (record, terms) in own_tariffs(desk).await?.agreed {
         let today = format!("{:.10}", terms.calendar.show(now_nano));
-        let (period, chart) = period.in_utc(&today).zip(chart.in_utc(&today)).ok_or(Failure::NoAnswer("these are no days".to_owned()))?;
+        let (period, chart) = period
+            .in_utc(&today)
+            .zip(chart.in_utc(&today))
+            .ok_or(Failure::NoAnswer("the period has an invalid date".to_owned()))?;
         let days = Vec::from_iter(Day::of(chart.from).through(Day::of(chart.to - 1)));
-        let bars = Vec::from_iter(days.iter().step_by(days.len().div_ceil(MOST_BARS).max(1)).copied());
-        let start = |day: Day| terms.calendar.day(&day.to_string()).map_or(now_nano, |start| start.min(now_nano));
+        let bars = Vec::from_iter(
+            days.iter()
+                .step_by(days.len().div_ceil(MOST_BARS).max(1))
+                .copied(),
+        );
+        let start = |day: Day| {
+            terms
+                .calendar
+                .day(&day.to_string())
+                .map_or(now_nano, |start| start.min(now_nano))
+        };
         let period = Interval::new(start(Day::of(period.from)), start(Day::of(period.to)));
         let bounds = Vec::from_iter(bars.iter().copied().chain([Day::of(chart.to)]).map(start));
-        if terms.until <= bounds.first().map_or(period.from, |first| period.from.min(*first)) {
+        if terms.until
+            <= bounds
+                .first()
+                .map_or(period.from, |first| period.from.min(*first))
+        {
             continue;
         }
-        let cost = biller(desk, &record.name).cost(&record, period, &bounds).await.map_err(failed)?;
-        let steps = cost.steps.iter().map(|step| Vec::from_iter(step.iter().map(|(of, amount)| (group(of), exact(amount)))));
+        let cost = biller(desk, &record.name)
+            .cost(&record, period, &bounds)
+            .await
+            .map_err(failed)?;
+        let steps = cost
+            .steps
+            .iter()
+            .map(|step| Vec::from_iter(step.iter().map(|(of, amount)| (group(of), exact(amount)))));
         let last = record.valid_before(u32::MAX).next_back().and_then(|number| {
             Some(json!({ "number": number, "total": record.issued(number)?.0.total, "state": state(&record, number) }))
         });
@@ -110,11 +141,14 @@ pub async fn of_period(desk: &Desk, [period, chart]: [&Days; 2], now_nano: i64) 
     Ok(json!({ "viewer": desk.viewer, "tariffs": shown }))
 }
 
-/// What one container has cost under each own tariff that bills it.
+/// Returns the cost of one container under each of the viewer's tariffs that bills it.
 pub async fn of_container(desk: &Desk, id: &str) -> Result<Value, Failure> {
     let mut shown = Vec::new();
     for (record, terms) in own_tariffs(desk).await?.agreed {
-        let lines = biller(desk, &record.name).cost_of_container(&record, id).await.map_err(failed)?;
+        let lines = biller(desk, &record.name)
+            .cost_of_container(&record, id)
+            .await
+            .map_err(failed)?;
         if lines.is_empty() {
             continue;
         }
@@ -125,8 +159,15 @@ pub async fn of_container(desk: &Desk, id: &str) -> Result<Value, Failure> {
                 "amount": fixed(&line.amount, terms.tariff.decimals()),
             })
         });
-        let basis = lines.iter().map(|line| line.rate.basis).find(|basis| !basis.is_limits()).unwrap_or_default();
-        let runs = lines.iter().flat_map(|line| &line.runs).filter(|run| run.basis == basis);
+        let basis = lines
+            .iter()
+            .map(|line| line.rate.basis)
+            .find(|basis| !basis.is_limits())
+            .unwrap_or_default();
+        let runs = lines
+            .iter()
+            .flat_map(|line| &line.runs)
+            .filter(|run| run.basis == basis);
         let mut limits = Vec::from_iter(runs.flat_map(|run| run.limits_in_words()));
         limits.sort();
         limits.dedup_by(|later, earlier| later.1 == earlier.1);
@@ -141,11 +182,14 @@ pub async fn of_container(desk: &Desk, id: &str) -> Result<Value, Failure> {
     Ok(json!({ "viewer": desk.viewer, "tariffs": shown }))
 }
 
-/// The tariffs and statements that wait for the viewer. Each has a `title`, a `detail`, and the `name` of what it is about.
+/// Lists the tariffs and statements that await the viewer's decision. Each entry has a `title`, a `detail`,
+/// and the `name` of the tariff or statement.
 pub async fn tasks(desk: &Desk) -> Result<Value, Failure> {
     let (own, viewer) = (own_tariffs(desk).await?, desk.viewer.as_str());
     let mut tasks = Vec::new();
-    let mut add = |name: String, title: String, detail: String| tasks.push(json!({ "name": name, "title": title, "detail": detail }));
+    let mut add = |name: String, title: String, detail: String| {
+        tasks.push(json!({ "name": name, "title": title, "detail": detail }))
+    };
     for (record, _) in &own.agreed {
         let (issuer, customer) = (&record.name.issuer, &record.exchange.customer);
         for number in record.valid_before(u32::MAX) {
@@ -153,28 +197,52 @@ pub async fn tasks(desk: &Desk) -> Result<Value, Failure> {
             let total = record.issued(number).map_or("", |(issued, _)| &issued.total);
             let last_words = || {
                 let words = record.said_about(number).rev().find_map(|said| match &said.deed {
-                    Deed::Dispute { reason: text, .. } | Deed::Answer { text, .. } => Some(format!("“{text}”")),
+                    Deed::Dispute { reason: text, .. } | Deed::Answer { text, .. } => {
+                        Some(format!("“{text}”"))
+                    }
                     _ => None,
                 });
                 words.unwrap_or_default()
             };
             match record.state_of(number) {
                 Some(State::Issued) if viewer == customer => {
-                    add(name, "Accept or dispute a bill".to_owned(), format!("{issuer} asks for {total} {}.", record.exchange.currency));
+                    add(
+                        name,
+                        "Accept or dispute a bill".to_owned(),
+                        format!("{issuer} asks for {total} {}.", record.exchange.currency),
+                    );
                 }
-                Some(State::Answered(_)) if viewer == customer => add(name, format!("{issuer} has answered your dispute"), last_words()),
-                Some(State::Disputed(_)) if viewer == issuer => add(name, format!("{customer} disputes a bill"), last_words()),
+                Some(State::Answered(_)) if viewer == customer => {
+                    add(name, format!("{issuer} has answered your dispute"), last_words())
+                }
+                Some(State::Disputed(_)) if viewer == issuer => {
+                    add(name, format!("{customer} disputes a bill"), last_words())
+                }
                 _ => {}
             }
         }
-        for (exclusion, _) in record.requested_exclusions().filter(|(_, awaited)| *awaited == viewer) {
-            add(record.name.to_string(), "Decide on an exclusion".to_owned(), format!("It concerns the events of {exclusion}."));
+        for (exclusion, _) in record
+            .requested_exclusions()
+            .filter(|(_, awaited)| *awaited == viewer)
+        {
+            add(
+                record.name.to_string(),
+                "Decide on an exclusion".to_owned(),
+                format!("It concerns the events of {exclusion}."),
+            );
         }
     }
-    let agreed = own.agreed.iter().map(|(record, _)| (&record.name, &record.exchange));
+    let agreed = own
+        .agreed
+        .iter()
+        .map(|(record, _)| (&record.name, &record.exchange));
     for (name, exchange) in agreed.chain(own.proposed.iter().map(|(name, exchange)| (name, exchange))) {
         if let Some(version) = crate::money::open_version(exchange).filter(|_| exchange.customer == viewer) {
-            add(name.to_string(), "Agree to a tariff, or decline it".to_owned(), format!("{} proposes version {version}.", name.issuer));
+            add(
+                name.to_string(),
+                "Agree to a tariff, or decline it".to_owned(),
+                format!("{} proposes version {version}.", name.issuer),
+            );
         }
     }
     Ok(tasks.into())

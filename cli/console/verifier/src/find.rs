@@ -1,4 +1,4 @@
-//! Single containers, services and collectors, and what texts stand for.
+//! Answers questions about single containers, services and collectors: histories, latest events and search.
 
 use crate::page_source::Failure;
 use crate::question::milliseconds;
@@ -6,24 +6,25 @@ use crate::reading::Desk;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::{Index, Recording, of_day, recorded};
 use e2l_ledger::event::{Subject, is_probe};
+use e2l_reader::{EventRecord, Unproven, actor_of, decoded_size, is_by};
 use e2l_usage::{EVENTS_CONTRACT, Histories, Match, Object, SwarmCheck, SwarmLog, is_image};
-use e2l_reader::{EventRecord, Unproven, actor_of, is_by, decoded_size};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Newest events of a log that are shown.
+/// How many of a log's newest events are shown.
 const NEWEST: u64 = 200;
-/// Newest events of a day whose images a search compares.
+/// How many of a day's newest events a search checks for a matching image.
 const SEARCHED: u64 = 5000;
-/// Most recordings of one id that are shown of each actor.
+/// Maximum number of recordings of one id that are shown per actor.
 const RECORDINGS_OF_ACTOR: usize = 10;
-/// Most ids that are shown of each actor, so that no actor can crowd out another.
+/// Maximum number of search hits per actor, so that no actor can crowd out another.
 const MOST: usize = 50;
 
-/// The first recordings of an id by each actor, with their newest events, and how many `more` there are. The list is empty if no collector has recorded the id.
+/// Returns each actor's first recordings of an id, with their newest events. `more` counts the omitted
+/// recordings. The list is empty if no collector has recorded the id.
 pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
     let Some(subject) = Subject::of(id) else {
         return Err(Failure::NoAnswer(format!("`{id}` is not a whole id")));
@@ -42,7 +43,11 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
             list.entries.iter().map(log).collect()
         }
     };
-    let counts = |recording: Recording<'_>| desk.recorded_by.as_ref().is_none_or(|by| is_by(by, &recording.recorder()));
+    let counts = |recording: Recording<'_>| {
+        desk.recorded_by
+            .as_ref()
+            .is_none_or(|by| is_by(by, &recording.recorder()))
+    };
     logs.retain(|log| Recording::of_log(log).is_some_and(counts));
     let (all, mut counts) = (logs.len(), BTreeMap::<String, usize>::new());
     logs.retain(|log| {
@@ -52,10 +57,13 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
         *count <= RECORDINGS_OF_ACTOR
     });
     let mut recordings = Vec::new();
-    let (mut check, memory) = (SwarmCheck::new(Read(desk), desk.verifier.memory()), desk.verifier.memory());
+    let (mut check, memory) = (
+        SwarmCheck::new(Read(desk), desk.verifier.memory()),
+        desk.verifier.memory(),
+    );
     for log in logs {
         let read = desk.verifier.newest_of_log(EVENTS_CONTRACT, &log, NEWEST).await?;
-        // The events are decoded here, written as JSON, and decoded again by the page.
+        // Charge each event three times: it is decoded here, written as JSON, and decoded again by the page.
         let size: u64 = read
             .entries
             .iter()
@@ -73,7 +81,7 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
     Ok(json!({ "id": id, "kind": subject.kind(), "more": all - recordings.len(), "recordings": recordings }))
 }
 
-/// Histories that tell whether containers are the Swarm tasks that they claim to be.
+/// Reads the histories that a [`SwarmCheck`] needs, through the page.
 struct Read<'a>(&'a Desk);
 
 impl Histories for Read<'_> {
@@ -84,16 +92,20 @@ impl Histories for Read<'_> {
     }
 
     fn now(&self) -> Duration {
-        // One question is answered from what was read for it.
+        // The clock stands still, so no log is read twice for one question.
         Duration::ZERO
     }
 }
 
-/// The newest `count` events of the newest days, the newest first.
+/// Returns the last `count` events of each actor's log of the two newest days, newest first.
 async fn newest_events(desk: &Desk, count: u64) -> Result<Vec<EventRecord>, Failure> {
-    let days = desk.gatherer().days_with_events(desk.recorded_by.as_deref()).await?;
+    let days = desk
+        .gatherer()
+        .days_with_events(desk.recorded_by.as_deref())
+        .await?;
     let newest = days.iter().rev().take(2);
-    let logs = Vec::from_iter(newest.flat_map(|(day, actors)| actors.iter().map(|actor| of_day(actor, *day))));
+    let logs =
+        Vec::from_iter(newest.flat_map(|(day, actors)| actors.iter().map(|actor| of_day(actor, *day))));
     let read = logs
         .iter()
         .map(|log| desk.verifier.newest_of_log(EVENTS_CONTRACT, log, count));
@@ -105,7 +117,7 @@ async fn newest_events(desk: &Desk, count: u64) -> Result<Vec<EventRecord>, Fail
     Ok(events)
 }
 
-/// The newest events of containers and services, without health checks.
+/// Returns the newest events of containers and services, without health checks.
 pub async fn latest(desk: &Desk, count: usize) -> Result<Value, Failure> {
     let mut events = newest_events(desk, NEWEST).await?;
     events.retain(|event| event.r#type != "collector" && !is_probe(&event.action));
@@ -113,20 +125,23 @@ pub async fn latest(desk: &Desk, count: usize) -> Result<Value, Failure> {
     Ok(json!(events))
 }
 
-/// Something that a search has found.
+/// A container or service that a search has found.
 #[derive(serde::Serialize)]
 struct Hit {
     id: String,
-    /// Its name; empty if it was found by its id.
+    /// The object's name; empty if it was found by its id.
     name: String,
-    /// The actor whose collector has recorded it.
+    /// The actor whose collector has recorded the object.
     actor: String,
-    /// When, in milliseconds.
+    /// Time of the matching event, in milliseconds since the Unix epoch.
     time: f64,
 }
 
-/// The containers and services to which a text leads, the newest first; the service, project or image of that name; and the transaction
-/// whose id begins with it. A whole name or a long id is looked up in the contract's lists. Anything else needs a search of all names.
+/// Searches for `text`. Returns the matching containers and services (newest first), whether a service,
+/// project or image has that name, and the transaction whose id begins with it.
+///
+/// A whole name or a long id prefix is looked up in the events contract's indexes. Any other text needs a
+/// scan of all names.
 pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, Failure> {
     let (gatherer, by) = (desk.gatherer(), desk.recorded_by.as_deref());
     let is_hex = text.bytes().all(|digit| digit.is_ascii_hexdigit());
@@ -149,16 +164,31 @@ pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, 
     let is_listed = !lookup.by_name.is_empty() || !lookup.by_id.is_empty();
     let is_exact = is_listed && !in_all_names && groups.iter().all(Vec::is_empty);
     let mut found = match is_exact {
-        true => Vec::from_iter(lookup.by_name.into_iter().map(|one| hit(text, one)).chain(lookup.by_id.into_iter().map(|one| hit("", one)))),
-        false => search(desk, text, groups.iter().flatten().map(|one| one.id.clone()).collect()).await?,
+        true => Vec::from_iter(
+            lookup
+                .by_name
+                .into_iter()
+                .map(|one| hit(text, one))
+                .chain(lookup.by_id.into_iter().map(|one| hit("", one))),
+        ),
+        false => {
+            search(
+                desk,
+                text,
+                groups.iter().flatten().map(|one| one.id.clone()).collect(),
+            )
+            .await?
+        }
     };
     found.sort_by(|one, other| other.time.total_cmp(&one.time));
-    // A search shows only the newest container of each name, unless that is the wanted name.
+    // Show only the newest container of each name, except where the name or the id is what was searched for.
     let mut shown = BTreeSet::new();
-    found.retain(|hit| match hit.name.is_empty() || hit.name == text || hit.id.starts_with(text) {
-        true => shown.insert((String::new(), hit.id.clone())),
-        false => shown.insert((hit.actor.clone(), hit.name.clone())),
-    });
+    found.retain(
+        |hit| match hit.name.is_empty() || hit.name == text || hit.id.starts_with(text) {
+            true => shown.insert((String::new(), hit.id.clone())),
+            false => shown.insert((hit.actor.clone(), hit.name.clone())),
+        },
+    );
     let mut counts = BTreeMap::<String, usize>::new();
     found.retain(|hit| {
         let count = counts.entry(hit.actor.clone()).or_default();
@@ -167,28 +197,47 @@ pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, 
     });
     // Only a Kubernetes container has slashes in its name.
     let is_kubernetes = !found.is_empty() && found.iter().all(|hit| hit.name.contains('/'));
-    let keys = if is_kubernetes { ["workload", "namespace", "image"] } else { ["service", "project", "image"] };
-    let groups = keys.into_iter().zip(groups).filter(|(_, members)| !members.is_empty());
+    let keys = if is_kubernetes {
+        ["workload", "namespace", "image"]
+    } else {
+        ["service", "project", "image"]
+    };
+    let groups = keys
+        .into_iter()
+        .zip(groups)
+        .filter(|(_, members)| !members.is_empty());
     Ok(json!({
         "hits": found, "groups": Vec::from_iter(groups.map(|(key, _)| key)), "has_more": counts.values().any(|count| *count > MOST),
         "is_exact": is_exact, "transaction": transaction,
     }))
 }
 
-/// The objects with one of these `ids`, or with the text in their name or at the start of their id.
+/// Scans for the objects that have one of `ids`, or have `text` in their name or at the start of their id.
 async fn search(desk: &Desk, text: &str, mut ids: BTreeSet<String>) -> Result<Vec<Hit>, Failure> {
-    // Lists know only one spelling of an image.
+    // The contract's index has only one spelling of each image, so also compare the images of recent events.
     let recent = newest_events(desk, SEARCHED).await?.into_iter();
-    let of_image = recent.filter(|event| event.attributes.get("image").is_some_and(|image| is_image(image, text)));
+    let of_image = recent.filter(|event| {
+        event
+            .attributes
+            .get("image")
+            .is_some_and(|image| is_image(image, text))
+    });
     ids.extend(of_image.map(|event| event.actor_id));
     let (part, by) = (text.to_lowercase(), desk.recorded_by.as_deref());
     let matches = |object: &Object| {
-        let is_wanted = object.has_id_prefix(text) || object.name.to_lowercase().contains(&part) || ids.contains(&object.id);
+        let is_wanted = object.has_id_prefix(text)
+            || object.name.to_lowercase().contains(&part)
+            || ids.contains(&object.id);
         is_wanted && by.is_none_or(|by| object.recorder.is(by))
     };
     let mut found = Vec::from_iter(desk.gatherer().search(matches, by).await?.found);
-    // An event without a name, such as a gap, mentions a named container again.
-    let named = BTreeSet::from_iter(found.iter().filter(|(object, _)| !object.name.is_empty()).map(|(object, _)| object.id.clone()));
+    // An event without a name, such as a gap, would list a named container a second time.
+    let named = BTreeSet::from_iter(
+        found
+            .iter()
+            .filter(|(object, _)| !object.name.is_empty())
+            .map(|(object, _)| object.id.clone()),
+    );
     found.retain(|(object, _)| !object.name.is_empty() || !named.contains(&object.id));
     let hits = found.into_iter().map(|(object, (_, time_nano))| Hit {
         id: object.id,

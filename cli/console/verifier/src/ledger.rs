@@ -1,4 +1,4 @@
-//! Blocks, and how the network is set up.
+//! Answers questions about blocks, transactions, evidence and the network's configuration.
 
 use crate::page_source::Failure;
 use crate::question::milliseconds;
@@ -11,14 +11,14 @@ use e2l_ledger::{Block, Call, Canonical, Digest, StateKey, TransactionResult};
 use futures::future::try_join_all;
 use serde_json::{Value, json};
 
-/// Most blocks of an answer.
+/// Maximum number of blocks in one answer.
 const MOST_BLOCKS: u32 = 50;
-/// Most transactions of a block that are shown.
+/// Maximum number of transactions that are shown per block.
 const MOST_TRANSACTIONS: usize = 200;
-/// Decided proposals that are shown.
+/// How many decided governance proposals are shown.
 const CLOSED_SHOWN: usize = 5;
 
-/// Blocks one below the other, each with its transactions.
+/// Returns up to `count` blocks with their transactions, from height `from` downwards.
 pub async fn blocks(desk: &Desk, from: Option<u64>, count: u32, newest: u64) -> Result<Value, Failure> {
     let from = from.unwrap_or(newest).min(newest);
     let mut blocks = Vec::new();
@@ -59,7 +59,7 @@ fn transactions(block: &Block) -> Vec<Value> {
     shown
 }
 
-/// Who takes part, what executes, and what is proposed.
+/// Returns the network's actors, contracts and governance proposals.
 pub async fn network(desk: &Desk, height: u64) -> Result<Value, Failure> {
     let config = desk.verifier.anchor().newest();
     let actors = config.actors.iter().map(|actor| {
@@ -105,7 +105,8 @@ pub async fn network(desk: &Desk, height: u64) -> Result<Value, Failure> {
     }))
 }
 
-/// One transaction. A refused envelope has no sender: its signature may be the reason for the refusal.
+/// Returns one transaction. The sender of a refused envelope is omitted, because its signature may be
+/// invalid.
 pub async fn transaction(desk: &Desk, id: &Digest) -> Result<Value, Failure> {
     let (_, proven) = desk.verifier.receipt(id).await?;
     let sender = proven.call.as_ref().map(|_| proven.sender.to_string());
@@ -119,7 +120,8 @@ fn transaction_object(result: &TransactionResult, sender: Option<&String>, call:
     json!({ "id": result.id, "code": result.code.as_str(), "sender": sender, "what": call.map(describe) })
 }
 
-/// Describes a call in `words`. These follow the name of a `container` or collector, or precede that of a `tariff`.
+/// Describes a call for people. The page puts the returned `words` after the name of a `container` or
+/// collector, or before the name of a `tariff`.
 fn describe(call: &Call) -> Value {
     let (chaincode, function) = (call.chaincode.as_str(), call.function.as_str());
     if (chaincode, function) == (e2l_usage::EVENTS_CONTRACT, "createEvent")
@@ -170,7 +172,7 @@ fn event_in_words(action: &str) -> String {
     words.to_owned()
 }
 
-/// The contradictions that the peer has found. Each is proven; that there are no others is the peer's word.
+/// Returns the evidence that the peer has found. Each piece is verified, but the list may be incomplete.
 pub async fn evidence(desk: &Desk) -> Result<Value, Failure> {
     let found = desk.verifier.evidence().await?.into_iter();
     Ok(found

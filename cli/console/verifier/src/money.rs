@@ -1,21 +1,25 @@
-//! Tariffs and statements.
+//! Answers questions about tariffs and their statements.
 
 use crate::page_source::Failure;
 use crate::question::milliseconds;
 use crate::reading::Desk;
 use e2l_billing::contract::{Deed, Exchange, logs};
-use e2l_billing::{Biller, BillingError, CHAINCODE, Record, Said, State, TariffName, deed_in_words, sort_by_container};
-use e2l_usage::EVENTS_CONTRACT;
+use e2l_billing::{
+    Biller, BillingError, CHAINCODE, Record, Said, State, TariffName, deed_in_words, sort_by_container,
+};
 use e2l_reader::actors_of;
+use e2l_usage::EVENTS_CONTRACT;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The list reads an agreed tariff only if each side has written at most this many bytes. That is enough for 400 ordinary statements.
+/// The tariff list reads an agreed tariff only if each side's messages have at most this many bytes. That is
+/// enough for 400 ordinary statements.
 const LISTED_BYTES: u32 = 256 << 10;
-/// The list reads an unagreed tariff only if it has at most this many bytes. Any actor can propose many of those.
+/// The same limit for a tariff without an agreed version. It is lower because any actor can propose many
+/// tariffs.
 const LISTED_BYTES_UNAGREED: u32 = 8 << 10;
 
-/// Converts an error for the page.
+/// Converts a billing error into the failure that the page shows.
 pub fn failed(error: BillingError<Failure>) -> Failure {
     match error {
         BillingError::Source(error) => error,
@@ -24,12 +28,12 @@ pub fn failed(error: BillingError<Failure>) -> Failure {
     }
 }
 
-/// Computes with one tariff.
+/// Returns the [`Biller`] of one tariff.
 pub fn biller<'a>(desk: &'a Desk, name: &TariffName) -> Biller<'a, crate::page_source::PageSource> {
     Biller::new(&desk.verifier, EVENTS_CONTRACT, name.clone()).with_shelf(&*desk.shelf)
 }
 
-/// Every tariff with its statements; none if the network has no contract for them.
+/// Lists every tariff with its statements. The list is empty if the billing contract is not deployed.
 pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
     if desk.verifier.anchor().newest().chaincode(CHAINCODE).is_none() {
         return Ok(json!({ "tariffs": [], "is_deployed": false }));
@@ -50,7 +54,7 @@ pub async fn bills(desk: &Desk) -> Result<Value, Failure> {
     Ok(json!({ "tariffs": tariffs, "is_deployed": true, "viewer": desk.viewer }))
 }
 
-/// The names of all tariffs, and for each whether another actor than its issuer is the customer.
+/// Returns the names of all tariffs, each with whether its customer differs from its issuer.
 async fn names(desk: &Desk) -> Result<BTreeMap<TariffName, bool>, Failure> {
     let mut names = BTreeMap::new();
     for actor in actors_of(desk.verifier.anchor()) {
@@ -62,19 +66,27 @@ async fn names(desk: &Desk) -> Result<BTreeMap<TariffName, bool>, Failure> {
     Ok(names)
 }
 
-/// The tariffs that an actor issues or pays.
+/// Returns the names of the tariffs that an actor issues or pays.
 pub async fn names_of(desk: &Desk, actor: &str) -> Result<BTreeSet<TariffName>, Failure> {
-    let read = desk.verifier.cached_log(CHAINCODE, &logs::tariffs(actor), None).await?;
-    Ok(read.entries.iter().filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse().ok()).collect())
+    let read = desk
+        .verifier
+        .cached_log(CHAINCODE, &logs::tariffs(actor), None)
+        .await?;
+    Ok(read
+        .entries
+        .iter()
+        .filter_map(|entry| std::str::from_utf8(&entry.value).ok()?.parse().ok())
+        .collect())
 }
 
-/// One tariff with its statements, however much was said about it.
+/// Returns one tariff with its statements, regardless of the size of its messages.
 pub async fn one_tariff(desk: &Desk, tariff: &str) -> Result<Value, Failure> {
     let shown = whole(desk, &tariff.parse().map_err(Failure::NoAnswer)?).await?;
     Ok(json!({ "tariffs": [shown], "is_deployed": true, "viewer": desk.viewer }))
 }
 
-/// What the list shows in place of a tariff that is too large for it. `None` if the tariff is small.
+/// Returns the list's placeholder for a tariff that is too large to read there. `None` if the tariff is small
+/// enough.
 async fn unread(desk: &Desk, name: &TariffName) -> Result<Option<Value>, Failure> {
     let biller = biller(desk, name);
     let Some(summary) = biller.summary().await? else {
@@ -120,32 +132,41 @@ fn tariff(record: &Record) -> Value {
     })
 }
 
-/// The number of the version that waits for the customer's answer.
+/// Returns the number of the tariff version that awaits the customer's answer, if any.
 pub fn open_version(exchange: &Exchange) -> Option<usize> {
     let newest = exchange.versions.last()?;
     (!newest.is_agreed && !newest.is_declined && !newest.is_retracted).then_some(exchange.versions.len())
 }
 
-/// A statement's state, in the words of `e2l statement list`.
+/// Returns a statement's state, in the words of `e2l statement list`.
 pub fn state(record: &Record, number: u32) -> Option<String> {
     record.state_of(number).as_ref().map(State::to_string)
 }
 
-/// The last dispute of each disputed line, with the answers to it.
+/// Returns the last dispute of each disputed line, followed by its answers, as pairs of actor and text.
 fn disputes(record: &Record, number: u32) -> BTreeMap<u32, Vec<(&str, &str)>> {
     let mut disputes = BTreeMap::<_, Vec<_>>::new();
     for said in record.said_about(number) {
         match &said.deed {
-            Deed::Dispute { line, reason, .. } => drop(disputes.insert(*line, vec![(said.by.actor.as_str(), reason.as_str())])),
-            Deed::Answer { line, text, .. } => disputes.entry(*line).or_default().push((&said.by.actor, text)),
+            Deed::Dispute { line, reason, .. } => {
+                drop(disputes.insert(*line, vec![(said.by.actor.as_str(), reason.as_str())]))
+            }
+            Deed::Answer { line, text, .. } => {
+                disputes.entry(*line).or_default().push((&said.by.actor, text))
+            }
             _ => {}
         }
     }
-    disputes.retain(|line, _| record.state(number).is_some_and(|state| state.disputed.contains(line)));
+    disputes.retain(|line, _| {
+        record
+            .state(number)
+            .is_some_and(|state| state.disputed.contains(line))
+    });
     disputes
 }
 
-/// A statement, computed anew, and whether that is what its issuer has put on the ledger. Each line has the runs behind it.
+/// Recomputes a statement from the ledger, and returns it with the runs behind each line. Fails if the issuer
+/// has signed a different statement.
 pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, Failure> {
     let name: TariffName = tariff.parse().map_err(Failure::NoAnswer)?;
     let biller = biller(desk, &name);
@@ -162,7 +183,7 @@ pub async fn statement(desk: &Desk, tariff: &str, number: u32) -> Result<Value, 
     runs.iter_mut().for_each(|parts| sort_by_container(parts));
     let runs = runs.iter().map(|parts| {
         let parts = parts.iter().map(|part| {
-            // A line that counts runs bills no time.
+            // A line that counts runs bills no time, so show the time of the whole run.
             let time = part.time.or(part.run.as_ref().map(|run| run.time));
             json!({
                 "limits": Vec::from_iter(part.limits_in_words().into_iter().map(|(since, words)| (milliseconds(since), words))),

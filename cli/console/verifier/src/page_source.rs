@@ -1,4 +1,4 @@
-//! The page as a source of what is verified: it fetches what peers send.
+//! A [`Source`] that lets the page fetch the peers' answers, because the verifier has no network access.
 
 use bytes::Bytes;
 use e2l_ledger::{Digest, StateKey};
@@ -8,31 +8,33 @@ use std::future::poll_fn;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Poll, Waker};
 
-/// Why something cannot be shown as verified.
+/// Why a question has no verified answer.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    /// There is an answer, and it does not prove what it should.
+    /// The peer's answer has no valid proof.
     #[error(transparent)]
     Unproven(#[from] Unproven),
-    /// The ledger is proven, and gives another statement than its issuer has signed.
+    /// The proven ledger yields a different statement than the issuer has signed.
     #[error("{0}")]
     FalseStatement(String),
-    /// There is no answer.
+    /// The peer has not answered, or the question cannot be answered.
     #[error("{0}")]
     NoAnswer(String),
 }
 
-/// What one reading needs, and what has come.
+/// The pending requests of one reading, and the responses that the page has delivered.
 #[derive(Default)]
 struct Mailbox {
     last: u32,
     needs: Vec<(u32, String)>,
     answers: BTreeMap<u32, Result<Vec<u8>, String>>,
-    /// Who waits for an answer. What reads several things at once looks only at those that were woken.
+    /// The waker of each pending request. Combinators such as `try_join_all` poll only the futures that were
+    /// woken.
     waiting: BTreeMap<u32, Waker>,
 }
 
-/// Asks the page. A need is the path of a request to the console's local server, under `/api/v1/proofs/`.
+/// Queues requests for the page to fetch. A request is a path on the console's local server, below
+/// `/api/v1/proofs/`.
 #[derive(Clone, Default)]
 pub struct PageSource(Arc<Mutex<Mailbox>>);
 
@@ -41,12 +43,12 @@ impl PageSource {
         change(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// What is to be fetched since the last call.
+    /// Takes the requests that were queued since the last call, each with its id.
     pub fn needs(&self) -> Vec<(u32, String)> {
         self.mailbox(|mailbox| std::mem::take(&mut mailbox.needs))
     }
 
-    /// Takes an answer.
+    /// Delivers the response to a request, and wakes the future that waits for it.
     pub fn answer(&self, id: u32, answer: Result<Vec<u8>, String>) {
         let waiting = self.mailbox(|mailbox| {
             mailbox.answers.insert(id, answer);
@@ -57,7 +59,8 @@ impl PageSource {
         }
     }
 
-    /// Asks for something and waits until the page has it. An answer has parts, each after its length (u32, little-endian).
+    /// Queues a request and waits for the response. Returns the response's parts, each of which is prefixed
+    /// by its length (u32, little-endian).
     async fn ask(&self, path: String) -> Result<Vec<Bytes>, Failure> {
         let id = self.mailbox(|mailbox| {
             mailbox.last += 1;
@@ -86,7 +89,8 @@ impl PageSource {
         Ok(parts)
     }
 
-    /// The transaction whose id begins with these hexadecimal digits, by the peer's word.
+    /// Asks the peer for the transaction whose id begins with these hexadecimal digits. The result is not
+    /// verified.
     pub async fn transaction(&self, digits: &str) -> Result<Option<Digest>, Failure> {
         let parts = self.ask(format!("transaction?transaction={digits}")).await?;
         Ok(parts.first().and_then(|id| id.first_chunk().copied()).map(Digest))
@@ -103,7 +107,7 @@ impl PageSource {
 impl Source for PageSource {
     type Error = Failure;
 
-    // The page fetches many of them with one request.
+    // The page combines many small log pages into one HTTP request.
     const SMALL_PAGES_AT_ONCE: usize = 192;
 
     async fn block(&self, height: u64) -> Result<SentBlock, Failure> {
@@ -146,7 +150,7 @@ impl Source for PageSource {
     }
 
     async fn pause(&self) {
-        // The page waits a moment before it answers.
+        // The page answers this request after a short delay.
         let _ = self.ask("pause".to_owned()).await;
     }
 }

@@ -1,130 +1,130 @@
-//! What the page can ask for. Times are milliseconds since the Unix epoch, as JavaScript has them.
+//! The questions that the page can ask, and their dispatch. Times are milliseconds since the Unix epoch.
 
 use crate::page_source::Failure;
 use crate::reading::Desk;
 use crate::{cost, find, ledger, money, usage};
 use e2l_ledger::{Digest, StateKey};
-use e2l_usage::Interval;
 use e2l_reader::Unproven;
+use e2l_usage::Interval;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// See the module.
+/// A question of the page. In JSON, the field `ask` names the variant.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "ask", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Question {
-    /// Containers with their runs within a period.
+    /// The containers that ran within a period, with their runs.
     Runs {
-        /// From when.
+        /// Start of the period.
         since: f64,
-        /// Until when.
+        /// End of the period, exclusive.
         until: f64,
-        /// Which ones, as `KEY=VALUE`; all without.
+        /// A filter on the containers, as `KEY=VALUE`. `None` selects all containers.
         of: Option<String>,
     },
-    /// Usage within a period, by a key.
+    /// The usage within a period, grouped by a key.
     Usage {
-        /// From when.
+        /// Start of the period.
         since: f64,
-        /// Until when.
+        /// End of the period, exclusive.
         until: f64,
-        /// One line for each: as for `e2l usage --by`.
+        /// The key to group by, as for `e2l usage --by`.
         by: String,
-        /// Which containers, as `KEY=VALUE`; all without.
+        /// A filter on the containers, as `KEY=VALUE`. `None` selects all containers.
         of: Option<String>,
-        /// Ascending moments between which the run time is wanted too, for a chart.
+        /// The ascending boundaries of a chart's bars. The answer has the run time of each bar.
         #[serde(default)]
         bounds: Vec<f64>,
     },
-    /// What runs now.
+    /// The containers that are running now.
     Running {
-        /// How many containers are listed.
+        /// How many of the youngest containers to list.
         count: usize,
     },
     /// The newest events.
     Latest {
-        /// How many.
+        /// How many events to list.
         count: usize,
     },
-    /// Members that have contradicted themselves.
+    /// The evidence against members that have signed contradictory messages.
     Evidence,
     /// One transaction.
     Transaction {
-        /// Its id.
+        /// The transaction's id.
         id: Digest,
     },
-    /// All that was recorded of a container, service or collector.
+    /// The recorded events of a container, service or collector.
     History {
-        /// Its whole id.
+        /// The full id of the container, service or collector.
         id: String,
     },
-    /// What a text stands for: a name or a part of one, an id or its beginning, an image, a service, or a transaction.
+    /// A search for a name or part of a name, an id or id prefix, an image, a service, or a transaction.
     Find {
-        /// The text.
+        /// The search text.
         text: String,
-        /// Whether to search all names for it, even if it is a whole name.
+        /// Whether to scan all names, even if the text matches a whole name.
         in_all_names: bool,
     },
-    /// Blocks one below the other.
+    /// Consecutive blocks, from the highest downwards.
     Blocks {
-        /// The highest; the newest without.
+        /// Height of the first block. `None` starts at the newest block.
         from: Option<u64>,
-        /// How many.
+        /// How many blocks to list.
         count: u32,
     },
     /// What a period costs under the viewer's tariffs.
     Cost {
-        /// The days that are added up.
+        /// The days whose total cost is wanted.
         period: cost::Days,
         /// The days of the chart.
         chart: cost::Days,
-        /// The browser's time.
+        /// The browser's current time.
         now: f64,
     },
     /// What one container has cost under the viewer's tariffs.
     ContainerCost {
-        /// Its whole id.
+        /// The container's full id.
         id: String,
     },
-    /// The tariffs and statements that wait for the viewer.
+    /// The tariffs and statements that await the viewer's decision.
     Tasks,
-    /// Tariffs and statements.
+    /// All tariffs with their statements.
     Bills,
     /// One tariff and its statements.
     Tariff {
-        /// `ISSUER/NAME`.
+        /// The tariff's name, as `ISSUER/NAME`.
         tariff: String,
     },
-    /// A statement, computed anew from the ledger.
+    /// One statement, recomputed from the ledger.
     Statement {
-        /// `ISSUER/NAME`.
+        /// The tariff's name, as `ISSUER/NAME`.
         tariff: String,
-        /// Its number.
+        /// The statement's number, from 1.
         number: u32,
     },
-    /// The configuration in force, and what is proposed.
+    /// The current configuration, and the governance proposals.
     Network,
 }
 
-/// A period that the page has named.
+/// Converts two times in milliseconds to an interval.
 pub fn period(since: f64, until: f64) -> Interval {
     Interval::new(nanoseconds(since), nanoseconds(until))
 }
 
-/// A moment of the page, in whole milliseconds. Beyond the range of nanoseconds the nearest bound holds.
+/// Converts a JavaScript time to nanoseconds. It drops fractions of a millisecond, and saturates on overflow.
 pub fn nanoseconds(moment: f64) -> i64 {
     (moment as i64).saturating_mul(1_000_000)
 }
 
-/// A moment as JavaScript has it.
+/// Converts nanoseconds to JavaScript's milliseconds.
 pub fn milliseconds(nano: i64) -> f64 {
     nano as f64 / 1e6
 }
 
 impl Question {
-    /// Reads what it asks for, and says against what it was verified.
+    /// Answers the question. Returns the `answer`, and in `verified` the block that it was verified against.
     pub async fn answer(self, desk: &Desk) -> Result<Value, Failure> {
-        // This also learns the configuration that is in force.
+        // Reading the newest state also makes the anchor learn the current configuration.
         let (_, newest) = desk.verifier.state_value(&StateKey::headers()).await?;
         let newest = newest.header.height;
         let is_limited = matches!(
@@ -132,7 +132,9 @@ impl Question {
             Self::Runs { .. }
                 | Self::Usage { .. }
                 | Self::Running { .. }
-                | Self::History { .. } | Self::Latest { .. } | Self::Find { .. }
+                | Self::History { .. }
+                | Self::Latest { .. }
+                | Self::Find { .. }
         );
         let answer = match self {
             Self::Runs { since, until, of } => usage::runs(desk, period(since, until), of.as_deref()).await?,
@@ -150,7 +152,9 @@ impl Question {
             Self::History { id } => find::history(desk, &id).await?,
             Self::Find { text, in_all_names } => find::find(desk, &text, in_all_names).await?,
             Self::Blocks { from, count } => ledger::blocks(desk, from, count, newest).await?,
-            Self::Cost { period, chart, now } => cost::of_period(desk, [&period, &chart], nanoseconds(now)).await?,
+            Self::Cost { period, chart, now } => {
+                cost::of_period(desk, [&period, &chart], nanoseconds(now)).await?
+            }
             Self::ContainerCost { id } => cost::of_container(desk, &id).await?,
             Self::Tasks => cost::tasks(desk).await?,
             Self::Bills => money::bills(desk).await?,

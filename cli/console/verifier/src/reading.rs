@@ -1,4 +1,5 @@
-//! Readings that are under way. Nothing runs by itself here: the page calls again when it has what a reading needs.
+//! A minimal executor. Each question is a future, called a *reading*, which is polled only when the page
+//! calls.
 
 use crate::page_source::{Failure, PageSource};
 use crate::question::Question;
@@ -13,18 +14,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
 
-/// Most that is kept of what was verified, bytes.
+/// Maximum size of the cache of verified data, in bytes.
 const MOST_KEPT: usize = 256 << 20;
 
 type Answer = Pin<Box<dyn Future<Output = Result<Value, Failure>>>>;
 
-/// One question.
+/// A question that is being answered.
 struct Reading {
     source: PageSource,
     answer: Answer,
 }
 
-/// All of them.
+/// All readings in progress, and the state that they share.
 #[derive(Default)]
 pub struct Readings {
     trusted: Option<Verifier<PageSource>>,
@@ -35,27 +36,26 @@ pub struct Readings {
     last: u32,
 }
 
-/// What every question is answered with.
+/// Everything that is needed to answer one question.
 pub struct Desk {
-    /// Reads what the page fetches, and believes nothing.
+    /// Verifies the answers that the page fetches.
     pub verifier: Verifier<PageSource>,
-    /// What was verified before.
+    /// The cache of verified data, shared by all questions.
     pub shelf: Arc<Memory>,
-    /// The actor or collector whose recordings count; all without.
+    /// The actor or collector whose recordings count. `None` counts all recordings.
     pub recorded_by: Option<String>,
-    /// The actor whose console this is.
+    /// The actor who runs this console.
     pub viewer: String,
 }
 
 impl Desk {
-    /// Reads containers.
+    /// Returns a [`Gatherer`] that uses this verifier and cache.
     pub fn gatherer(&self) -> Gatherer<'_, PageSource> {
         Gatherer::new(&self.verifier, EVENTS_CONTRACT, Some(&*self.shelf), &|_, _, _| {})
-            
     }
 }
 
-/// Notes that a future wants to be polled again.
+/// A waker that only records that it was woken.
 #[derive(Default)]
 struct Woken(AtomicBool);
 
@@ -66,10 +66,15 @@ impl Wake for Woken {
 }
 
 impl Readings {
-    /// Trusts a genesis file and a checkpoint: see the world's `trust`.
+    /// Sets the trusted genesis and checkpoint. `trust` in `wit/verifier.wit` describes the JSON.
     pub fn trust(&mut self, trusted: &str) -> Result<(), String> {
-        let (genesis, checkpoint, read_limit, recorded_by, viewer): (GenesisFile, Option<(u64, Digest)>, u64, _, _) =
-            serde_json::from_str(trusted).map_err(|error| error.to_string())?;
+        let (genesis, checkpoint, read_limit, recorded_by, viewer): (
+            GenesisFile,
+            Option<(u64, Digest)>,
+            u64,
+            _,
+            _,
+        ) = serde_json::from_str(trusted).map_err(|error| error.to_string())?;
         let anchor = Anchor::new(&genesis).map_err(|error| error.to_string())?;
         let verifier = Verifier::new(PageSource::default(), Arc::new(anchor)).within(read_limit);
         (self.recorded_by, self.viewer) = (recorded_by, viewer);
@@ -80,7 +85,7 @@ impl Readings {
         Ok(())
     }
 
-    /// Begins to answer a question.
+    /// Starts a reading for a question in JSON, and returns the reading's number.
     pub fn begin(&mut self, question: &str) -> u32 {
         let source = PageSource::default();
         let question = serde_json::from_str::<Question>(question)
@@ -100,12 +105,14 @@ impl Readings {
         self.last
     }
 
-    /// Goes on with one: see the world's `go-on`.
+    /// Polls a reading until it finishes or needs the page. `go-on` in `wit/verifier.wit` describes the
+    /// result.
     pub fn go_on(&mut self, number: u32) -> Value {
         let Some(reading) = self.readings.get_mut(&number) else {
             return json!({ "failed": "there is no such reading" });
         };
-        // A future that reads many things at once yields now and then, and wakes itself.
+        // A future that reads many things at once sometimes yields and wakes itself, so poll until it stays
+        // idle.
         let woken = Arc::new(Woken::default());
         let waker = Waker::from(Arc::clone(&woken));
         let polled = loop {
@@ -135,7 +142,7 @@ impl Readings {
         done
     }
 
-    /// Hands an answer to a reading.
+    /// Delivers the page's response to request `id` of a reading.
     pub fn answer(&mut self, number: u32, id: u32, answer: Result<Vec<u8>, String>) {
         if let Some(reading) = self.readings.get(&number) {
             reading.source.answer(id, answer);
@@ -143,7 +150,8 @@ impl Readings {
     }
 }
 
-/// What was verified, as long as the page is open.
+/// An in-memory cache of verified data, which lasts as long as the page is open. It is cleared when it is
+/// full.
 #[derive(Default)]
 pub struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
 

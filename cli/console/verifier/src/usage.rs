@@ -1,12 +1,14 @@
-//! When containers ran, and what that comes to.
+//! Answers questions about runs and usage.
 
 use crate::page_source::Failure;
 use crate::question::{milliseconds, nanoseconds};
 use crate::reading::Desk;
-use e2l_usage::{Container, End, Filter, Gathered, HostGap, Interval, Key, NewestGaps, Question, Run, line_object};
+use e2l_usage::{
+    Container, End, Filter, Gathered, HostGap, Interval, Key, NewestGaps, Question, Run, line_object,
+};
 use serde_json::{Value, json};
 
-/// Most lines of usage that the page gets.
+/// Maximum number of usage lines in one answer.
 const MOST_LINES: usize = 500;
 
 async fn gather(
@@ -25,7 +27,7 @@ async fn gather(
     desk.gatherer().gather(question).await
 }
 
-/// The containers that ran within a period, each with its runs.
+/// Returns the containers that ran within a period, each with its runs.
 pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Value, Failure> {
     let gathered = gather(desk, period, of, None).await?;
     let containers = gathered
@@ -37,7 +39,8 @@ pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Val
     )
 }
 
-/// Times in which a collector may have missed whole containers: how many there are, and the latest of each actor.
+/// Describes the gaps in which a collector may have missed whole containers: their number, and each actor's
+/// latest ones.
 fn gaps(gathered: &Gathered, period: Interval) -> Value {
     let (mut latest, mut count) = (NewestGaps::default(), 0_u32);
     for (recorder, HostGap { time, reason, .. }) in gathered.gaps(period) {
@@ -51,11 +54,13 @@ fn gaps(gathered: &Gathered, period: Interval) -> Value {
     let latest = latest.into_vec().into_iter();
     let latest = latest.map(|(recorder, time, why)| json!({ "collector": recorder.to_string(), "time": between(time), "why": why }));
     let unlisted = Vec::from_iter(gathered.without_inventory.iter().map(ToString::to_string));
-    let limited = gathered.watches().filter_map(|(recorder, watch)| Some((recorder.to_string(), watch.selector()?)));
+    let limited = gathered
+        .watches()
+        .filter_map(|(recorder, watch)| Some((recorder.to_string(), watch.selector()?)));
     json!({ "count": count, "latest": Vec::from_iter(latest), "without_inventory": unlisted, "limited": Vec::from_iter(limited) })
 }
 
-/// The last collector to begin recording, if that was after the period's beginning.
+/// Returns the collector that began recording last, if it began after the start of the period.
 fn began(gathered: &Gathered, period: Interval) -> Option<Value> {
     let firsts = gathered
         .watches()
@@ -68,7 +73,7 @@ fn between(time: &Interval) -> [f64; 2] {
     [milliseconds(time.from), milliseconds(time.to)]
 }
 
-/// `None` if the container did not run within the period.
+/// Describes a container's runs within a period; `None` if it did not run then.
 fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<Value> {
     let life = gathered.life(container);
     let runs = life.runs.iter().filter(|run| run.is_within(period));
@@ -83,9 +88,16 @@ fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<
     }
     // A container without a service is shown with its project, or else with its image.
     let watch = gathered.watch(container);
-    let group = [Key::Workload, Key::Namespace, Key::Service, Key::Project, Key::Image, Key::Container]
-        .into_iter()
-        .find_map(|key| Some(format!("{key}={}", key.value(container, watch)?)));
+    let group = [
+        Key::Workload,
+        Key::Namespace,
+        Key::Service,
+        Key::Project,
+        Key::Image,
+        Key::Container,
+    ]
+    .into_iter()
+    .find_map(|key| Some(format!("{key}={}", key.value(container, watch)?)));
     Some(
         json!({ "container": container.id, "name": container.name(), "group": group, "runs": runs, "unknown": unknown }),
     )
@@ -105,7 +117,8 @@ fn run_object(run: &Run) -> Value {
     json!({ "from": from, "to": to, "end": end, "code": code, "oom": oom, "restart": run.restarts > 0, "pauses": pauses })
 }
 
-/// One line for each of the largest groups, with its run time between the `bounds` in milliseconds, and the totals of all groups.
+/// Returns the usage of the largest groups, and the totals of all groups. Each has its run time between
+/// consecutive `bounds`, in milliseconds.
 pub async fn lines(
     desk: &Desk,
     period: Interval,
@@ -142,9 +155,12 @@ pub async fn lines(
     }))
 }
 
-/// How many containers run now, and the `count` youngest of them.
+/// Returns the number of running containers, and the `count` youngest of them.
 pub async fn running(desk: &Desk, count: usize) -> Result<Value, Failure> {
-    let now = desk.gatherer().running(count, desk.recorded_by.as_deref()).await?;
+    let now = desk
+        .gatherer()
+        .running(count, desk.recorded_by.as_deref())
+        .await?;
     let youngest = now.containers.iter().take(count).map(|one| {
         json!({ "container": one.id, "name": one.name, "collector": one.recorder.to_string(), "started": one.started.map(milliseconds) })
     });

@@ -1,4 +1,5 @@
-//! Finds what an issuer probably does not intend: a line that matches nothing, and containers that another tariff bills too.
+//! Finds likely mistakes in a tariff, such as a line that matches no container, or containers that another
+//! tariff bills too.
 
 use super::{Biller, View};
 use crate::book::{Ran, Scope, scopes};
@@ -18,20 +19,23 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Findings {
     /// The names of the lines that match no container.
     pub unmatched_lines: BTreeSet<String>,
-    /// Other tariffs that bill some of the same containers at the same time, with the ids and names of those containers.
+    /// Other tariffs that bill some of the same containers at the same time, with the ids and names of those
+    /// containers.
     pub overlaps: BTreeMap<TariffName, BTreeMap<String, String>>,
-    /// The names of billed containers whose labels may be their image's, because the collector could not read that image.
+    /// The names of billed containers whose image the collector could not read. Their labels may come from
+    /// that image.
     pub unread_images: BTreeSet<String>,
-    /// Services that the tariff selects without a project, each with the projects that have one, if these are several.
+    /// Service names that the tariff selects without a project and that occur in several projects, each with
+    /// those projects.
     pub shared_services: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// Checks a version that is not agreed yet against the containers that were recorded up to a height and a time, in nanoseconds since the Unix epoch.
-    /// `others` are the issuer's other tariffs.
+    /// Checks a proposed tariff version against the containers that were recorded up to `height`. `now_nano`
+    /// is the current time in nanoseconds since the Unix epoch. `others` are the issuer's other tariffs.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn check_version(
         &self,
         terms: &Terms,
@@ -53,10 +57,11 @@ impl<S: Source> Biller<'_, S> {
         .await
     }
 
-    /// Checks the time that a statement bills. `others` are the issuer's other tariffs.
+    /// Checks the tariff against the containers of a statement's period. `others` are the issuer's other
+    /// tariffs.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn check_statement(
         &self,
         record: &Record,
@@ -88,7 +93,7 @@ impl<S: Source> Biller<'_, S> {
                 let mut is_matched = false;
                 for ran in book.recorded_for(scope) {
                     let billed = book.billed(ran, scope, line);
-                    // A new version is meant for containers to come, so earlier ones show that its line can match.
+                    // A new version bills future containers, so a match with an earlier container is enough.
                     is_matched |= !billed.is_empty() && time.to == i64::MAX;
                     let runs = Vec::from_iter(running_within(ran, &billed, time));
                     if !runs.is_empty() {
@@ -106,7 +111,8 @@ impl<S: Source> Biller<'_, S> {
     }
 }
 
-/// When a container ran within some times. If `checked` has no end, an open run goes on for ever.
+/// Returns the parts of a container's runs that lie within `times`. If `checked` has no end, an open run is
+/// treated as endless.
 fn running_within(ran: &Ran<'_>, times: &[Interval], checked: Interval) -> impl Iterator<Item = Interval> {
     let runs = ran
         .life
@@ -120,7 +126,7 @@ fn running_within(ran: &Ran<'_>, times: &[Interval], checked: Interval) -> impl 
 }
 
 impl Findings {
-    /// Notes a container that a version bills for these runs.
+    /// Adds the findings about one container, which the version in `scope` bills during `runs`.
     fn note(&mut self, ran: &Ran<'_>, scope: Scope<'_>, runs: &[Interval], others: &Coverage) {
         let container = ran.container;
         for (other, times) in others.billing(container, ran.watch, scope.time) {

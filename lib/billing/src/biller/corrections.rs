@@ -1,4 +1,6 @@
-//! Corrections of earlier statements. A period closes `late_days` after its end, and only an exclusion opens it again.
+//! Computes the corrections of earlier statements.
+//!
+//! A period closes `late_days` after its end. After that, only a change of the exclusions can correct it.
 
 use super::{Biller, View, billed, decimals, late};
 use crate::book::scopes;
@@ -11,19 +13,19 @@ use e2l_reader::Source;
 use e2l_usage::{Gathered, Interval};
 use std::collections::BTreeMap;
 
-/// What a statement says about earlier ones.
+/// The adjustments that a statement makes to earlier statements.
 #[derive(Default)]
 pub(super) struct Corrections {
     /// Each correction, with the runs whose quantity has changed.
     pub lines: Vec<(Correction, Vec<RunPart>)>,
-    /// How much of their amounts the record does not prove.
+    /// The part of the corrections' amounts that is for unproven usage.
     pub uncertain: Exact,
     /// Run time that was reported only after its period had closed.
     pub late: Vec<LateRun>,
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// The corrections of statement `number`, as of a height.
+    /// Computes the corrections that statement `number` carries, as of `height`.
     pub(super) async fn corrections(
         &self,
         record: &Record,
@@ -55,7 +57,8 @@ impl<S: Source> Biller<'_, S> {
         Ok(corrections)
     }
 
-    /// Adds the lines of a statement that differ between two heights, unless its period has closed by `open_after`.
+    /// Adds a correction for each line of statement `number` whose amount differs between the two `heights`.
+    /// Does nothing if the statement's period had closed by `open_after`.
     async fn correct(
         &self,
         record: &Record,
@@ -67,7 +70,8 @@ impl<S: Source> Biller<'_, S> {
         let time = billed(record, self.issued(record, number)?, &versions)
             .map_or(Interval::new(0, 0), |billed| billed.time);
         let scopes = scopes(&versions, time);
-        // A statement that was issued after its period had closed has billed all that was known then.
+        // If a statement was issued more than `late_days` after its end, its period closes when it was
+        // issued.
         let issued_nano = record.issued(number).map_or(0, |(_, said)| said.time_nano);
         let closed = scopes
             .iter()
@@ -104,7 +108,7 @@ impl<S: Source> Biller<'_, S> {
                 found.uncertain += uncertain - was_uncertain;
             }
         }
-        // Only a collector that had not reported the whole period can have more.
+        // Late runs are only possible if a collector had not reported the whole period by its closing.
         if read[1]
             .iter()
             .flat_map(Gathered::watches)
@@ -122,7 +126,8 @@ impl<S: Source> Biller<'_, S> {
     }
 }
 
-/// The runs whose quantity differs, each with the difference.
+/// Returns the runs whose quantity differs between two computations, each with the difference as its
+/// quantity.
 fn changed([before, now]: [Vec<RunPart>; 2]) -> Vec<RunPart> {
     let before = before.into_iter().map(|part| RunPart {
         exact: -part.exact.clone(),

@@ -1,4 +1,5 @@
-//! What usage costs, whether it is billed yet or not. All amounts are before taxes, corrections and extras.
+//! Computes the cost of usage, whether or not it is billed yet. All amounts are before taxes, corrections and
+//! extras.
 
 use super::{Biller, View, decimals};
 use crate::allocation::{allocate, largest};
@@ -13,39 +14,39 @@ use e2l_reader::{Source, actor_of};
 use e2l_usage::{Filter, Interval, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Decimals of the cost of a step, which may be far below one cent.
+/// Decimals in the cost of one step of a chart, such as a day. That cost may be far below one cent.
 const STEP_DECIMALS: u8 = 9;
 
 /// The cost of a period under one tariff, in its currency.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cost {
-    /// The sum of the lines that a statement for the period would have, a decimal number.
+    /// The sum of the lines that a statement for the period would have, as a decimal number.
     pub total: String,
     /// The total by service, as in a statement.
     pub services: Vec<ServiceAmount>,
-    /// The cost of each step, by service.
+    /// The cost of each step of the period, such as a day, by service.
     pub steps: Vec<BTreeMap<CostGroup, Exact>>,
 }
 
-/// What one container adds to one line of a tariff.
+/// The cost of one container under one line of a tariff.
 #[derive(Debug, Clone)]
 pub struct ContainerCost {
-    /// The line.
+    /// The tariff line.
     pub rate: Rate,
     /// The container's runs that the line bills; not empty.
     pub runs: Vec<RunPart>,
-    /// Their quantity, in the line's unit.
+    /// The quantity of the container's runs, in the line's unit.
     pub quantity: Exact,
-    /// Quantity times the line's price, without free units and tiers. It is rounded like a line.
+    /// Quantity times the line's price, ignoring free units and tiers, and rounded like a statement's line.
     pub amount: Exact,
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// Computes the cost of a period, and that of consecutive steps such as days. `bounds` are the starts of the steps and the last
-    /// one's end: ascending nanoseconds since the Unix epoch.
+    /// Computes the cost of a period, and of consecutive steps such as days. `bounds` are the starts of the
+    /// steps and the end of the last step, ascending, in nanoseconds since the Unix epoch.
     ///
     /// # Errors
-    /// As for [`record`](Self::record); a version cannot be computed with.
+    /// The ledger cannot be read or proven, or this release cannot compute one of the tariff's versions.
     pub async fn cost(
         &self,
         record: &Record,
@@ -79,8 +80,8 @@ impl<S: Source> Biller<'_, S> {
         })
     }
 
-    /// Computes what the container with this whole id has cost so far, for each line of each version that bills it. It reads no other
-    /// container.
+    /// Computes the cost so far of the container with this full id, for each line of each version that bills
+    /// it. No other container is read.
     ///
     /// # Errors
     /// As for [`cost`](Self::cost).
@@ -103,7 +104,7 @@ impl<S: Source> Biller<'_, S> {
         let scopes = scopes(&versions, Interval::new(0, i64::MAX));
         let lines = priced(&scopes).filter_map(|(scope, line)| {
             let mut runs = parts_of(scope, line, &book);
-            // The filter also finds containers that are named like this id.
+            // The filter also matches containers whose name equals this id.
             runs.retain(|run| run.container == id);
             let quantity: Exact = runs.iter().map(|run| &run.exact).sum();
             (!runs.is_empty()).then(|| ContainerCost {

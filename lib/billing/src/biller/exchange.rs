@@ -1,4 +1,6 @@
-//! Reads what issuer and customer have said about a tariff. Each side can pad that to 16 MiB, so lists look at the contract's summary first.
+//! Reads the messages that issuer and customer have exchanged about a tariff.
+//!
+//! Each side can pad its messages to 16 MiB, so tariff lists should look at the contract's summary first.
 
 use super::Biller;
 use crate::CHAINCODE;
@@ -9,10 +11,10 @@ use e2l_ledger::StateKey;
 use e2l_reader::Source;
 
 impl<S: Source> Biller<'_, S> {
-    /// All that was said about the tariff.
+    /// Reads and verifies all messages about the tariff.
     ///
     /// # Errors
-    /// There is no answer, it is not proven, or there is no such tariff.
+    /// The source does not answer, its proof is invalid, or the tariff does not exist.
     pub async fn record(&self) -> Result<Record, BillingError<S::Error>> {
         let log = logs::exchange(&self.name.issuer, &self.name.name);
         let read = self.verifier.cached_log(CHAINCODE, &log, self.shelf);
@@ -28,10 +30,11 @@ impl<S: Source> Biller<'_, S> {
         }
     }
 
-    /// The contract's short summary of the tariff, if it has one. Never take an agreement from it: only the [record](Self::record) shows who has agreed.
+    /// Reads the contract's short summary of the tariff; `None` if there is none. Do not rely on it for
+    /// agreements: only the [record](Self::record) proves who has agreed.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn summary(&self) -> Result<Option<Exchange>, S::Error> {
         let json = self
             .value(&logs::exchange(&self.name.issuer, &self.name.name))
@@ -39,10 +42,11 @@ impl<S: Source> Biller<'_, S> {
         Ok(json.and_then(|json| serde_json::from_slice(&json).ok()))
     }
 
-    /// Bytes that an actor has said about the tariff, by the contract's count (docs/spec/billing.md).
+    /// Returns the size in bytes of an actor's messages about the tariff, as the contract counts it
+    /// (docs/spec/billing.md, "Logs").
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn bytes_said_by(&self, actor: &str) -> Result<u32, S::Error> {
         let count = self
             .value(format!("said/{}/{actor}", self.name).as_bytes())

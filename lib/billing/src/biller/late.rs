@@ -8,7 +8,8 @@ use e2l_reader::rfc3339;
 use e2l_usage::{Interval, merged};
 use std::collections::BTreeMap;
 
-/// The late parts of runs within `time`, and those of earlier periods that were recorded above `previous`, the height of the statement before.
+/// Returns the parts of runs that were recorded too late to be billed. It lists those within `time`, and
+/// those of earlier periods that were first recorded above `previous`, the previous statement's height.
 pub fn runs(versions: &[Terms], book: &Book<'_>, time: Interval, previous: Option<u64>) -> Vec<LateRun> {
     let mut late = Vec::new();
     for scope in scopes(versions, Interval::new(0, time.to)) {
@@ -39,7 +40,8 @@ pub fn runs(versions: &[Terms], book: &Book<'_>, time: Interval, previous: Optio
     late
 }
 
-/// The run time that the lines of a period have with all blocks, and had not when the period closed.
+/// Returns the run time that was reported after a period had closed. `parts` has the runs of each line as of
+/// the closing, and then with all blocks.
 pub fn after_closing(parts: [Vec<Vec<RunPart>>; 2]) -> Vec<LateRun> {
     let [closed, all] = parts.map(|lines| {
         let mut times = BTreeMap::<_, (String, Vec<Interval>)>::new();

@@ -1,4 +1,4 @@
-//! Shows what an exclusion changes, before anybody agrees to it.
+//! Previews the effect of an exclusion, before either side agrees to it.
 
 use super::{Biller, View, decimals, recordings};
 use crate::book::scopes;
@@ -11,31 +11,34 @@ use e2l_reader::Source;
 use e2l_usage::Interval;
 use std::collections::BTreeMap;
 
-/// What all usage of a tariff costs so far, billed or not. Each pair has the cost with some events, and then without them.
+/// The effect of an exclusion on the cost of all usage so far, billed or not. Each pair has the value with
+/// the excluded events, and then the value without them.
 #[derive(Debug, Default)]
 pub struct Preview {
-    /// Decimal numbers, in the tariff's currency.
+    /// The total cost with and without the events, as decimal numbers in the tariff's currency.
     pub total: [String; 2],
     /// The containers that lose events or whose cost changes, by id.
     pub containers: BTreeMap<String, Affected>,
 }
 
-/// One container of a [`Preview`].
+/// The effect of an exclusion on one container. Each pair has the value with the excluded events, and then
+/// the value without them.
 #[derive(Debug, Default)]
 pub struct Affected {
-    /// Its name, as a collector has recorded it.
+    /// The container's name.
     pub name: String,
-    /// How many events it has.
+    /// The number of the container's events, with and without the excluded ones.
     pub events: [u64; 2],
-    /// Not rounded, and without free units and tiers.
+    /// The container's cost with and without the events. It is not rounded, and ignores free units and tiers.
     pub cost: [Exact; 2],
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// Computes the usage up to `until_nano` with and without the events of `exclusion`. The other exclusions in force apply to both.
+    /// Computes the cost of all usage up to `until_nano`, with and without the events of `exclusion`. The
+    /// other exclusions in force apply to both.
     ///
     /// # Errors
-    /// As for [`record`](Self::record); nobody has agreed to the tariff.
+    /// The ledger cannot be read or proven, or the customer has not agreed to the tariff.
     pub async fn preview(
         &self,
         record: &Record,

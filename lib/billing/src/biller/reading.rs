@@ -9,18 +9,18 @@ use e2l_reader::{Source, actor_of};
 use e2l_usage::{Excluded, Filter, Gathered, Gatherer, Interval, Question};
 use std::collections::BTreeSet;
 
-/// Which events count.
+/// The part of the ledger that a computation reads: up to a height, and without excluded events.
 pub(super) struct View {
     pub height: u64,
     pub excluded: BTreeSet<Exclusion>,
-    /// Only containers that may have run from this moment on are read, nanoseconds since the Unix epoch.
+    /// Only containers that may have run at or after this time are read. In nanoseconds since the Unix epoch.
     pub since_nano: i64,
-    /// Later blocks do not count.
+    /// Blocks after this time are ignored. In nanoseconds since the Unix epoch.
     pub closed_nano: i64,
 }
 
 impl View {
-    /// The ledger as of a height, with the exclusions that were in force there.
+    /// Returns the view of the ledger at `height`, with the exclusions that were in force there.
     pub fn new(record: &Record, height: u64, since_nano: i64) -> Self {
         Self {
             height,
@@ -31,7 +31,7 @@ impl View {
     }
 }
 
-/// An exclusion in the form that readers take.
+/// Converts the billing contract's exclusion to the type that [`Gatherer`] takes.
 pub(super) fn events_of(exclusion: &Exclusion) -> Excluded {
     Excluded {
         recorded_by: exclusion.recorded_by.clone(),
@@ -47,7 +47,7 @@ impl<'a, S: Source> Biller<'a, S> {
             .excluding(view.excluded.iter().map(events_of).collect())
     }
 
-    /// The recordings of the customer's containers, for each version's selectors.
+    /// Reads the recordings of the customer's containers, once for each distinct selector of the versions.
     pub(super) async fn read(
         &self,
         versions: &[Terms],
@@ -65,7 +65,8 @@ impl<'a, S: Source> Biller<'a, S> {
         self.gather(selectors, since, view).await
     }
 
-    /// The recordings of the containers that may have run from a moment on. Each selector comes with those whose recordings count.
+    /// Reads the containers that may have run at or after `since_nano`, once for each selector. A selector is
+    /// a pair of `recorded_by` and a filter.
     pub(super) async fn gather(
         &self,
         selectors: Vec<(&str, &Filter)>,

@@ -1,4 +1,6 @@
-//! Compares billed containers with the tasks that Swarm managers have recorded. Tariffs select a service by a label, which any container can set.
+//! Compares billed containers with the tasks that Swarm managers have recorded.
+//!
+//! Tariffs select a service by a label, which any container can set.
 
 use super::reading::events_of;
 use super::{Biller, View};
@@ -15,11 +17,13 @@ use e2l_usage::{Container, Excluded, Gathered, Interval, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl<S: Source> Biller<'_, S> {
-    /// Finds the containers that a statement's lines bill as tasks of a service, and that no manager has named as its tasks.
-    /// Returns their ids, each with the service's name. A service is checked only if a manager's collector has reported on it.
+    /// Finds the containers that a statement bills as tasks of a Swarm service, but that no manager has
+    /// listed as such. Returns their ids, each with the service's name.
+    ///
+    /// A service is checked only if a manager's collector has reported on it.
     ///
     /// # Errors
-    /// As for [`record`](Self::record).
+    /// The ledger cannot be read or proven, or this release cannot compute the tariff.
     pub async fn unconfirmed_tasks(
         &self,
         record: &Record,
@@ -55,7 +59,7 @@ impl<S: Source> Biller<'_, S> {
                     .push(container);
             }
         }
-        // The managers' lists are read as of now, and so are the exclusions.
+        // The managers' task lists are read as of now, so the current exclusions apply.
         let excluded = Vec::from_iter(record.exchange.exclusions.in_force().map(events_of));
         let mut unconfirmed = BTreeMap::new();
         for ((actor, service), containers) in claimants {
@@ -72,9 +76,11 @@ impl<S: Source> Biller<'_, S> {
         Ok(unconfirmed)
     }
 
-    /// The containers that an actor's managers have named as tasks: of the services with this name, or else of those that the `claimants` name by id.
-    /// A service that is older than its collectors is found only by id. The name of such a service is not checked.
-    /// Returns `None` if no manager has reported on any of these services.
+    /// Returns the containers that an actor's Swarm managers have listed as tasks of the services called
+    /// `name`. `None` if no manager has reported on any of these services.
+    ///
+    /// A service that is older than its collectors is not indexed by name. Then the service ids in the labels
+    /// of `claimants` are used, and the name is not checked.
     async fn tasks_of(
         &self,
         (actor, name): (&str, &str),
@@ -97,7 +103,7 @@ impl<S: Source> Biller<'_, S> {
             .iter()
             .filter(|_| !is_listed)
             .filter_map(|container| container.attribute(SWARM_SERVICE_ID));
-        // The list also has containers of that name, and a label can hold any text.
+        // Keep only service ids: the name index also has containers, and a label can hold any text.
         let ids = BTreeSet::from_iter(by_name.chain(claimed)).into_iter();
         let services = ids
             .filter_map(Subject::of)

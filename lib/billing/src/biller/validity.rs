@@ -1,4 +1,4 @@
-//! Checks the height that an issuer has chosen for a statement.
+//! Recomputes issued statements, and checks the height that the issuer has chosen.
 
 use super::{Billed, Biller, Draft, Until, View};
 use crate::error::BillingError;
@@ -9,14 +9,16 @@ use e2l_reader::{Source, rfc3339};
 use e2l_usage::Recorder;
 
 impl<S: Source> Biller<'_, S> {
-    /// Computes a statement that was issued again from the ledger. If its issuer was honest, the result is the same.
+    /// Recomputes an issued statement from the ledger. If the issuer was honest, the result equals what it
+    /// issued.
     ///
     /// # Errors
-    /// As for [`record`](Self::record); there is no such statement; its issuer has chosen an old height to its own advantage.
+    /// The ledger cannot be read or proven, the statement does not exist, or the issuer has chosen an old
+    /// height to its own advantage.
     pub async fn again(&self, record: &Record, number: u32) -> Result<Statement, BillingError<S::Error>> {
         let (billed, extras) = self.as_issued(record, number)?;
         let statement = self.statement(record, number, billed, extras).await?;
-        // An accepted statement cannot be cancelled, so its height is not judged any more.
+        // An accepted statement cannot be cancelled, so its height is no longer checked.
         let newest = record
             .issued(number)
             .filter(|_| !record.is_accepted(number))
@@ -24,7 +26,8 @@ impl<S: Source> Biller<'_, S> {
         let Some(height) = newest.filter(|newest| *newest > billed.height) else {
             return Ok(statement);
         };
-        // An issuer may give up waiting for a silent collector. It may not make one look silent.
+        // An issuer may stop waiting for a silent collector, but may not choose an old height to make it look
+        // silent.
         if record.not_waited_for(&statement).is_none()
             && self.has_reported_since(record, &statement, height).await?
         {
@@ -32,7 +35,8 @@ impl<S: Source> Biller<'_, S> {
                 "statement {number} leaves out what collectors had reported before it was issued"
             )));
         }
-        // A later statement would bring a credit that is left out, but may never come.
+        // An old height must not hide a credit: the later statement that would correct it may never be
+        // issued.
         let newer = self
             .statement(record, number, Billed { height, ..billed }, extras)
             .await?;
@@ -46,7 +50,7 @@ impl<S: Source> Biller<'_, S> {
         Ok(statement)
     }
 
-    /// Whether a collector that had not reached a statement's end has reported more up to `height`.
+    /// Returns whether a collector that the statement still awaited has reported more by `height`.
     async fn has_reported_since(
         &self,
         record: &Record,
@@ -70,7 +74,8 @@ impl<S: Source> Biller<'_, S> {
         Ok(false)
     }
 
-    /// Computes what a statement that somebody shows must be: as it was issued, or else the next one up to its end.
+    /// Computes the statement that `shown` should equal. That is the issued statement of that number, or else
+    /// a draft with the same end, height and extras.
     ///
     /// # Errors
     /// As for [`again`](Self::again).

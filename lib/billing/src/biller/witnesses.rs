@@ -1,4 +1,5 @@
-//! Compares billed containers with what a tariff's witnesses have recorded. A contradiction changes no amount: people decide on it.
+//! Compares billed containers with the recordings of a tariff's witnesses. A contradiction is only reported:
+//! it changes no amount.
 
 use super::{Biller, View};
 use crate::book::{Book, Ran, Scope, scopes};
@@ -10,19 +11,20 @@ use e2l_usage::{Container, Gathered, Interval, Recorder, Watch, decimal, merged}
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What one witness has recorded.
+/// The recordings of one witness.
 struct Testimony<'a> {
-    /// Its recordings of the tariff's containers, by id.
+    /// The witness's recordings of the tariff's containers, by container id.
     containers: BTreeMap<&'a str, Vec<(&'a Container, &'a Watch)>>,
     collectors: Vec<(Recorder, Arc<Watch>)>,
 }
 
 impl Testimony<'_> {
-    /// Each collector that may know a container, with the times in which it contradicts the billed recording.
+    /// Returns each of the witness's collectors that should know a billed container, with the times in which
+    /// it contradicts the billed recording.
     fn against(&self, ran: &Ran<'_>) -> Vec<(&Recorder, Vec<Interval>)> {
         let is_same_host =
             |watch: &Watch| watch.host().name.is_some() && watch.host().name == ran.watch.host().name;
-        // An id of containerd is a name, which other hosts may use too.
+        // A containerd id is a name, which other hosts may use too.
         let is_unique = !ran.container.id.contains('/');
         let recordings = self
             .containers
@@ -45,10 +47,11 @@ impl Testimony<'_> {
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// The contradictions of a statement's period as of the record's height. A witness may have reported after the statement's own height.
+    /// Returns the witnesses' contradictions of a statement, as of the record's height. A witness may have
+    /// reported after the statement's own height.
     ///
     /// # Errors
-    /// As for [`record`](Self::record).
+    /// The ledger cannot be read or proven, or this release cannot compute the tariff.
     pub async fn contradictions_now(
         &self,
         record: &Record,
@@ -73,7 +76,7 @@ impl<S: Source> Biller<'_, S> {
         .await
     }
 
-    /// Where the witnesses, as of a view, contradict the containers that the scopes bill.
+    /// Finds where the witnesses' recordings in `view` contradict the containers that `scopes` bill.
     pub(super) async fn contradictions(
         &self,
         scopes: &[Scope<'_>],

@@ -8,46 +8,49 @@ use billing_terms::Unit;
 use e2l_usage::SHORT_ID;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A line of the tariff in all its versions; or all lines of usage together, if the bill does not tell them apart.
+/// One tariff line across all versions, with the bill's rows for it. If the bill names no lines, all usage
+/// lines form one charge.
 pub struct Charge<'a> {
-    /// Empty for all lines together.
+    /// The line's name; empty if the charge combines different lines.
     pub name: &'a str,
-    /// `None` if its lines have different units, or different names.
+    /// The line's unit; `None` if the charge combines lines with different units or names.
     pub unit: Option<Unit>,
-    /// The prices that a unit can have.
+    /// The unit prices of all tiers and versions.
     pub prices: BTreeSet<Exact>,
-    /// Whether it has free units or tiers. Then only the whole line has an amount.
+    /// Whether the line has free units or tiers. Then only the line's total can be checked.
     pub has_tiers: bool,
-    /// What it comes to, exactly and as the statement has rounded it.
+    /// The line's exact amount. `amount` is the same as the statement has rounded it.
     pub exact: Exact,
     pub amount: Exact,
-    /// Decimals of that amount.
+    /// The number of decimals in `amount`.
     pub decimals: u8,
     pub accounts: Vec<Account<'a>>,
-    /// Its rows without a container, if it has tiers and other rows have one.
+    /// The bill's rows without a container. Filled only if the line has tiers, and other rows do name
+    /// containers.
     pub general: Vec<&'a BilledRow>,
 }
 
-/// What is billed and what is due for one container, for all containers of one name, or for a whole line.
+/// The billed rows and the recorded runs of one container, of all containers with one name, or of a whole
+/// line.
 #[derive(Default)]
 pub struct Account<'a> {
-    /// The id or the name; empty for a whole line.
+    /// The container's id or name; empty for a whole line.
     pub container: &'a str,
-    /// How many containers it has, at least 1.
+    /// The number of containers in the account, at least 1.
     pub containers: usize,
     pub rows: Vec<&'a BilledRow>,
     pub runs: Vec<&'a RunPart>,
     pub quantity: Exact,
-    /// Exact. With tiers it is the quantity at the line's average price.
+    /// The exact amount due. For a line with tiers it is the quantity at the line's average price.
     pub due: Exact,
 }
 
-/// Rows that fit no account, by container, each group with the reason.
+/// The rows that fit no account, in groups, each with an explanation.
 type Invented<'a> = Vec<(String, Vec<&'a BilledRow>)>;
-/// Lines with their runs.
+/// Lines of a statement, each with its runs.
 type Lines<'a> = Vec<(&'a Line, &'a [RunPart])>;
 
-/// Whether a unit counts seconds.
+/// Returns whether a unit is measured in seconds.
 pub fn is_by_second(unit: Unit) -> bool {
     matches!(
         unit,
@@ -55,7 +58,8 @@ pub fn is_by_second(unit: Unit) -> bool {
     )
 }
 
-/// Returns the charges, the rows that fit none, and the remaining rows without a container.
+/// Assigns a bill's rows to the statement's lines. Returns the charges, the rows that fit no charge, and the
+/// remaining rows without a container.
 pub fn assign<'a>(
     statement: &'a Statement,
     parts: &'a [Vec<RunPart>],
@@ -80,7 +84,8 @@ pub fn assign<'a>(
             .chain(statement.taxes.iter().map(|tax| &tax.amount))
             .map(|amount| number(amount)),
     );
-    // In a bill without any container, all that is not one of those amounts is usage.
+    // If the bill names no containers, every row is usage unless it has the amount of a fee, correction,
+    // extra or tax.
     let is_usage = |row: &BilledRow| {
         !row.container.is_empty() || named(row).is_some() || !has_containers && !amounts.contains(&row.amount)
     };
@@ -172,7 +177,8 @@ fn charge<'a>(
     charge
 }
 
-/// One account for each container. The containers of a name that the bill uses share one.
+/// Creates one account for each container, and assigns the rows. Containers share an account if the bill
+/// refers to them by a common name.
 fn accounts<'a>(
     lines: &Lines<'a>,
     rows: Vec<&'a BilledRow>,

@@ -5,30 +5,31 @@ use e2l_reader::{nano_of, rfc3339};
 use e2l_usage::Interval;
 use serde::{Deserialize, Serialize};
 
-/// Another system's bill.
+/// Another system's bill, to be compared with a statement.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Bill {
-    /// Its rows.
+    /// The bill's rows, in the order of its file.
     pub rows: Vec<BilledRow>,
-    /// How precisely they are written.
+    /// The precision of the rows' numbers.
     pub precision: Precision,
 }
 
-/// How far a bill's numbers may differ from the true ones without a mistake.
+/// The precision of another system's bill. Smaller deviations count as rounding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Precision {
-    /// Decimals of its amounts.
+    /// The number of decimals in the bill's amounts.
     pub amount: u8,
-    /// Decimals of its quantities. Without any they are exact, unless their unit is by the second.
+    /// The number of decimals in the bill's quantities. With 0 they count as exact, unless their unit is
+    /// measured in seconds.
     pub quantity: u8,
-    /// Whether it knows the start and the end of a run only to the second.
+    /// Whether the bill has the start and end of each run only to the second.
     pub whole_seconds: bool,
 }
 
 impl Precision {
-    /// Allows for no rounding but that of a fraction which has no end.
+    /// The strictest precision: six decimals, which only allows for rounding non-terminating fractions.
     pub const EXACT: Self = Self {
         amount: 6,
         quantity: 6,
@@ -36,19 +37,19 @@ impl Precision {
     };
 }
 
-/// One row of a bill: some usage of a container, or another amount.
+/// One row of another system's bill: some usage of a container, or another amount.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(into = "WrittenRow", try_from = "WrittenRow")]
 pub struct BilledRow {
-    /// Its number in the file, as a spreadsheet shows it.
+    /// The row's number in the file, as a spreadsheet shows it.
     pub row: u64,
-    /// The container's id, its beginning, or its name; empty for another amount.
+    /// The container's id, id prefix or name; empty if the row is not about a container.
     pub container: String,
-    /// The line of the tariff, where there are several.
+    /// The name of the tariff line, if the bill gives one.
     pub line: Option<String>,
-    /// From when to when it is billed.
+    /// The interval that the row bills.
     pub time: Option<Interval>,
-    /// How much of the line's unit.
+    /// The billed quantity, in the line's unit.
     pub quantity: Option<Exact>,
     /// Price of a unit.
     pub price: Option<Exact>,
@@ -56,7 +57,7 @@ pub struct BilledRow {
     pub amount: Exact,
 }
 
-/// A row as files have it: numbers and times as text.
+/// The serialised form of a [`BilledRow`], with numbers and times as text.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct WrittenRow {

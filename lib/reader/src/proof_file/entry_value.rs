@@ -4,10 +4,10 @@ use e2l_ledger::LogEntry;
 use e2l_ledger::event::Event;
 use serde_json::{Value, json};
 
-/// The fields that `getHistory` gives, from an entry.
+/// Converts a log entry to the JSON object that the query `getHistory` returns for it.
 ///
 /// # Errors
-/// Its value is not an event.
+/// The entry's value is not an event.
 pub fn entry_value(entry: &LogEntry) -> Result<Value, String> {
     let event = Event::decode(&entry.value).map_err(|error| error.to_string())?;
     let place = &entry.provenance;

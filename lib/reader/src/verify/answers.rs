@@ -1,4 +1,4 @@
-//! Answers that are kept, so that others can repeat a reading and check it with no peer.
+//! Records a source's answers, so that others can replay and verify a read without a peer.
 
 use super::source::{Heights, SentBlock, SentCode, SentHead, Source};
 use super::unproven::Unproven;
@@ -9,24 +9,24 @@ use e2l_ledger::{Canonical, Digest, Member, StateKey};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-/// A page of a log, by chaincode, log and first position.
+/// Identifies a log page by contract, log and first position.
 type PageName = (String, Vec<u8>, u64);
 
-/// Pages of logs and changes of the configuration, with their proofs. As a [`Source`] it answers with them and with nothing else.
+/// Recorded log pages and configuration changes, with their proofs. As a [`Source`] it replays exactly these.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Answers {
     pages: BTreeMap<PageName, Vec<u8>>,
-    /// By the height after which they were asked for.
+    /// Encoded configuration changes, keyed by the `after` height of the request that they answer.
     changes: BTreeMap<u64, Vec<Vec<u8>>>,
 }
 
 impl Answers {
-    /// Reads what [`write`](Self::write) has written; `None` for something else.
+    /// Decodes the output of [`write`](Self::write); `None` if the bytes are malformed.
     pub fn read(bytes: &[u8]) -> Option<Self> {
         borsh::from_slice(bytes).ok()
     }
 
-    /// As bytes.
+    /// Encodes the answers with Borsh.
     pub fn write(&self) -> Vec<u8> {
         // Writing to memory cannot fail.
         borsh::to_vec(self).unwrap_or_default()
@@ -53,14 +53,14 @@ impl Source for Answers {
     }
 }
 
-/// Asks a source, and keeps its pages of logs. It asks for each page only once.
+/// A [`Source`] that forwards to another source and records the log pages. Each page is fetched only once.
 pub struct Keeping<S> {
     source: S,
     kept: Mutex<Answers>,
 }
 
 impl<S> Keeping<S> {
-    /// Nothing is kept yet.
+    /// Wraps a source, with no pages recorded yet.
     pub fn new(source: S) -> Self {
         Self {
             source,
@@ -68,17 +68,18 @@ impl<S> Keeping<S> {
         }
     }
 
-    /// Asks for a log again: it may have grown.
+    /// Drops the recorded pages of one log, so that it is fetched again. Use it when the log may have grown.
     pub fn forget(&self, log: &[u8]) {
         self.change(|kept| kept.pages.retain(|(_, name, _), _| name != log));
     }
 
-    /// Forgets the pages of all logs.
+    /// Drops the recorded pages of all logs.
     pub fn forget_all(&self) {
         self.change(|kept| kept.pages.clear());
     }
 
-    /// The kept pages, and the changes that `anchor` has verified. The source's own lists of changes could contain unverified padding.
+    /// Returns the recorded pages, and the configuration changes that `anchor` has verified. The source's own
+    /// lists of changes are not used, because they could contain unverified padding.
     pub fn answers(&self, anchor: &Anchor) -> Answers {
         let changes = Vec::from_iter(anchor.changes_up_to(u64::MAX).iter().map(Canonical::encode));
         Answers {

@@ -1,4 +1,4 @@
-//! That final blocks, shown one by one and perhaps by several peers, are of one chain.
+//! Checks that consecutive final blocks, possibly from different peers, belong to one chain.
 
 use super::source::Source;
 use super::unproven::Unproven;
@@ -8,11 +8,12 @@ use e2l_ledger::{Block, Digest, Header};
 use futures::{Stream, StreamExt};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Blocks that are asked for at the same time.
+/// The number of blocks that are requested concurrently.
 const AT_ONCE: usize = 8;
 
 impl<S: Source + Clone> Verifier<S> {
-    /// The final blocks of consecutive heights, upwards or downwards. Each must be linked to the blocks that `chained` has seen.
+    /// Streams the final blocks at consecutive `heights`, ascending or descending. Each block must link to
+    /// those that `chained` has seen.
     pub fn blocks(
         self,
         heights: impl Iterator<Item = u64>,
@@ -30,27 +31,28 @@ impl<S: Source + Clone> Verifier<S> {
     }
 }
 
-/// The run of blocks that were shown.
+/// A range of consecutive blocks that were checked.
 #[derive(Debug)]
 struct Run {
     lowest: u64,
-    /// What the lowest names as the block below it.
+    /// The digest that the lowest block names as its predecessor.
     below: Digest,
     highest: u64,
-    /// Digest of the highest.
+    /// Digest of the highest block.
     top: Digest,
 }
 
-/// Blocks that were shown, in order upwards or downwards. Each is proven to be final by itself; that two are of one
-/// ledger shows only in that one names the other.
+/// Checks the hash links of a sequence of blocks, ascending or descending. A finality proof covers a single
+/// block; only the links show that the blocks belong to one chain.
 #[derive(Debug, Default)]
 pub struct Chained(Mutex<Option<Run>>);
 
 impl Chained {
-    /// Checks the next block against its neighbour. One that is no neighbour begins a new run.
+    /// Checks that a block links to its neighbour among the blocks seen so far. A block without a neighbour
+    /// starts a new range.
     ///
     /// # Errors
-    /// It does not follow, or is not followed.
+    /// [`Unproven::Unlinked`]: the block and its neighbour do not link.
     pub fn check(&self, header: &Header) -> Result<(), Unproven> {
         let (height, digest) = (header.height, header.digest());
         let mut run = self.0.lock().unwrap_or_else(PoisonError::into_inner);

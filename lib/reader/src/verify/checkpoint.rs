@@ -1,4 +1,4 @@
-//! What a client has proven before: whatever it is shown later must be of the same chain, and no older.
+//! Checks answers against a checkpoint: they must belong to its chain, and must not be older.
 
 use super::configurations::proven;
 use super::source::{Heights, Source};
@@ -8,21 +8,21 @@ use e2l_ledger::{Canonical, Digest, Header};
 use futures::lock::Mutex;
 use std::collections::BTreeMap;
 
-/// Headers asked for at a time: a stream of blocks needs the next ones, too.
+/// The number of header digests per request. A stream of blocks will need the following ones too.
 const AHEAD: u32 = 1024;
-/// Headers kept, 40 bytes each.
+/// Maximum number of cached header digests, which take 40 bytes each.
 const KEPT: usize = 1 << 20;
 
-/// A final header that was proven once.
+/// A final block that a reader has verified earlier. Later answers must belong to its chain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Checkpoint {
-    /// Its height.
+    /// The block's height.
     pub height: u64,
-    /// Its digest.
+    /// The digest of the block's header.
     pub header: Digest,
 }
 
-/// A checkpoint, and headers that were proven to be of its chain.
+/// A checkpoint, and a cache of the header digests that are proven to belong to its chain.
 pub struct Chain {
     pub checkpoint: Checkpoint,
     known: Mutex<BTreeMap<u64, Digest>>,
@@ -37,7 +37,7 @@ impl Chain {
         }
     }
 
-    /// Whether the newest block that a peer shows is not older than the checkpoint.
+    /// Checks that the newest block of a peer, at `height`, is not older than the checkpoint.
     pub fn check_newest(&self, height: u64) -> Result<(), Unproven> {
         if height >= self.checkpoint.height {
             return Ok(());
@@ -48,10 +48,11 @@ impl Chain {
         })
     }
 
-    /// Whether a final header is of the checkpoint's chain; asks for the proof if that is not known yet.
+    /// Checks that a final header belongs to the checkpoint's chain. Fetches an ancestry proof if its height
+    /// is not cached.
     ///
     /// # Errors
-    /// There is no proof of it, or it is of another chain.
+    /// The source cannot prove the ancestry, or the header belongs to another chain.
     pub async fn check<S: Source>(
         &self,
         header: &Header,
@@ -64,7 +65,7 @@ impl Chain {
         Err(self.fork(header.height).into())
     }
 
-    /// The digest of this chain's header at a height.
+    /// Returns the digest of this chain's header at `height`.
     async fn digest_at<S: Source>(
         &self,
         height: u64,
@@ -83,7 +84,7 @@ impl Chain {
         known.get(&height).copied().ok_or_else(missing)
     }
 
-    /// Learns headers from a height on that are of the chain.
+    /// Fetches and verifies an ancestry proof, and caches this chain's header digests from height `from` on.
     async fn learn<S: Source>(
         &self,
         from: u64,

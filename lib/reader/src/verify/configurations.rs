@@ -1,4 +1,5 @@
-//! Follows the network's configuration: each change is proven under the one before it.
+//! Follows the changes of the network's configuration. Each change is verified under the previous
+//! configuration.
 
 use super::source::Source;
 use super::unproven::Unproven;
@@ -7,22 +8,24 @@ use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange, ProofError};
 use std::collections::BTreeSet;
 
-/// Names of all actors that there are or were, as far as the configurations are known.
+/// Returns the names of all current and former actors in the configurations that `anchor` knows.
 pub fn actors_of(anchor: &Anchor) -> BTreeSet<String> {
     let versions = anchor.versions();
     let actors = versions.iter().flat_map(|version| &version.config.actors);
     actors.map(|actor| actor.name.clone()).collect()
 }
 
-/// Learns the changes of the configuration that a source can prove and `anchor` does not know. Says whether there were any.
+/// Fetches and verifies the configuration changes that `anchor` does not know yet, and adds them to it.
+/// Returns whether there were any.
 ///
 /// # Errors
-/// There is no answer, or what it says does not hold.
+/// The source does not answer, or its proof is invalid.
 pub async fn learn_changes<S: Source>(source: &S, anchor: &Anchor) -> Result<bool, S::Error> {
     learn_changes_from(anchor, |after, epoch| source.config_changes(after, epoch)).await
 }
 
-/// Verifies something. If an unknown change may be why that fails, it learns the source's changes and verifies once more.
+/// Runs `verify`. If it fails in a way that an unknown configuration change could explain, learns the
+/// source's changes and tries once more.
 pub(super) async fn proven<S: Source, T>(
     source: &S,
     anchor: &Anchor,
@@ -40,7 +43,7 @@ pub(super) async fn proven<S: Source, T>(
 /// Like [`learn_changes`], but without a [`Source`]. `ask` takes the arguments of [`Source::config_changes`].
 ///
 /// # Errors
-/// `ask` fails, or what it brings does not hold.
+/// `ask` fails, or a change that it returns is invalid.
 pub async fn learn_changes_from<F, E>(anchor: &Anchor, ask: impl Fn(u64, u64) -> F) -> Result<bool, E>
 where
     F: Future<Output = Result<Vec<Bytes>, E>>,
@@ -60,7 +63,8 @@ fn learn_answer(anchor: &Anchor, answer: Vec<Bytes>) -> Result<(), Unproven> {
     for bytes in answer {
         let change = ConfigChange::decode(&bytes)?;
         let newest = anchor.version_at(u64::MAX);
-        // Known changes are not verified again: a liar could send one thousands of times. A resume may lie below the newest of them.
+        // Skip known changes: a malicious peer could repeat one thousands of times. A resume may lie below
+        // the newest known change, but has a higher epoch.
         if change.finality.header.height >= newest.from || change.config.epoch > newest.config.epoch {
             anchor.learn(&change)?;
         }

@@ -1,4 +1,4 @@
-//! A log, page after page.
+//! Reads a whole log, page by page.
 
 use super::source::Source;
 use super::unproven::Unproven;
@@ -6,27 +6,28 @@ use super::verifier::Verifier;
 use e2l_ledger::proof::{FinalHeader, LogPage, LogPageProof};
 use e2l_ledger::{Digest, LogHead};
 
-/// How often a page is asked for again when it comes as of an older height than the one before.
+/// Maximum attempts to fetch a page that is at least as new as the previous page.
 const TRIES: u32 = 5;
 
-/// Reads a log from its first entry to its last. Each page is proven by itself, and the last one commits to all of them together.
+/// Reads a log from its first entry to its last. Each page has its own proof, and the last page's log head
+/// commits to all entries.
 pub struct LogPages<'a, S> {
     verifier: &'a Verifier<S>,
     chaincode: &'a str,
     log: &'a [u8],
-    /// Of the entries that have come.
+    /// The log head computed from the entries received so far.
     found: LogHead,
-    /// Height as of which the newest page came.
+    /// Height of the block that the latest page was proven against.
     newest: u64,
     is_whole: bool,
 }
 
-/// Entries that follow each other.
+/// A verified page of consecutive log entries.
 #[derive(Debug, Clone)]
 pub struct Page {
-    /// The entries with their proof; none where the log is empty.
+    /// The entries with their proof. There are no entries if the log is empty.
     pub proof: LogPageProof,
-    /// The block as of which they are these.
+    /// The final block that the page is proven against.
     pub block: FinalHeader,
 }
 
@@ -42,20 +43,21 @@ impl<'a, S: Source> LogPages<'a, S> {
         }
     }
 
-    /// Begins after the entries that the caller has already. `head` is the head of the log that they make.
+    /// Skips the entries that the caller already has. `head` is the log head of those entries.
     pub fn after(self, head: LogHead) -> Self {
         Self { found: head, ..self }
     }
 
-    /// What has come so far.
+    /// Returns the log head of the entries received so far.
     pub fn head(&self) -> &LogHead {
         &self.found
     }
 
-    /// The next page; `None` after the last. Only then are the pages proven to be all that there is, and one list.
+    /// Fetches and verifies the next page; `None` after the last one. The pages are proven to form one
+    /// complete log only once `None` is returned.
     ///
     /// # Errors
-    /// There is no answer, or what it says is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn next(&mut self) -> Result<Option<Page>, S::Error> {
         if self.is_whole {
             return Ok(None);
@@ -69,9 +71,10 @@ impl<'a, S: Source> LogPages<'a, S> {
         }
         append(&mut self.found, &page.digests);
         if self.found.length >= length {
-            // Earlier pages were proven as of their own blocks: this one's commits to all entries together.
+            // Each earlier page was proven against its own block. Only this head shows that they form one
+            // log.
             if self.found != *head && !self.verifier.believes() {
-                let other = "parts of lists that are not one list".to_owned();
+                let other = "pages that do not form one log".to_owned();
                 return Err(Unproven::OtherSubject(other).into());
             }
             self.verifier.may_be_newest(page.block.header.height)?;
@@ -84,7 +87,7 @@ impl<'a, S: Source> LogPages<'a, S> {
         }))
     }
 
-    /// The page that follows, as of no older height than the one before.
+    /// Fetches the next page, and retries while it is proven against an older block than the previous page.
     async fn page(&mut self) -> Result<(LogPageProof, LogPage), S::Error> {
         let mut tries = 1;
         loop {
@@ -97,7 +100,7 @@ impl<'a, S: Source> LogPages<'a, S> {
                 self.newest = shown;
                 return Ok((proof, page));
             }
-            // The peer that goes on may be another one, and behind.
+            // After a failover, another peer may answer that is still behind.
             if tries == TRIES {
                 let newest = self.newest;
                 return Err(Unproven::Older { shown, newest }.into());
@@ -108,7 +111,8 @@ impl<'a, S: Source> LogPages<'a, S> {
     }
 }
 
-/// Not generic on purpose. Generic functions are compiled in the crate that calls them, and `e2l-cli` is compiled without optimisation.
+/// Appends entry digests to a log head. It is not generic on purpose: generic functions are compiled in the
+/// calling crate, and `e2l-cli` is compiled without optimisation.
 fn append(head: &mut LogHead, entries: &[Digest]) {
     for entry in entries {
         head.append(*entry);

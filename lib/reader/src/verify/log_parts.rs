@@ -1,4 +1,5 @@
-//! Parts of a log. Logs only grow, so an entry that is proven as of one final block is the same in every later block.
+//! Reads ranges of a log. Logs only grow, so an entry that is proven against one final block is the same in
+//! every later block.
 
 use super::log_pages::Page;
 use super::source::Source;
@@ -9,16 +10,18 @@ use e2l_ledger::LogEntry;
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// Most memory that the newest entries of a log take once they are decoded, bytes. That is about 8,000 usual events.
+/// Maximum memory of the decoded entries that `newest_of_log` returns, in bytes. That is about 8,000 typical
+/// events.
 const NEWEST_BYTES: u64 = 32 << 20;
-/// The newest entries are read backwards in steps of so many. One step of the largest events has about [`NEWEST_BYTES`].
+/// The number of entries per step when a log is read backwards. One step of the largest events takes about
+/// [`NEWEST_BYTES`].
 const STEP: u64 = 128;
 
 impl<S: Source> Verifier<S> {
-    /// The first page of a log, with about `wanted` entries. It proves how long the log is.
+    /// Reads the first page of a log, with about `wanted` entries. The page also proves the log's length.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn first_of_log(&self, chaincode: &str, log: &[u8], wanted: u64) -> Result<Page, S::Error> {
         let (proof, page) = self.log_page(chaincode, log, 0, wanted).await?;
         let block = page.block;
@@ -27,10 +30,11 @@ impl<S: Source> Verifier<S> {
         Ok(Page { proof, block })
     }
 
-    /// The first entries at these positions: as many as one answer has, and at least one. The range must not be empty.
+    /// Reads the first entries of a range of positions: as many as one answer holds, and at least one. The
+    /// range must not be empty.
     ///
     /// # Errors
-    /// There is no answer, it is not proven, or entries are missing.
+    /// The source does not answer, its proof is invalid, or it returns no entry.
     pub async fn start_of_range(
         &self,
         chaincode: &str,
@@ -47,7 +51,8 @@ impl<S: Source> Verifier<S> {
         Ok(entries.collect())
     }
 
-    /// The last entries at these positions that fit into `room` bytes of memory, and the bytes that they take.
+    /// Reads a range of positions, and keeps the last entries that fit into `room` bytes of memory. Returns
+    /// them with their size.
     async fn end_of_range(
         &self,
         chaincode: &str,
@@ -71,10 +76,11 @@ impl<S: Source> Verifier<S> {
         Ok((entries, size))
     }
 
-    /// The newest `count` entries of a log, or all if it has fewer. Of very large entries only the newest 32 MiB are returned. The result has no `proofs`.
+    /// Reads the newest `count` entries of a log, or all if it has fewer. Older entries are dropped once the
+    /// result takes 32 MiB. The result has no `proofs`.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn newest_of_log(&self, chaincode: &str, log: &[u8], count: u64) -> Result<LogRead, S::Error> {
         let Page { proof, block } = self.first_of_log(chaincode, log, 1).await?;
         let length = proof.head.length;

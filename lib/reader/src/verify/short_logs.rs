@@ -3,19 +3,20 @@
 use super::source::Source;
 use super::verifier::{LogRead, Verifier};
 
-/// Most entries of a short log.
+/// Maximum number of entries in a log that counts as short.
 const SHORT_LOG: u32 = 16;
-/// No further logs are asked for once the answers have so many bytes.
+/// No further logs are requested once the answers have reached this many bytes.
 const MOST_BYTES: usize = 8 << 20;
-/// Logs in one request. A peer answers for no more.
+/// Maximum number of logs in one request for short logs. A peer does not answer for more.
 pub const SHORT_LOGS_AT_ONCE: usize = 64;
 
 impl<S: Source> Verifier<S> {
-    /// Reads those of these logs that have at most 16 entries. The result has `None` for a longer log, for one that the source has left
-    /// out, and for all that follow the first 8 MiB. Read those one by one.
+    /// Reads those of `logs` that have at most 16 entries, with few requests. The result has `None` for a
+    /// longer log, for a log that the source has omitted, and for all logs after the first 8 MiB. Read those
+    /// one by one.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn short_logs(
         &self,
         chaincode: &str,
@@ -40,7 +41,7 @@ impl<S: Source> Verifier<S> {
         Ok(found)
     }
 
-    /// The log, if this first page has all its entries.
+    /// Verifies the first page of a log. Returns the log if the page has all its entries.
     async fn whole_log(&self, sent: &[u8], chaincode: &str, log: &[u8]) -> Result<Option<LogRead>, S::Error> {
         let (proof, page) = self.check_page(sent, chaincode, log, 0).await?;
         if page.digests.len() as u64 != page.length {

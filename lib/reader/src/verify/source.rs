@@ -1,29 +1,32 @@
-//! Who sends what is to be verified.
+//! The interface through which a verifier fetches proofs.
 
 use super::unproven::Unproven;
 use bytes::Bytes;
 use e2l_ledger::{Digest, Member, StateKey};
 
-/// Answers questions about the ledger with proofs, in their canonical encodings. Nothing it says is believed, so it may be anybody: a peer,
-/// a file, or somebody who lies. A source must have logs and changes of the configuration. By default it has nothing else.
+/// A supplier of proofs about the ledger, in their canonical encodings: a peer, a file, or an attacker. Its
+/// answers are never trusted.
+///
+/// Only log pages and configuration changes are required. The other methods have defaults that provide
+/// nothing.
 pub trait Source: Sync {
-    /// Why there is no answer, or why it is not believed.
+    /// The error of a failed request, or of a failed verification.
     type Error: From<Unproven> + Send;
 
-    /// How many small pages a reader should ask for at the same time.
+    /// How many small pages a reader should request concurrently.
     const SMALL_PAGES_AT_ONCE: usize = 8;
 
-    /// A final block.
+    /// Fetches the final block at `height`, with its finality proof.
     fn block(&self, height: u64) -> impl Future<Output = Result<SentBlock, Self::Error>> + Send {
         missing(format!("block {height}"))
     }
 
-    /// The receipt of a transaction.
+    /// Fetches the receipt of a transaction.
     fn receipt(&self, id: &Digest) -> impl Future<Output = Result<Bytes, Self::Error>> + Send {
         missing(format!("a receipt of {id}"))
     }
 
-    /// At most `limit` entries of a chaincode's log from a position on.
+    /// Fetches up to `limit` entries of a contract's log, starting at position `from`.
     fn log_page(
         &self,
         chaincode: &str,
@@ -32,7 +35,8 @@ pub trait Source: Sync {
         limit: u32,
     ) -> impl Future<Output = Result<Bytes, Self::Error>> + Send;
 
-    /// The first `limit` entries of each of these logs, in their order. A source may answer for the first few logs only, or for none.
+    /// Fetches the first `limit` entries of each log, in the order of the logs. A source may answer only for
+    /// the first few logs, or for none.
     fn first_pages(
         &self,
         _chaincode: &str,
@@ -42,42 +46,43 @@ pub trait Source: Sync {
         std::future::ready(Ok(Vec::new()))
     }
 
-    /// What the state holds under a key.
+    /// Fetches the proof of the state's value under a key.
     fn state_value(&self, _key: &StateKey) -> impl Future<Output = Result<Bytes, Self::Error>> + Send {
         missing("a value of the state")
     }
 
-    /// Changes of the configuration that are in force from heights above `after`, or in epochs above `epoch`.
+    /// Fetches the configuration changes that take effect above height `after`, or in epochs above `epoch`.
     fn config_changes(
         &self,
         after: u64,
         epoch: u64,
     ) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>> + Send;
 
-    /// Headers below the newest.
+    /// Fetches the proof that the headers at these heights are ancestors of the newest block.
     fn ancestry(&self, _heights: &[Heights]) -> impl Future<Output = Result<Bytes, Self::Error>> + Send {
         missing("older blocks")
     }
 
-    /// Where a sender of batches stands.
+    /// Fetches the proof of a sender's last batch on the ledger.
     fn sender_head(&self, sender: &Member) -> impl Future<Output = Result<SentHead, Self::Error>> + Send {
-        missing(format!("where {sender} stands"))
+        missing(format!("the last batch of {sender}"))
     }
 
-    /// What collectors record by. A component that is `known` may be left out.
+    /// Fetches the collector component and the proof of its approval. The component may be omitted if its
+    /// digest is `known`.
     fn collector_code(
         &self,
         _known: Option<&Digest>,
     ) -> impl Future<Output = Result<SentCode, Self::Error>> + Send {
-        missing("what collectors record by")
+        missing("the collector component")
     }
 
-    /// Contradictions that were found.
+    /// Fetches the evidence of contradictory signatures that the source has found.
     fn evidence(&self) -> impl Future<Output = Result<Vec<Bytes>, Self::Error>> + Send {
         missing("evidence")
     }
 
-    /// Lets a moment pass, so that who is behind may catch up.
+    /// Waits briefly before a retry, so that a lagging peer can catch up.
     fn pause(&self) -> impl Future<Output = ()> + Send {
         async {}
     }
@@ -87,40 +92,40 @@ async fn missing<T, E: From<Unproven>>(what: impl Into<String>) -> Result<T, E> 
     Err(Unproven::Missing(what.into()).into())
 }
 
-/// Heights one after another.
+/// A range of consecutive block heights.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Heights {
-    /// The first.
+    /// The first height.
     pub from: u64,
-    /// How many.
+    /// The number of heights.
     pub count: u32,
 }
 
-/// A block as it is sent.
+/// A source's unverified answer to [`Source::block`].
 #[derive(Debug, Clone)]
 pub struct SentBlock {
-    /// The block.
+    /// The encoded block.
     pub block: Bytes,
-    /// Proof that it is final.
+    /// The encoded proof that the block is final.
     pub finality: Bytes,
 }
 
-/// Where a sender of batches stands, as it is sent.
+/// A source's unverified answer to [`Source::sender_head`].
 #[derive(Debug, Clone)]
 pub struct SentHead {
-    /// Whether it has never sent anything, as far as the source knows.
+    /// Whether the source knows of no batch from the sender.
     pub is_new: bool,
-    /// Proof of its head.
+    /// The encoded proof of the sender's last batch on the ledger.
     pub proof: Bytes,
-    /// Its last signed batch that waits to be ordered; empty for none.
+    /// The signed header of the sender's last batch that waits to be ordered; empty if none waits.
     pub waiting: Bytes,
 }
 
-/// What collectors record by, as it is sent.
+/// A source's unverified answer to [`Source::collector_code`].
 #[derive(Debug, Clone)]
 pub struct SentCode {
-    /// Proof of what the actors have approved; empty if they never did.
+    /// The encoded proof of the actors' approval; empty if they have never approved a collector component.
     pub approval: Bytes,
-    /// The component, unless it was known.
+    /// The component's code; empty if the caller already has it.
     pub component: Bytes,
 }

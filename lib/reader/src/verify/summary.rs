@@ -1,4 +1,4 @@
-//! Reads a log once, and later only what was appended since.
+//! Caches a summary of each log, so that a later read fetches only the appended entries.
 
 use super::source::Source;
 use super::unproven::Unproven;
@@ -8,25 +8,28 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{Domain, LogEntry, LogHead};
 
-/// A summary of so many bytes is kept, however few entries its log has.
+/// A summary of at least this many bytes is cached, however few entries its log has.
 const LARGE: u64 = 128 << 10;
 
-/// A cache for what was verified. Its content is trusted, and may be gone the next time.
+/// A cache of verified data, by name. Its content is trusted without verification. It may drop any entry at
+/// any time.
 pub trait Shelf: Sync {
-    /// What was kept under a name, unchanged.
+    /// Returns exactly the bytes that were stored under `name`, if they are still cached.
     fn get(&self, name: &str) -> Option<Vec<u8>>;
-    /// Keeps it.
+    /// Stores `content` under `name`, replacing earlier content.
     fn put(&self, name: &str, content: &[u8]);
 }
 
-/// What a reader keeps of a log.
+/// A value that is computed from a log entry by entry, and can be cached and continued later.
 pub trait Summary: Default + BorshSerialize + BorshDeserialize {
-    /// Name and version on the shelf. Raise the version when the encoding or the meaning changes.
+    /// The prefix of the cache keys, with a version. Raise the version when the encoding or the meaning
+    /// changes.
     const NAME: &str;
-    /// Logs with fewer entries are kept only if they are [`LARGE`].
+    /// Minimum number of log entries for which a summary is cached. Summaries of 128 KiB or more are always
+    /// cached.
     const SHORTEST: u64 = 1;
 
-    /// Takes the log's next entry. Returns by how many bytes of memory the summary has grown.
+    /// Adds the log's next entry. Returns the growth of the summary's memory, in bytes.
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven>;
 }
 
@@ -34,17 +37,18 @@ pub trait Summary: Default + BorshSerialize + BorshDeserialize {
 #[derive(Default, BorshSerialize, BorshDeserialize)]
 struct Partial<T> {
     summary: T,
-    /// Bytes of memory that it takes.
+    /// The summary's estimated memory, in bytes.
     size: u64,
-    /// The head that those entries make.
+    /// The log head of the summarised entries.
     head: LogHead,
 }
 
 impl<S: Source> Verifier<S> {
-    /// As [`log`](Self::log), but asks only for the entries that the shelf lacks. The result has no `proofs`.
+    /// Reads a whole log like [`log`](Self::log), but fetches only the entries that the cache lacks. The
+    /// result has no `proofs`.
     ///
     /// # Errors
-    /// There is no answer, it is not proven, or it exceeds the read limit.
+    /// The source does not answer, its proof is invalid, or the read limit is exceeded.
     pub async fn cached_log(
         &self,
         chaincode: &str,
@@ -65,8 +69,8 @@ impl<S: Source> Verifier<S> {
         })
     }
 
-    /// Brings the shelf's summary of a log up to date, and returns it with the log's head as of a block. The last page proves that the
-    /// log still begins with the kept entries.
+    /// Brings the cached summary of a log up to date. Returns it with the log's head, and the block that
+    /// proves that head. The last page also proves that the log still begins with the cached entries.
     pub async fn summary<T: Summary>(
         &self,
         chaincode: &str,
@@ -76,7 +80,8 @@ impl<S: Source> Verifier<S> {
         let name = format!("{}-{}", T::NAME, Domain::Value.hash(log));
         let kept = shelf.and_then(|shelf| borsh::from_slice::<Partial<T>>(&shelf.get(&name)?).ok());
         let kept_head = kept.as_ref().map(|kept| kept.head.clone());
-        // The peer may be behind what was kept. Reading from the start tells that from a lie.
+        // A failure may only mean that the peer is behind the cache. Reading from the start tells that apart
+        // from a lie.
         let continued = match kept {
             Some(kept) => self.read_on(chaincode, log, kept).await.ok(),
             None => None,
@@ -117,18 +122,18 @@ impl<S: Source> Verifier<S> {
     }
 }
 
-/// Whether `wanted` names this member as `actor/name`, or its actor.
+/// Returns whether `wanted`, which is `ACTOR` or `ACTOR/NAME`, matches the member with this actor and name.
 pub fn is_sender(wanted: &str, actor: &str, name: &str) -> bool {
     wanted == actor || wanted.split_once('/') == Some((actor, name))
 }
 
-/// All entries of a log.
+/// The trivial summary, which keeps all entries of a log.
 #[derive(Default, BorshSerialize, BorshDeserialize)]
 struct Entries(Vec<PageEntry>);
 
 impl Summary for Entries {
     const NAME: &str = "entries-1";
-    // A short log comes with the one page that is needed in any case.
+    // Caching a short log saves nothing: it fits into the one page that is always fetched.
     const SHORTEST: u64 = 64;
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {

@@ -1,50 +1,50 @@
-//! Why an answer is not believed.
+//! The error type of verification.
 
 use e2l_ledger::DecodeError;
 use e2l_ledger::event::EventError;
 use e2l_ledger::proof::ProofError;
 
-/// Why an answer proves nothing, or something else than was asked for.
+/// Why a source's answer fails verification.
 #[derive(Debug, thiserror::Error)]
 pub enum Unproven {
-    /// The answer is no proof.
+    /// The answer cannot be decoded as a proof.
     #[error("the peer's answer is not a proof: {0}")]
     Malformed(#[from] DecodeError),
-    /// The proof does not hold.
+    /// The proof is invalid.
     #[error("the peer's answer is not true, or not proven: {0}")]
     Proof(#[from] ProofError),
-    /// A proof of something else than was asked for.
-    #[error("the peer proves something else than was asked for: {0}")]
+    /// The proof is valid, but does not answer the request.
+    #[error("the peer's proof does not match the request; it proves {0}")]
     OtherSubject(String),
     /// An entry is not an event: the log belongs to another contract.
-    #[error("a list of events holds something else: {0}")]
+    #[error("a log entry is not an event: {0}")]
     NoEvent(#[from] EventError),
-    /// A final block of another chain than the checkpoint: a quorum has signed each.
+    /// A final block belongs to a different chain than the checkpoint: a quorum has signed both chains.
     #[error(
         "block {height} is not of the chain of your checkpoint at height {checkpoint}: some keys have signed two \
          ledgers, or a resume has abandoned the checkpoint"
     )]
     Fork {
-        /// Height of the block, or of the checkpoint that is not there.
+        /// Height at which the chains were found to differ.
         height: u64,
         /// Height of the checkpoint.
         checkpoint: u64,
     },
-    /// The reading needs more memory than the read limit, which has so many bytes.
+    /// The read needs more memory than the read limit, which is given in bytes.
     #[error("the answer needs more memory than the read limit of {} MiB", *.0 as f64 / f64::from(1 << 20))]
     TooLarge(u64),
-    /// What was kept has no answer to this.
-    #[error("it does not hold {0}")]
+    /// The source, such as a file of recorded answers, lacks the named item.
+    #[error("the proofs do not include {0}")]
     Missing(String),
-    /// A part of a log as of an older block than another part.
+    /// A log page is proven against an older block than an earlier answer, so newer entries could be missing.
     #[error(
-        "a part of the list comes as of height {shown}, and another came as of height {newest}: what was appended in \
+        "the peer answers as of height {shown}, but height {newest} is needed: what was appended in \
          between would be missing"
     )]
     Older {
-        /// Height of the part.
+        /// Height of the block that the page is proven against.
         shown: u64,
-        /// Highest that was shown before.
+        /// The height that the page should have reached.
         newest: u64,
     },
     /// The answer is outdated: the reader already knows a newer final block.
@@ -55,16 +55,16 @@ pub enum Unproven {
         /// Height that is known to be final.
         known: u64,
     },
-    /// Two blocks that do not follow each other, though both are final.
+    /// The final block at this height does not link to the neighbouring final block.
     #[error(
         "block {0} does not follow the block that was shown beside it: the peers show two ledgers, and some keys \
          have signed both, or a resume has abandoned one"
     )]
     Unlinked(u64),
-    /// An older ledger than is known.
+    /// The peer's newest block is older than the checkpoint.
     #[error("the peer shows the ledger as of height {shown}, and your checkpoint is at height {checkpoint}")]
     Behind {
-        /// As of which height.
+        /// Height of the peer's newest block.
         shown: u64,
         /// Height of the checkpoint.
         checkpoint: u64,

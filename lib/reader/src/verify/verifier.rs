@@ -1,4 +1,4 @@
-//! Reads that are proven against a genesis: what a peer says of itself counts for nothing.
+//! The [`Verifier`] type, and its reads of single blocks, receipts, state values and log pages.
 
 use super::checkpoint::{Chain, Checkpoint};
 use super::configurations::{learn_changes, proven};
@@ -18,34 +18,35 @@ use e2l_ledger::{
 };
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Most entries asked for at a time. Pages begin at its multiples, where peers keep the hashes of what is beside them.
+/// Maximum number of log entries per request. Pages are aligned to multiples of it, where peers store the
+/// hashes for the proofs.
 const PAGE: u32 = 1024;
 
-/// Where a sender of batches stands.
+/// How far a sender's batches have come: on the ledger, and in the answering peer's pool.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SenderPlace {
-    /// On the ledger.
+    /// The sender's head after its last batch on the ledger.
     pub head: SenderHead,
-    /// After the last batch that it has signed and that waits at the peer, if one does.
+    /// The sender's head after its last signed batch that waits at the peer; `None` if no batch waits.
     pub waiting: Option<SenderHead>,
 }
 
-/// All entries of a log.
+/// The verified entries of a log.
 #[derive(Debug, Clone)]
 pub struct LogRead {
-    /// The entries, in order, from the first to the last.
+    /// The entries, in log order.
     pub entries: Vec<LogEntry>,
-    /// The block as of which these are all: that of the last page.
+    /// The final block as of which the log has no later entries.
     pub block: FinalHeader,
     /// The proofs, one per page.
     pub proofs: Vec<LogPageProof>,
 }
 
 impl LogRead {
-    /// The entries as events, with who has endorsed them.
+    /// Decodes the entries as events, each with the endorsers of `block`.
     ///
     /// # Errors
-    /// One is no event.
+    /// An entry is not an event.
     pub fn events(&self, anchor: &Anchor) -> Result<Vec<EventRecord>, EventError> {
         let endorsers = Endorsers::from(&self.block);
         let record = |entry: &LogEntry| {
@@ -56,22 +57,23 @@ impl LogRead {
     }
 }
 
-/// A reader that trusts only a genesis and, if it has one, its last checkpoint.
+/// Reads the ledger from a [`Source`], and verifies every answer. It trusts only a genesis and, optionally, a
+/// checkpoint.
 #[derive(Clone)]
 pub struct Verifier<S> {
     source: S,
     anchor: Arc<Anchor>,
     chain: Option<Arc<Chain>>,
-    /// Whether logs are taken on the source's word.
+    /// Whether log pages are accepted without checking their proofs.
     believes: bool,
-    /// Bytes of memory that one reading may keep.
+    /// Maximum memory that one read may hold, in bytes.
     read_limit: u64,
-    /// See [`Self::oldest_answer`].
+    /// The oldest block that an answer was proven against: see [`Self::oldest_answer`].
     oldest: Arc<Mutex<Option<FinalHeaderProof>>>,
 }
 
 impl<S: Source> Verifier<S> {
-    /// Verifies what a source sends.
+    /// Creates a verifier that trusts `anchor`, without a checkpoint and without a read limit.
     pub fn new(source: S, anchor: Arc<Anchor>) -> Self {
         Self {
             source,
@@ -83,7 +85,8 @@ impl<S: Source> Verifier<S> {
         }
     }
 
-    /// The same, and what is read must be of the checkpoint's chain, and as of no older height.
+    /// Requires all answers to belong to the checkpoint's chain, and the source's ledger to be no older than
+    /// the checkpoint.
     pub fn since(self, checkpoint: Checkpoint) -> Self {
         Self {
             chain: Some(Arc::new(Chain::of(checkpoint))),
@@ -91,7 +94,8 @@ impl<S: Source> Verifier<S> {
         }
     }
 
-    /// The same, and takes the source's word for what logs hold: nothing of them is proven then.
+    /// Turns off the verification of log pages, and the checkpoint. Logs that are read this way are not
+    /// proven.
     pub fn believing(self) -> Self {
         Self {
             chain: None,
@@ -100,17 +104,18 @@ impl<S: Source> Verifier<S> {
         }
     }
 
-    /// The same, and a reading fails if it keeps more than `read_limit` bytes of memory. Without this there is no limit.
+    /// Sets the read limit: a read fails if it holds more than `read_limit` bytes of memory. By default there
+    /// is no limit.
     pub fn within(self, read_limit: u64) -> Self {
         Self { read_limit, ..self }
     }
 
-    /// A counter for the memory of one reading, with this verifier's read limit.
+    /// Returns a new memory counter for one read, with this verifier's read limit.
     pub fn memory(&self) -> MemoryUse {
         MemoryUse::within(self.read_limit)
     }
 
-    /// Whether it takes the source's word for what logs hold.
+    /// Returns whether log pages are accepted without verification.
     pub fn believes(&self) -> bool {
         self.believes
     }
@@ -122,27 +127,28 @@ impl<S: Source> Verifier<S> {
         }
     }
 
-    /// Whether a ledger that ends there may be the newest.
+    /// Checks that a source whose newest block has this height is not behind the checkpoint.
     ///
     /// # Errors
-    /// The checkpoint is newer.
+    /// [`Unproven::Behind`]: the checkpoint is newer.
     pub fn may_be_newest(&self, height: u64) -> Result<(), Unproven> {
         self.chain
             .as_ref()
             .map_or(Ok(()), |chain| chain.check_newest(height))
     }
 
-    /// Who sends what it verifies.
+    /// Returns the source of the answers.
     pub fn source(&self) -> &S {
         &self.source
     }
 
-    /// The same for another source.
+    /// Returns a verifier for another source, with the same anchor, checkpoint and settings.
     pub fn of<T>(&self, source: T) -> Verifier<T> {
         Verifier {
             source,
             anchor: Arc::clone(&self.anchor),
-            // Not shared: a reading must not wait for what another source is asked.
+            // The header cache is not shared, because its lock would make a read wait for another source's
+            // request.
             chain: self
                 .chain
                 .as_ref()
@@ -153,8 +159,8 @@ impl<S: Source> Verifier<S> {
         }
     }
 
-    /// Each answer about a log or a value is proven against a block. This returns the oldest of those blocks. Results are complete only up
-    /// to it, because a peer can mix old and new answers.
+    /// Returns the oldest block that any log page or state value was proven against. Results are complete
+    /// only up to this block, because a peer can mix old and new answers.
     pub fn oldest_answer(&self) -> Option<FinalHeaderProof> {
         self.oldest.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -169,15 +175,16 @@ impl<S: Source> Verifier<S> {
         }
     }
 
-    /// What it trusts.
+    /// Returns the trust anchor: the genesis, and the configuration changes verified so far.
     pub fn anchor(&self) -> &Anchor {
         &self.anchor
     }
 
-    /// The receipt of a transaction, and what it proves.
+    /// Fetches and verifies the receipt of a transaction. Returns the receipt, and the transaction that it
+    /// proves.
     ///
     /// # Errors
-    /// No peer has it, or what it sends does not prove it.
+    /// The source has no such receipt, or its proof is invalid.
     pub async fn receipt(&self, id: &Digest) -> Result<(Receipt, VerifiedTransaction), S::Error> {
         let receipt: Receipt = decode(&self.source.receipt(id).await?)?;
         let proven = self.proven(|anchor| receipt.verify(anchor)).await?;
@@ -188,19 +195,20 @@ impl<S: Source> Verifier<S> {
         Ok((receipt, proven))
     }
 
-    /// Where a sender of batches stands. What a peer calls nothing is no proof that there is nothing: it may be
-    /// behind, or its ledger empty.
+    /// Returns a sender's head after its last batch on the ledger. An empty head does not prove that the
+    /// sender has no batches: the peer may be behind, or have no block yet.
     ///
     /// # Errors
-    /// No peer answers, or what it sends does not prove it.
+    /// The source does not answer, or its proof is invalid.
     pub async fn sender_head(&self, sender: &Member) -> Result<SenderHead, S::Error> {
         Ok(self.sender_head_at(sender).await?.0)
     }
 
-    /// The same, and the block as of which it is so; `None` where a peer has no block that could show it.
+    /// Like [`sender_head`](Self::sender_head), but also returns the block that proves the answer. That is
+    /// `None` if the peer has no block yet.
     ///
     /// # Errors
-    /// No peer answers, or what it sends does not prove it.
+    /// The source does not answer, or its proof is invalid.
     pub async fn sender_head_at(
         &self,
         sender: &Member,
@@ -209,15 +217,16 @@ impl<S: Source> Verifier<S> {
         Ok((place.head, block))
     }
 
-    /// The same, and the last batch that the sender has signed and that waits at the peer.
+    /// Returns a sender's head on the ledger, and its last signed batch that waits at the peer.
     ///
     /// # Errors
-    /// No peer answers, or what it sends does not prove it.
+    /// The source does not answer, or its proof is invalid.
     pub async fn sender_place(&self, sender: &Member) -> Result<SenderPlace, S::Error> {
         Ok(self.sender_place_at(sender).await?.0)
     }
 
-    /// Like [`sender_place`](Self::sender_place), but also returns the block that proves the answer. That is `None` if the peer has no block yet.
+    /// Like [`sender_place`](Self::sender_place), but also returns the block that proves the answer. That is
+    /// `None` if the peer has no block yet.
     ///
     /// # Errors
     /// No peer answers, the proof is invalid, or the anchor knows a later change of the configuration.
@@ -234,9 +243,9 @@ impl<S: Source> Verifier<S> {
         let proof = decode::<SenderHeadProof>(&sent.proof)?;
         let block = self.proven(|anchor| proof.verify(anchor)).await?;
         if proof.sender != *sender {
-            return Err(Unproven::OtherSubject(format!("where {} stands", proof.sender)).into());
+            return Err(Unproven::OtherSubject(format!("the last batch of {}", proof.sender)).into());
         }
-        // The keys of former peers can still prove anything about old heights.
+        // The keys of former peers can still prove anything about old heights, so refuse those.
         let (shown, known) = (block.header.height, self.anchor.newest_from().saturating_sub(1));
         if shown < known {
             return Err(Unproven::Outdated { shown, known }.into());
@@ -245,7 +254,8 @@ impl<S: Source> Verifier<S> {
         Ok((SenderPlace { head, waiting }, Some(block)))
     }
 
-    /// The place after a batch that waits. It counts only if the sender has signed it with a key that is still trusted.
+    /// Returns the sender's head after a waiting batch. `None` unless the sender has signed the batch with a
+    /// key that is still trusted.
     fn waiting_batch(&self, sender: &Member, bytes: &[u8]) -> Option<SenderHead> {
         let signed = Signed::<BatchHeader>::decode(bytes).ok()?;
         signed.verify(&self.anchor).ok()?;
@@ -254,11 +264,11 @@ impl<S: Source> Verifier<S> {
         (signed.statement.sender == *sender).then(|| SenderHead::after(&signed.statement))
     }
 
-    /// Checks that the actors have approved the component that collectors record by under the newest configuration that is
-    /// known, or that there is none. Returns that component, if there is one that is not `known`.
+    /// Fetches the collector component of the newest known configuration, and verifies its approval. Returns
+    /// `None` if there is no component, or if its digest is `known`.
     ///
     /// # Errors
-    /// No peer answers, or what it sends does not prove it.
+    /// The source does not answer, or its proof is invalid.
     pub async fn collector_code(&self, known: Option<&Digest>) -> Result<Option<Vec<u8>>, S::Error> {
         let sent = self.source.collector_code(known).await?;
         if sent.approval.is_empty() {
@@ -274,19 +284,19 @@ impl<S: Source> Verifier<S> {
             return Ok(None);
         };
         if Domain::Chaincode.hash(&sent.component) != wanted {
-            return Err(Unproven::OtherSubject(format!("something else than component {wanted}")).into());
+            return Err(Unproven::OtherSubject(format!("a different component than {wanted}")).into());
         }
         Ok(Some(sent.component.to_vec()))
     }
 
-    /// Contradictions that the answering peer has found, and whom each convicts. What convicts nobody is an
-    /// error: a peer must not accuse the innocent.
+    /// Fetches and verifies the evidence that the peer has found. Returns each piece with the member that it
+    /// convicts.
     ///
     /// # Errors
-    /// No peer answers, or a piece does not hold.
+    /// The source does not answer, or a piece convicts nobody: a peer must not accuse the innocent.
     pub async fn evidence(&self) -> Result<Vec<(Evidence, Guilt)>, S::Error> {
         let sent = self.source.evidence().await?;
-        // The signer may be of an actor or an authority that came after the genesis.
+        // The signer may belong to an actor or an authority that was added after the genesis.
         if !sent.is_empty() {
             learn_changes(&self.source, &self.anchor).await?;
         }
@@ -299,10 +309,10 @@ impl<S: Source> Verifier<S> {
         Ok(found)
     }
 
-    /// All entries of a chaincode's log as of one final block.
+    /// Reads all entries of a contract's log, complete as of one final block.
     ///
     /// # Errors
-    /// There is no answer, or what it says is not proven to be all.
+    /// The source does not answer, or does not prove that the log is complete.
     pub async fn log(&self, chaincode: &str, log: &[u8]) -> Result<LogRead, S::Error> {
         let mut pages = self.log_pages(chaincode, log);
         let (mut entries, mut proofs, mut block) = (Vec::new(), Vec::new(), None);
@@ -319,12 +329,13 @@ impl<S: Source> Verifier<S> {
         })
     }
 
-    /// A log page after page, for lists that are longer than memory should hold.
+    /// Reads a log page by page, for logs that are too long to hold in memory.
     pub fn log_pages<'a>(&'a self, chaincode: &'a str, log: &'a [u8]) -> LogPages<'a, S> {
         LogPages::new(self, chaincode, log)
     }
 
-    /// Entries of a log from a position on, with their proof. The source may send more or fewer than are `wanted`.
+    /// Fetches and verifies one log page from position `from`. The source may send more or fewer than
+    /// `wanted` entries.
     pub(super) async fn log_page(
         &self,
         chaincode: &str,
@@ -338,7 +349,7 @@ impl<S: Source> Verifier<S> {
         self.check_page(&sent, chaincode, log, from).await
     }
 
-    /// Checks that a source has sent entries of this log from this position on.
+    /// Decodes and verifies a log page, and checks that it belongs to this log and starts at `from`.
     pub(super) async fn check_page(
         &self,
         sent: &[u8],
@@ -370,10 +381,11 @@ impl<S: Source> Verifier<S> {
         Ok((proof, page))
     }
 
-    /// What the ledger's own part of the state holds under a key, and the block as of which it does.
+    /// Reads the value under a key of the ledger's state. Returns the value if there is one, and the block
+    /// that proves the answer.
     ///
     /// # Errors
-    /// No peer answers, or what it sends does not prove it.
+    /// The source does not answer, or its proof is invalid.
     pub async fn state_value(&self, key: &StateKey) -> Result<(Option<Vec<u8>>, FinalHeader), S::Error> {
         let proof: StateValueProof = decode(&self.source.state_value(key).await?)?;
         let block = self.proven(|anchor| proof.verify(anchor)).await?;
@@ -390,10 +402,10 @@ impl<S: Source> Verifier<S> {
         proven(&self.source, &self.anchor, verify).await
     }
 
-    /// A final block.
+    /// Fetches and verifies the final block at `height`.
     ///
     /// # Errors
-    /// No peer has it, or what it sends is not that block.
+    /// The source has no such block, its proof is invalid, or it sends a different block.
     pub async fn block(&self, height: u64) -> Result<(Block, FinalHeader), S::Error> {
         let sent = self.source.block(height).await?;
         let block: Block = decode(&sent.block)?;
@@ -411,7 +423,7 @@ impl<S: Source> Verifier<S> {
     }
 }
 
-/// Not generic, as [`super::log_pages`] explains.
+/// Decodes a log page. It is not generic, so that it is compiled in this crate, with optimisation.
 fn read_page(bytes: &[u8]) -> Result<LogPageProof, Unproven> {
     decode(bytes)
 }

@@ -1,13 +1,14 @@
-//! An event's attributes in little memory. A map of strings takes ten times the bytes of short labels.
+//! Compact storage for an event's attributes. A map of strings takes ten times the bytes of short labels.
 
 use std::collections::BTreeMap;
 
-/// Names with their values, sorted by name.
+/// An immutable map from attribute names to values, sorted by name.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Attributes {
-    /// All names and values, one after the other.
+    /// All names and values, concatenated.
     text: String,
-    /// Where each name begins in `text`, where its value begins, and where that ends.
+    /// For each attribute, three offsets into `text`: the start of its name, the start of its value, and its
+    /// end.
     bounds: Vec<[usize; 3]>,
 }
 
@@ -39,7 +40,7 @@ impl Attributes {
         self.bounds.iter().map(|bounds| self.pair(bounds))
     }
 
-    /// Bytes of memory.
+    /// Returns the memory in use, in bytes.
     pub fn size(&self) -> u64 {
         (self.text.len() + size_of_val(self.bounds.as_slice())) as u64
     }

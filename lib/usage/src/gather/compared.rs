@@ -1,20 +1,22 @@
-//! Containers that several collectors have recorded.
+//! Combines the recordings that several collectors have of one container.
 
 use super::container::Container;
 use super::key::Key;
 use crate::runs::{HostCap, Life, Usage, Watch};
 use std::collections::BTreeMap;
 
-/// How many recordings of each actor are compared with the first recording of a container. A comparison costs as much as the whole life,
-/// and an actor can issue itself any number of collectors. Each actor has its own count, so no actor can crowd out another one.
+/// Maximum number of recordings per actor that are compared with a container's first recording.
+///
+/// A comparison takes time proportional to the container's whole life, and an actor can create any number of
+/// collectors. The limit is per actor, so that no actor can crowd out another.
 const COMPARED_PER_ACTOR: usize = 16;
 
-/// Counts the recordings of one container that each actor has brought.
+/// Counts the recordings of one container per actor, to enforce [`COMPARED_PER_ACTOR`].
 #[derive(Default)]
 struct Quota<'a>(BTreeMap<&'a str, usize>);
 
 impl<'a> Quota<'a> {
-    /// Counts a recording, and says whether it is compared.
+    /// Counts a recording, and returns whether its actor is still within the limit.
     fn admits(&mut self, recording: &'a Container) -> bool {
         let count = self.0.entry(&recording.recorder.actor).or_default();
         *count += 1;
@@ -22,10 +24,11 @@ impl<'a> Quota<'a> {
     }
 }
 
-/// One collector's recording of a container, with its life and what the collector says of itself.
+/// One collector's recording of a container, with the life derived from it and the collector's reports.
 pub type Told<'a> = (&'a Container, Life, &'a Watch);
 
-/// Adds a container. The first recording counts; the others are compared with it, and what they contradict becomes a range.
+/// Adds one container to `usage`. The first recording counts. Where the other recordings contradict it, the
+/// usage becomes a range.
 pub fn add(usage: &mut Usage, by: &Key, recordings: Vec<Told<'_>>) {
     let mut recordings = recordings.into_iter();
     let Some((first, mut life, watch)) = recordings.next() else {
@@ -42,7 +45,8 @@ pub fn add(usage: &mut Usage, by: &Key, recordings: Vec<Told<'_>>) {
         if let (Some(one), Some(another)) = groups
             && one != another
         {
-            // Either may be right.
+            // The recordings put the container into different groups. Either may be right, so it is uncertain
+            // in both.
             life.doubt_all(&other.recorder.to_string());
             others_life.doubt_all(&first.recorder.to_string());
             usage.add(
@@ -76,7 +80,8 @@ fn compare(
     }
 }
 
-/// Takes a recording that is not compared. Its collector may have taken the first one's place, so later runs must not get lost.
+/// Handles a recording beyond [`COMPARED_PER_ACTOR`]. Its collector may have replaced the first one, so its
+/// later runs still count as possible usage.
 fn note_surplus(
     life: &mut Life,
     (first, watch): (&Container, &Watch),
@@ -87,7 +92,8 @@ fn note_surplus(
     }
 }
 
-/// When a container ran, as several collectors have recorded it: see [`add`]. Nothing of none.
+/// Derives a container's life from several recordings. The first one counts, and what the others contradict
+/// becomes uncertain. Without recordings the life is empty.
 pub fn compared_life(recordings: &[(&Container, &Watch)]) -> Life {
     let Some(((first, watch), others)) = recordings.split_first() else {
         return Life::default();
@@ -105,8 +111,9 @@ pub fn compared_life(recordings: &[(&Container, &Watch)]) -> Life {
     life
 }
 
-/// When a container ran, by one actor's recordings. A later recording only goes on where the first one ends. It takes nothing away, so
-/// that no collector's key can cancel what another host has recorded.
+/// Derives a container's life from one actor's recordings, as statements do. A later recording only continues
+/// where the first one ends. It removes nothing, so no collector's key can cancel what another host has
+/// recorded.
 pub fn continued_life(recordings: &[(&Container, &Watch)]) -> Life {
     let Some(((first, watch), others)) = recordings.split_first() else {
         return Life::default();
@@ -124,7 +131,8 @@ pub fn continued_life(recordings: &[(&Container, &Watch)]) -> Life {
     life
 }
 
-/// A small host must not shrink what another actor has recorded, or what a successor has recorded on a larger host.
+/// Stops capping the highest quantity at the host's size, if the other recording is another actor's or shows
+/// a larger host. A host that claims to be small must not shrink that usage.
 fn lift_cap(
     life: &mut Life,
     watch: &Watch,
@@ -139,12 +147,13 @@ fn lift_cap(
     }
 }
 
-/// Separates of each container the recording that was begun first from the others, which are returned by the container's id.
+/// Separates the earliest recording of each container from the later ones. The later recordings are returned
+/// by container id.
 pub fn split(mut containers: Vec<Container>) -> (Vec<Container>, BTreeMap<String, Vec<Container>>) {
     containers.sort_by(|a, b| (&a.id, a.begun()).cmp(&(&b.id, b.begun())));
     let (mut firsts, mut others): (Vec<Container>, BTreeMap<String, Vec<Container>>) = Default::default();
     for container in containers {
-        // Ids of containerd are names: those of two hosts are two containers.
+        // A containerd id is a name: the same id on two hosts means two containers.
         let is_same = |first: &&Container| first.id == container.id && !container.id.contains('/');
         if firsts.last().filter(is_same).is_some() {
             others.entry(container.id.clone()).or_default().push(container);

@@ -1,4 +1,4 @@
-//! What one collector has recorded of a container.
+//! One collector's recording of a container, built event by event.
 
 use super::attributes::Attributes;
 use super::duplicates::Suspicion;
@@ -13,67 +13,72 @@ use e2l_ledger::event::logs::Recording;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 use e2l_reader::ENTRY_BYTES;
 
-/// Characters of an id that engines print.
+/// Length of the short container ids that container engines print, in characters.
 pub const SHORT_ID: usize = 12;
-/// Attributes that describe something else than labels do.
+/// The event attributes that are not container labels.
 const NO_LABELS: [&str; 4] = ["name", "image", "exitCode", "execDuration"];
 
-/// Bytes of memory that a container takes before its first event.
+/// Estimated memory of a [`Container`] without events, in bytes.
 const EMPTY: u64 = 1024;
 
-/// Where an event stands on the ledger.
+/// A reference to an event on the ledger.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EventRef {
     /// What happened, such as `start`.
     pub action: String,
-    /// The engine's time, nanoseconds since the Unix epoch.
+    /// The event's time by the container engine's clock, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// Its transaction: `e2l history --transaction` proves it.
+    /// Id of the event's transaction, which `e2l history --transaction` proves.
     pub transaction: Digest,
-    /// Height of its block.
+    /// Height of the event's block.
     pub height: u64,
-    /// Time of its block, nanoseconds since the Unix epoch.
+    /// Time of the event's block, in nanoseconds since the Unix epoch.
     pub block_time_nano: i64,
 }
 
 /// One collector's recording of a container.
 #[derive(Debug, Clone)]
 pub struct Container {
-    /// Its id.
+    /// The container's full id.
     pub id: String,
-    /// The collector.
+    /// The collector that made this recording.
     pub recorder: Recorder,
     pub(super) told: LifeEvents,
-    /// Attributes of the first event that describes it, and the labels that the actors have agreed on since.
+    /// The attributes of the first event that has the container's image, plus the labels that the actors
+    /// agreed on later.
     described: Attributes,
-    /// Its names, one after the other. Long names are shortened: a statement repeats the name for each run.
+    /// The container's names, oldest first. Long names are shortened, because a statement repeats the name
+    /// for each run.
     names: Vec<String>,
     /// Height and index of the first event.
     begun: (u64, u32),
-    /// Whether the first event is that of its creation.
+    /// Whether the first event is the container's `create`.
     is_from_start: bool,
     reuse: Reuse,
-    /// Whether the events are those of several containers with this id.
+    /// Whether the events belong to several containers that had this id in turn.
     has_reused_id: bool,
     pub(super) duplicates: Suspicion,
-    /// Whether one of its events was refused at first, so that others may have overtaken it.
+    /// Whether an event was refused at first and sent again, so that later events may have overtaken it.
     pub(super) has_refused_event: bool,
-    /// Replaces its own doubtful times. Of several containers with one id, the first has those of the whole history, and the others none.
+    /// If set, it overrides [`Self::doubtful_times`]. When several containers share an id, the first has the
+    /// times of the whole history, and the others have none.
     pub(super) doubts_of_history: Option<Vec<Interval>>,
-    /// How many events tell of it.
+    /// The number of events that were read.
     events: u64,
-    /// How many of them are health checks or steps of an `exec`.
+    /// The number of probes (health checks and steps of an `exec`) among `events`.
     probes: u64,
-    /// Further such events, which were not read.
+    /// The number of further probes that were skipped.
     pub(super) skipped: u64,
-    /// The events that decide its usage, by time. Only filled where its history was read, not from the logs of days.
+    /// The events that affect usage, sorted by time. Filled only if the container's own history was read, and
+    /// not the daily logs.
     pub(super) deciding: Vec<EventRef>,
-    /// Bytes of memory, estimated.
+    /// Estimated memory, in bytes.
     pub(super) size: u64,
 }
 
 impl Container {
-    /// As its first event tells it, which is still to be noted. `begun` is that event's height and index.
+    /// Creates an empty recording. `first` is its first event, which must still be passed to [`Self::note`].
+    /// `begun` is that event's height and index.
     pub(super) fn new(recorder: Recorder, id: String, first: &Event, begun: (u64, u32)) -> Self {
         Self {
             id,
@@ -96,7 +101,7 @@ impl Container {
         }
     }
 
-    /// Takes the next event.
+    /// Adds the container's next event.
     pub(super) fn note(&mut self, event: &Event) {
         self.told.note(event);
         self.has_reused_id |= self.reuse.begins_another(event) && can_be_reused(&self.id);
@@ -109,7 +114,7 @@ impl Container {
         }
         if is_probe(&event.action) {
             self.probes += 1;
-            // Readers may skip later probes, so these must not name or describe the container.
+            // Readers may skip later probes, so those must not set the container's name or labels.
             if self.events > 1 {
                 return;
             }
@@ -119,7 +124,8 @@ impl Container {
             self.described = Attributes::of(&event.attributes);
             self.size += self.described.size();
         } else if event.attributes.contains_key(LABELS_FROM) && !event.attributes.contains_key(IMAGE_LABELS) {
-            // A label that is known keeps its value, also after the actors have dropped it: earlier days are billed by it.
+            // A known label keeps its value, even after the actors have dropped it, because earlier days are
+            // billed by it.
             let mut all = event.attributes.clone();
             all.retain(|name, _| !is_always_recorded(name));
             all.extend(
@@ -138,78 +144,81 @@ impl Container {
         }
     }
 
-    /// Takes the next event if it only repeats an earlier one.
+    /// Counts an event that only repeats an earlier one.
     pub(super) fn note_duplicate(&mut self) {
         self.told.note_duplicate();
         self.events += 1;
         self.size += ENTRY_BYTES;
     }
 
-    /// Whether it must be metered from its whole history, and not event by event.
+    /// Returns whether the whole history must be read and preprocessed, because of a reused id, duplicates or
+    /// reordered events.
     pub(super) fn needs_history(&self) -> bool {
         self.has_reused_id || self.duplicates.is_raised || self.has_refused_event
     }
 
-    /// Whether all is known from its creation on, and later events can change nothing of its runs.
+    /// Returns whether the recording has all events since the container's creation, and later events cannot
+    /// change its runs.
     pub(super) fn is_whole(&self) -> bool {
         let lacks_probes = self.skipped > 0 && !self.doubtful_times().is_empty();
         self.is_from_start && self.told.is_closed() && !lacks_probes
     }
 
-    /// Whether its whole life is known and it was removed.
+    /// Returns whether the recording is complete, and the container was removed.
     pub(super) fn is_over(&self) -> bool {
         self.is_whole() && self.told.is_removed()
     }
 
-    /// Height and index of its first event.
+    /// Returns the height and index of the recording's first event.
     pub fn begun(&self) -> (u64, u32) {
         self.begun
     }
 
-    /// How many events its history has.
+    /// Returns the number of events in the recording, including skipped probes.
     pub fn events(&self) -> u64 {
         self.events + self.skipped
     }
 
-    /// How many of its events are health checks or steps of an `exec`.
+    /// Returns the number of health checks and steps of an `exec` in the recording.
     pub fn probes(&self) -> u64 {
         self.probes + self.skipped
     }
 
-    /// The events within a time that decide its usage: starts, ends, pauses, changed limits and gaps. Empty unless a list led to the container.
+    /// Returns the events within `time` that affect usage: starts, ends, pauses, changed limits and gaps. It
+    /// is empty unless the container's own history was read, as it is for indexed filters.
     pub fn deciding_events(&self, time: Interval) -> &[EventRef] {
         let at = |nano: i64| self.deciding.partition_point(|event| event.time_nano < nano);
         self.deciding.get(at(time.from)..at(time.to)).unwrap_or_default()
     }
 
-    /// How many runs its events tell.
+    /// Returns the number of recorded runs.
     pub(super) fn run_count(&self) -> u64 {
         self.told.run_count()
     }
 
-    /// See [`LifeEvents::doubtful_times`].
+    /// Returns the intervals in which no probe may be skipped: see [`LifeEvents::doubtful_times`].
     pub(super) fn doubtful_times(&self) -> Vec<Interval> {
         self.doubts_of_history
             .clone()
             .unwrap_or_else(|| self.told.doubtful_times())
     }
 
-    /// An attribute, as the first event has it that describes the container.
+    /// Returns an attribute of the container, such as `image` or a label, with its first recorded value.
     pub fn attribute(&self, name: &str) -> Option<&str> {
         self.described.get(name)
     }
 
-    /// The project and the service that it belongs to.
+    /// Returns the project and the service that the container belongs to.
     pub fn placement(&self) -> Placement<'_> {
         Placement::of(|key| self.attribute(key))
     }
 
-    /// Where its history is.
+    /// Identifies the log that holds this recording.
     pub fn recording(&self) -> Recording<'_> {
         self.recorder.recording(&self.id)
     }
 
-    /// Its last name, or its short id. A name of more than 512 bytes is shortened.
+    /// Returns the container's last name, or else its short id. A name of more than 512 bytes is shortened.
     pub fn name(&self) -> &str {
         let short = self.id.get(..SHORT_ID).filter(|_| !self.id.contains('/'));
         self.names
@@ -217,7 +226,8 @@ impl Container {
             .map_or_else(|| short.unwrap_or(&self.id), String::as_str)
     }
 
-    /// Whether this is its id, in full or as engines print it, or a name that it has or had.
+    /// Returns whether `text` is the container's id, an id prefix of at least 12 characters, or a current or
+    /// former name.
     pub fn is_called(&self, text: &str) -> bool {
         let is_id = self.id == text
             || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text);
@@ -225,25 +235,26 @@ impl Container {
         is_id || self.names.iter().any(|known| *known == name)
     }
 
-    /// What describes it besides its name and image: its labels.
+    /// Returns the container's labels, as pairs of key and value.
     pub fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
         self.described
             .iter()
             .filter(|(key, _)| !NO_LABELS.contains(key) && !key.starts_with(RESERVED))
     }
 
-    /// Its life, without a copy of the events: afterwards nothing is left of them.
+    /// Derives the container's life like [`Self::life`], but consumes the stored events instead of cloning
+    /// them.
     pub(super) fn take_life(&mut self, watch: &Watch) -> Life {
         std::mem::take(&mut self.told).life(&self.id, watch)
     }
 
-    /// Its life, as its collector tells it.
+    /// Derives the container's life from this recording alone. `watch` has the reports of its collector.
     pub fn life(&self, watch: &Watch) -> Life {
         self.told.clone().life(&self.id, watch)
     }
 }
 
-/// Most bytes that [`LifeEvents`] keeps of an event.
+/// Returns an upper bound of the memory that [`LifeEvents`] keeps for an event, in bytes.
 fn kept_size(event: &Event) -> u64 {
     let resources = event.facts.as_ref().and_then(|facts| facts.resources.as_ref());
     let cpus = resources.and_then(|resources| resources.cpuset_cpus.as_ref());

@@ -1,4 +1,4 @@
-//! What the actors' logs of one day tell of containers.
+//! Summarises the actors' event logs of one day, by container.
 
 use super::dating::limit_probe;
 use super::recorder::Recorder;
@@ -15,38 +15,40 @@ use std::collections::{BTreeSet, HashMap};
 use time::Date;
 use time::macros::format_description;
 
-/// Nanoseconds of a day.
+/// Nanoseconds per day.
 pub const DAY: i64 = 86_400_000_000_000;
 
-/// When a day is, in UTC. Beyond the year 2262, where nanoseconds have no room, it is at the end of all time.
+/// Returns the interval of a UTC day. Days beyond the year 2262 saturate at `i64::MAX`.
 pub fn time_of(day: Day) -> Interval {
     let date = Date::parse(&day.to_string(), format_description!("[year]-[month]-[day]"));
-    // Every day is a date, and none lies before 1970.
+    // Parsing cannot fail: every `Day` is a valid date from 1970 on.
     let from = date.map_or(0, |date| date.midnight().assume_utc().unix_timestamp_nanos());
     let from = i64::try_from(from).unwrap_or(i64::MAX);
     Interval::new(from, from.saturating_add(DAY))
 }
 
-/// See the module. It grows with the day's log.
+/// The container events of one day's logs, grouped by collector and container. It is cached, and extended as
+/// the logs grow.
 #[derive(Debug, Clone, Default, BorshSerialize, BorshDeserialize)]
 pub struct DayRecord {
     /// Each actor whose log was read, with the head of that log.
     pub heads: Vec<(String, LogHead)>,
-    /// The collectors that recorded something.
+    /// The collectors that have events on this day. Other fields refer to a collector by its index here.
     pub recorders: Vec<Recorder>,
-    /// The containers, in the order of their first events.
+    /// The events of each recording, in the order of their first events.
     pub told: Vec<Told>,
-    /// Containers that inventories and heartbeats name, each with the number of the collector.
+    /// The containers that inventories and heartbeats list, as pairs of collector index and container id.
     pub present: BTreeSet<(u32, String)>,
     /// The collectors that have recorded an inventory.
     pub inventoried: BTreeSet<Recorder>,
-    /// Where each recording is in `told`, by the number of its collector and the id of its container.
+    /// The index in `recordings` of each pair of collector index and container id.
     #[borsh(skip)]
     places: HashMap<(u32, String), usize>,
-    /// Where each collector is in `recorders`.
+    /// The index of each collector in `recorders`.
     #[borsh(skip)]
     numbers: HashMap<Recorder, usize>,
-    /// Number of the last event's collector: mostly the next one is of the same batch.
+    /// Index of the last event's collector. It saves a lookup, because the next event is usually from the
+    /// same batch.
     #[borsh(skip)]
     latest: usize,
 }
@@ -59,7 +61,8 @@ impl Summary for DayRecord {
         let collectors = self.recorders.len();
         let recorder = self.number_of(&entry.provenance.sender);
         let mut grown = 2 * ENTRY_BYTES * (self.recorders.len() - collectors) as u64;
-        // While a collector cannot read its engine it takes no inventory, and its heartbeats name what ran.
+        // A collector that cannot reach its container engine takes no inventory. Its heartbeats then list
+        // what was running.
         let unconfirmed = Heartbeat::of(&event).unwrap_or_default().unconfirmed;
         let mut named = Vec::from_iter(unconfirmed.into_iter().map(|run| run.id));
         if let Some(inventory) = Inventory::of(&event) {
@@ -79,7 +82,7 @@ impl Summary for DayRecord {
 }
 
 impl DayRecord {
-    /// Adds another actor's record of the same day.
+    /// Appends another actor's summary of the same day.
     pub fn append(&mut self, other: Self) {
         let offset = u32::try_from(self.recorders.len()).unwrap_or(u32::MAX);
         self.heads.extend(other.heads);
@@ -98,7 +101,7 @@ impl DayRecord {
         (self.places, self.numbers) = Default::default();
     }
 
-    /// Keeps only some collectors, and what they have recorded.
+    /// Keeps only the collectors for which `counts` is true, and their recordings.
     pub fn retain(&mut self, counts: impl Fn(&Recorder) -> bool) {
         let mut unused = 0..;
         let numbers = self
@@ -122,13 +125,13 @@ impl DayRecord {
         if !self.recorders.get(self.latest).is_some_and(is) {
             self.latest = self.place_of(Recorder::from(sender));
         }
-        // Nobody has 2^32 collectors.
+        // No actor has 2^32 collectors.
         u32::try_from(self.latest).unwrap_or(u32::MAX)
     }
 
-    /// Where a collector is in `recorders`. A new collector is added.
+    /// Returns the index of a collector in `recorders`, and adds the collector if it is new.
     fn place_of(&mut self, recorder: Recorder) -> usize {
-        // A record that comes from the shelf has no maps yet.
+        // The lookup maps are not cached, so rebuild them after loading.
         if self.numbers.is_empty() {
             self.numbers.extend(self.recorders.iter().cloned().zip(0..));
         }
@@ -138,7 +141,7 @@ impl DayRecord {
         })
     }
 
-    /// Adds an event of a container. Returns by how many bytes the record has grown.
+    /// Adds an event of a container. Returns the growth of the summary's memory, in bytes.
     fn note(&mut self, recorder: u32, begun: (u64, u32), mut event: Event) -> u64 {
         if self.places.is_empty() {
             let keys = self.told.iter().map(|told| (told.recorder, told.id.clone()));
@@ -153,20 +156,20 @@ impl DayRecord {
             return told.push(event);
         }
         let mut told = Told::new(recorder, key.1.clone(), begun);
-        // The id is in `told` and in `places`.
+        // The id is stored twice: in `recordings` and in `places`.
         let grown = 2 * (ENTRY_BYTES + told.id.len() as u64) + told.push(event);
         self.places.insert(key, self.told.len());
         self.told.push(told);
         grown
     }
 
-    /// Who has recorded it.
+    /// Returns the collector with this index.
     pub fn recorder(&self, number: u32) -> Option<&Recorder> {
         self.recorders.get(number as usize)
     }
 }
 
-/// Whether this is the whole id of a container.
+/// Returns whether `id` is the full id of a container.
 pub fn is_container(id: &str) -> bool {
     matches!(Subject::of(id), Some(Subject::Container(_)))
 }

@@ -1,4 +1,5 @@
-//! Finds events that a history has twice. A collector whose spool was restored from a backup records old events again.
+//! Finds duplicate events in a history. A collector whose spool was restored from a backup records old events
+//! again.
 
 use crate::runs::TOLD_WITHIN;
 use e2l_ledger::LogEntry;
@@ -11,13 +12,14 @@ const ACTIONS: [&str; 8] = [
     "create", "start", "die", "inspect", "destroy", "pause", "unpause", "update",
 ];
 
-/// The event's index in [`ACTIONS`].
+/// Returns the index of a container event's action in [`ACTIONS`].
 fn action_of(event: &Event) -> Option<usize> {
     let index = ACTIONS.iter().position(|known| *known == event.action);
     index.filter(|_| event.kind == EventKind::Container)
 }
 
-/// The positions in a history whose events repeat earlier ones. `docs/spec/billing.md` has the rules.
+/// Returns the log positions of the events that repeat earlier ones (docs/spec/billing.md, "Order and
+/// duplicates").
 ///
 /// # Errors
 /// An entry is not an event.
@@ -34,12 +36,14 @@ pub(super) fn positions(entries: &[LogEntry]) -> Result<BTreeSet<u64>, Unproven>
 
 #[derive(Default)]
 struct Search {
-    /// Whether an event had facts, by its action, its time, and the moment at which it was inferred.
+    /// The events seen so far, keyed by action, time, and the time at which they were inferred. The value
+    /// says whether the event had facts.
     seen: BTreeMap<(usize, i64, Option<i64>), bool>,
     duplicates: BTreeSet<u64>,
-    /// Nanoseconds since the Unix epoch.
+    /// Time of the latest `start` so far, in nanoseconds since the Unix epoch.
     latest_start: i64,
-    /// Ends that name no start and lie before the latest one. They would close the wrong run.
+    /// Positions of `die` events that name no start and are dated before the latest start. They would close
+    /// the wrong run.
     ends_of_earlier_runs: Vec<u64>,
     /// Position of the last event, if it is a gap.
     gap: Option<u64>,
@@ -54,7 +58,8 @@ impl Search {
         let Some(action) = action_of(event) else {
             return;
         };
-        // A start that is inferred once more is news: it says that the container still runs.
+        // A start that is inferred again at another time is no duplicate: it shows that the container still
+        // runs.
         let inferred_at = (event.observation == Observation::Inferred).then_some(event.received_nano);
         let (key, has_facts) = ((action, event.time_nano, inferred_at), event.facts.is_some());
         if self
@@ -71,9 +76,11 @@ impl Search {
             .facts
             .as_ref()
             .is_some_and(|facts| facts.started_nano.is_some());
-        // An engine can report the end of a short run before its start. An inferred end would name that start.
+        // A container engine can report the end of a short run before its start. An inferred end would name
+        // that start.
         let margin = if inferred_at.is_some() { 0 } else { TOLD_WITHIN };
-        // If a clock was set back, the event was also received before the latest start.
+        // Check the receive time too: if the clock was merely set back, the event was also received before
+        // the latest start.
         let is_replayed = event.time_nano.saturating_add(margin) < self.latest_start
             && self.latest_start < event.received_nano;
         match event.action.as_str() {
@@ -86,16 +93,16 @@ impl Search {
     }
 }
 
-/// Notices in constant memory that a history may have duplicates: the times of one action do not increase.
+/// Detects in constant memory that a history may have duplicates: the times of one action fail to increase.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Suspicion {
-    /// For each of the [`ACTIONS`], nanoseconds since the Unix epoch.
+    /// The time of the last event of each of the [`ACTIONS`], in nanoseconds since the Unix epoch.
     last_nano: [i64; ACTIONS.len()],
     pub is_raised: bool,
 }
 
 impl Suspicion {
-    /// Takes the next event.
+    /// Checks the history's next event.
     pub fn note(&mut self, event: &Event) {
         if let Some(last) = action_of(event).and_then(|action| self.last_nano.get_mut(action)) {
             self.is_raised |= event.time_nano <= std::mem::replace(last, event.time_nano);

@@ -1,4 +1,5 @@
-//! Leaves out what a collector has recorded in some ranges of blocks. The history then reads as if it had never had those events.
+//! Applies exclusions: a history is read as if a collector's events in some block ranges had never been
+//! recorded.
 
 use super::Recorder;
 use e2l_ledger::event::Stretch;
@@ -6,17 +7,17 @@ use e2l_ledger::{LogEntry, Provenance};
 use e2l_reader::is_sender;
 use std::ops::RangeInclusive;
 
-/// Events that a [`Gatherer`](super::Gatherer) leaves out.
+/// A set of events that readers leave out: those of a collector or actor in a range of blocks.
 #[derive(Debug, Clone)]
 pub struct Excluded {
-    /// `actor/name` of a collector, or `actor` for all of its collectors.
+    /// `ACTOR/NAME` of a collector, or `ACTOR` for all of an actor's collectors.
     pub recorded_by: String,
-    /// Heights of the blocks.
+    /// The heights of the blocks whose events are left out.
     pub heights: RangeInclusive<u64>,
 }
 
 impl Excluded {
-    /// Whether a log's entry with this origin is left out.
+    /// Returns whether the log entry with this origin is left out.
     pub fn covers(&self, origin: &Provenance) -> bool {
         self.heights.contains(&origin.height)
             && is_sender(&self.recorded_by, &origin.sender.actor, &origin.sender.name)
@@ -38,7 +39,8 @@ impl ExcludedHeights {
             .any(|heights| *heights.start() <= last && first <= *heights.end())
     }
 
-    /// Passes the other entries to `each`. It closes up their positions, because a missing position counts as a routine event.
+    /// Wraps `each` so that it gets only the entries that are not excluded. Positions are renumbered without
+    /// holes, because a missing position counts as a skipped routine event.
     pub fn filter<E>(
         &self,
         mut each: impl FnMut(LogEntry) -> Result<(), E>,
@@ -54,8 +56,11 @@ impl ExcludedHeights {
         }
     }
 
-    /// Cuts the listed stretches, so that no excluded event and none of its neighbours is skipped. Each comes with the height of its listing.
-    /// The events that a listing adds were recorded between the listing before and itself.
+    /// Trims the stretches of routine events that may be skipped, so that all excluded events and their
+    /// neighbours are read.
+    ///
+    /// Each stretch comes with the height at which the contract listed it. The events that it adds were
+    /// recorded between the previous listing and that height.
     pub fn skippable(&self, listed: impl Iterator<Item = (u64, Stretch)>) -> Vec<Stretch> {
         let (mut stretches, mut height_before, mut read_until) = (Vec::new(), 0, 0);
         for (height, stretch) in listed {

@@ -1,7 +1,7 @@
-//! Adds up a day's containers. Only totals are kept of most of them, so that a month needs little more memory than some days.
+//! Adds up the containers of one day, so that a month needs little more memory than a few days.
 //!
-//! A container is added up where its day tells its whole life: then nothing that is appended later can change it. All others are left
-//! as they were told, and are put together from several days.
+//! A container is added to the day's totals if its whole life lies within that day: later events cannot
+//! change it. All other containers keep their events, and are assembled from several days.
 
 use super::compared::{self, Told as Compared};
 use super::container::Container;
@@ -15,14 +15,14 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::sync::Arc;
 
-/// What containers are added up by.
+/// The grouping and the filters that a day's totals are computed for.
 #[derive(Debug, Clone, Copy)]
 pub struct Sum<'a> {
-    /// What each line stands for.
+    /// The key that containers are grouped by.
     pub by: &'a Key,
-    /// Which containers count.
+    /// The filter on containers; `None` selects all.
     pub of: Option<&'a Filter>,
-    /// Whose recordings count.
+    /// The actor or collector whose recordings count; `None` counts all.
     pub recorded_by: Option<&'a str>,
 }
 
@@ -33,13 +33,14 @@ impl fmt::Display for Sum<'_> {
     }
 }
 
-/// The digest of what a collector says of itself, as far as the totals of a day depend on it.
+/// Hashes the parts of a collector's reports that a day's totals depend on. Cached totals are valid while
+/// this digest is unchanged.
 ///
-/// The work must depend only on that day, because a collector can have many days and many gaps that span them all. The reasons of gaps
-/// do not matter: a container that a gap concerns is not added up.
+/// The cost must depend only on that day, because a collector can have many days, and many gaps that span
+/// them all. The gaps' reasons are left out: a container that a gap affects is not added up.
 fn basis(watch: &Watch, day: Interval) -> Digest {
     let (hosts, gaps) = (watch.hosts_within(day), watch.gaps_within(day));
-    // Containers may be added up by what the host is called now.
+    // The host's current name is included, because containers may be grouped by it.
     let basis = (
         &watch.host().name,
         watch.host_at(day.from),
@@ -51,22 +52,22 @@ fn basis(watch: &Watch, day: Interval) -> Digest {
     Domain::Value.hash(&borsh::to_vec(&basis).unwrap_or_default())
 }
 
-/// See the module.
+/// One day's usage: the totals of the containers that lived only on that day, and the events of all others.
 #[derive(Debug, Clone, BorshSerialize, BorshDeserialize)]
 pub struct FoldedDay {
-    /// What the totals depend on, for each collector in the order of `rest`.
+    /// The [`basis`] of each collector, in the order of `rest.recorders`.
     basis: Vec<Digest>,
     /// Totals of the containers that were added up.
     pub usage: Usage,
-    /// The first 64 bits of their ids, ascending.
+    /// The first 64 bits of the id of each container that was added up, ascending.
     pub folded: Vec<u64>,
-    /// How many of those that count had several recordings.
+    /// How many of the containers in `usage` had several recordings.
     pub doubled: u64,
-    /// All others.
+    /// The events of the containers that were not added up.
     pub rest: DayRecord,
 }
 
-/// The first 64 bits of a container's id. `None` for containerd, whose ids are names.
+/// Returns the first 64 bits of a container's id. `None` for containerd, whose ids are names.
 pub fn number_of(id: &str) -> Option<u64> {
     u64::from_str_radix(id.get(..16)?, 16)
         .ok()
@@ -74,7 +75,7 @@ pub fn number_of(id: &str) -> Option<u64> {
 }
 
 impl FoldedDay {
-    /// Keeps all containers of the day separate.
+    /// Wraps a day's summary without adding up any container.
     pub fn apart(record: DayRecord, period: Interval) -> Self {
         Self {
             basis: Vec::new(),
@@ -85,19 +86,19 @@ impl FoldedDay {
         }
     }
 
-    /// What was written; `None` for something else.
+    /// Decodes the output of [`Self::write`]; `None` if the bytes are malformed.
     pub fn read(bytes: &[u8]) -> Option<Self> {
         borsh::from_slice(bytes).ok()
     }
 
-    /// As bytes.
+    /// Encodes the day for the cache.
     pub fn write(&self) -> Vec<u8> {
         // Writing to memory cannot fail.
         borsh::to_vec(self).unwrap_or_default()
     }
 
-    /// Adds up what can be, within a period. `watches` has what each collector of the record says of itself; containers of `apart` are left
-    /// as they were told.
+    /// Adds up the usage within `period` of the containers whose whole life lies in `day`. `watches` has the
+    /// reports of each collector in `record`. Containers whose id prefix is in `apart` are never added up.
     pub fn of(
         mut record: DayRecord,
         (day, period): (Interval, Interval),
@@ -129,14 +130,16 @@ impl FoldedDay {
             }
         }
         folded.folded.sort_unstable();
-        // An inventory may have come while they ran. What others say of the same id is another matter.
+        // Drop the inventory entries of recordings that were added up. Other collectors' entries for the same
+        // id stay.
         folded.rest.present.retain(|named| !gone.contains(named));
-        // In the order of the ledger, whatever the order of the map is.
+        // Restore the ledger's order, which the hash map has lost.
         folded.rest.told.sort_by_key(|told| told.begun);
         folded
     }
 
-    /// A recording with its life, if the day tells all of that.
+    /// Derives a recording's life. `None` unless all of it lies within `day` and nothing about it is
+    /// uncertain.
     fn whole<'w>(
         &self,
         told: &Told,
@@ -159,7 +162,8 @@ impl FoldedDay {
         (is_within && is_known && life.runs_with_gaps.is_empty()).then_some((container, life, watch))
     }
 
-    /// Adds one container, if all its recordings are whole.
+    /// Adds one container to the totals if all its recordings are complete and certain. Returns whether they
+    /// are.
     fn fold(&mut self, recordings: &[Told], day: Interval, watches: &[Arc<Watch>], sum: Sum<'_>) -> bool {
         let whole = recordings.iter().map(|told| self.whole(told, day, watches));
         let Some(mut whole) = whole.collect::<Option<Vec<_>>>() else {
@@ -176,14 +180,14 @@ impl FoldedDay {
         true
     }
 
-    /// Whether a container with one of these numbers was added up.
+    /// Returns whether the totals include a container with one of these 64-bit id prefixes.
     pub fn has_any_of(&self, numbers: &BTreeSet<u64>) -> bool {
         numbers
             .iter()
             .any(|number| self.folded.binary_search(number).is_ok())
     }
 
-    /// Whether it would be the same with what collectors say of themselves now.
+    /// Returns whether the totals are still valid under the collectors' current reports.
     pub fn rests_on(&self, watches: &[Arc<Watch>], day: Interval) -> bool {
         let now = watches.iter().map(|watch| basis(watch, day));
         self.basis.iter().copied().eq(now)

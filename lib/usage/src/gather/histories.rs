@@ -10,18 +10,20 @@ use e2l_reader::{Source, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most container ids of one actor that are looked up without a check. Above this limit, the ids are first checked against their
-/// collectors' lists of containers. Otherwise each made-up id in an inventory would cost a request.
+/// Maximum number of container ids per actor that are looked up unchecked. Above it, the ids are first
+/// checked against their collectors' container indexes. Otherwise each invented id in an inventory would cost
+/// a request.
 const MOST_NAMED: usize = 500;
-/// Reading so many entries of a list costs about as much as looking up one id.
+/// The number of index entries that cost about as much to read as one lookup of an id.
 const LISTED_PER_ID: u64 = 16;
-/// Collectors whose logs are asked for at the same time.
+/// The number of collectors whose logs are read concurrently.
 pub(super) const AT_ONCE: usize = 8;
-/// Actions that decide how much a container has used.
+/// The actions that affect a container's usage.
 const DECIDING: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Drops ids that their collector has never recorded. Only actors that name more than [`MOST_NAMED`] are checked.
+    /// Drops ids that their collector has never recorded. Only actors that name more than [`MOST_NAMED`] are
+    /// checked.
     pub(super) async fn recorded(
         &self,
         others: BTreeSet<(Recorder, String)>,
@@ -47,7 +49,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(recorded.into_iter().collect())
     }
 
-    /// Those of the ids that are in the collector's list. They are all kept if the list is so long that looking them up costs less.
+    /// Keeps the ids that are in the collector's container index. Keeps all ids if the index is so long that
+    /// looking each one up is cheaper.
     async fn listed_of(&self, recorder: &Recorder, ids: Vec<String>) -> Result<Vec<String>, S::Error> {
         let list = Index::Host(&recorder.name).log(&recorder.actor);
         let first = self.verifier.first_of_log(self.chaincode, &list, 1).await?;
@@ -80,7 +83,7 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(containers)
     }
 
-    /// The containers that one collector has recorded under an id.
+    /// Reads one collector's history of an id, and returns its containers: several if the id was reused.
     async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
         let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
             whole(recorder.clone(), id.clone(), entries, duplicates)
@@ -88,7 +91,7 @@ impl<S: Source> Gatherer<'_, S> {
         let charged = |container: Container| self.memory.charge(container.size).map(|()| container);
         let mut entries = self.entries(&recorder, &id, &[]).await?;
         let mut found = of(&entries, &BTreeSet::new())?;
-        // The whole history decides which routine events are read.
+        // Which routine events are needed is known only after a first pass over the whole history.
         let skipping = found.iter().filter(|one| one.skipped > 0);
         let needed = merged(skipping.flat_map(Container::doubtful_times).collect());
         if !needed.is_empty() {
@@ -128,7 +131,7 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(containers)
     }
 
-    /// Reads a history, with the routine events of the `needed` times.
+    /// Reads a history. Routine events are skipped, except within the `needed` intervals.
     async fn entries(
         &self,
         recorder: &Recorder,
@@ -149,8 +152,11 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
-/// A container as its whole history tells it, in the order in which the days have it; `None` if there is no history.
-/// The events at the positions in `duplicates` are left out. They can still show that a restored collector knows the run.
+/// Builds a container from its whole history; `None` if the history is empty. Events are applied day by day,
+/// as when the daily logs are read.
+///
+/// The events at the positions in `duplicates` are left out, but can still show that a restored collector
+/// knows the run.
 fn whole(
     recorder: Recorder,
     id: String,
@@ -186,7 +192,8 @@ fn whole(
     let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
         return Ok(None);
     };
-    // This place ranks the recordings of different collectors, so it must not be one that a collector claims.
+    // This position ranks the recordings of different collectors, so it must be the real one, not one that a
+    // collector claims.
     let begun = entries.iter().map(refused::place).min().unwrap_or_default();
     let mut container = Container::new(recorder, id, first, begun);
     for ((_, event), entry) in &events {

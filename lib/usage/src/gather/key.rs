@@ -1,4 +1,4 @@
-//! What containers are put together by.
+//! Keys that group containers, and filters that select them.
 
 use super::container::Container;
 use super::day::time_of;
@@ -13,36 +13,36 @@ use e2l_ledger::proof::Anchor;
 use std::borrow::Cow;
 use std::fmt;
 
-/// Something that a container belongs to.
+/// A property by which containers are grouped or selected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Key {
-    /// Its Swarm or Compose service or its Kubernetes workload, with the project: `shop/db`.
+    /// The Swarm or Compose service, or the Kubernetes workload, with its project: `shop/db`.
     Service,
-    /// Its image.
+    /// The container's image.
     Image,
-    /// Itself.
+    /// The container itself, by name or id.
     Container,
-    /// The host of its engine.
+    /// The host that the container runs on.
     Host,
-    /// Its Swarm stack, Compose project or Kubernetes namespace.
+    /// The Swarm stack, Compose project or Kubernetes namespace.
     Project,
     /// Like `Project`, for Kubernetes only.
     Namespace,
     /// Like `Service`, for Kubernetes only.
     Workload,
-    /// Its Kubernetes pod, with the namespace: `shop/db-0`.
+    /// The Kubernetes pod, with its namespace: `shop/db-0`.
     Pod,
-    /// Another word for `Host`.
+    /// A synonym of `Host`.
     Node,
-    /// The value of one of its labels.
+    /// The value of the container's label with this key.
     Label(String),
 }
 
 impl Key {
-    /// Reads it.
+    /// Parses a key such as `service` or `label:team`.
     ///
     /// # Errors
-    /// Says what there is.
+    /// The key is unknown. The error lists the valid keys.
     pub fn parse(text: &str) -> Result<Self, String> {
         Ok(match text {
             "service" => Self::Service,
@@ -63,17 +63,19 @@ impl Key {
         })
     }
 
-    /// What a container belongs to; a dash for nothing. A text of more than 512 bytes is shortened.
+    /// Returns a container's group under this key, or `-` if it has none. A value of more than 512 bytes is
+    /// shortened.
     pub fn of(&self, container: &Container, watch: &Watch) -> String {
         let value = self.value(container, watch).unwrap_or("-".into());
         match self {
-            // These are shortened already.
+            // These values are shortened already.
             Self::Container | Self::Host | Self::Node => value.into_owned(),
             _ => shortened(&value).into_owned(),
         }
     }
 
-    /// What a container belongs to from its creation to its end, as its engine tells it; `None` where that can change, or is not told.
+    /// Returns a container's value of this key, if that value cannot change during its life. `None` for names
+    /// and hosts, and if the value was not recorded.
     pub(super) fn fixed<'a>(&self, container: &'a Container) -> Option<Cow<'a, str>> {
         let placement = container.placement();
         let value = match self {
@@ -88,11 +90,12 @@ impl Key {
         value.filter(|value| !value.is_empty()).map(Cow::Borrowed)
     }
 
-    /// What a container belongs to, if it does.
+    /// Returns a container's value of this key; `None` if it has none. `watch` has the reports of its
+    /// collector.
     pub fn value<'a>(&self, container: &'a Container, watch: &'a Watch) -> Option<Cow<'a, str>> {
         match self {
             Self::Container => Some(container.name().into()),
-            // Who has no name for its host is known by its collector.
+            // A host without a reported name is called after its collector.
             Self::Host | Self::Node => Some(
                 watch
                     .host()
@@ -123,12 +126,12 @@ impl fmt::Display for Key {
     }
 }
 
-/// Which containers are wanted.
+/// A condition that selects containers, written as `KEY=VALUE`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Filter {
-    /// What they belong to.
+    /// The property to compare.
     pub key: Key,
-    /// Its value.
+    /// The value that the property must have.
     pub value: String,
 }
 
@@ -139,10 +142,10 @@ impl fmt::Display for Filter {
 }
 
 impl Filter {
-    /// Reads `KEY=VALUE`.
+    /// Parses `KEY=VALUE`, such as `project=shop`.
     ///
     /// # Errors
-    /// Says what there is.
+    /// The text has no `=`, the value is empty, or the key is unknown.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (key, value) = text
             .split_once('=')
@@ -156,11 +159,12 @@ impl Filter {
         })
     }
 
-    /// The lists that lead to its containers; `None` for images and hosts. Those of a label are complete only for its [`label_days`].
+    /// Returns the events contract's indexes that list this filter's containers; `None` for images and hosts.
+    /// A label's index is complete only on its [`label_days`].
     pub fn lists(&self) -> Option<Vec<Index<'_>>> {
         let value = self.value.as_str();
         Some(match (&self.key, value.rsplit_once('/')) {
-            // The service's own list would lead to other customers' containers too.
+            // Use the project's index: the service's index would also list other customers' containers.
             (Key::Service | Key::Workload | Key::Pod, Some((project, _))) => vec![Index::Project(project)],
             (Key::Service | Key::Workload, None) => vec![Index::Service(value)],
             (Key::Pod, None) => vec![Index::Name(value)],
@@ -170,12 +174,14 @@ impl Filter {
                 Index::Short(parts.map_or(value, |(_, id)| id)),
             ],
             (Key::Label(key), _) => vec![Index::Label { key, value }],
-            // Images have several spellings, and hosts are called otherwise than their collectors.
+            // No index is complete: images have several spellings, and hosts are not named like their
+            // collectors.
             (Key::Image | Key::Host | Key::Node, _) => return None,
         })
     }
 
-    /// Whether a container is one of them. Lists hold more: those of long values, and of all names that a container had.
+    /// Returns whether the filter selects a container. Indexes may list further containers, such as those
+    /// whose long value only begins alike.
     pub fn holds(&self, container: &Container, watch: &Watch) -> bool {
         let value = self.value.as_str();
         match &self.key {
@@ -189,7 +195,8 @@ impl Filter {
         }
     }
 
-    /// Whether this filter selects a container with these attributes. Always false for the keys `container`, `host` and `node`.
+    /// Returns whether the filter selects a container with these attributes. Always false for the keys
+    /// `container`, `host` and `node`.
     pub fn matches<'a>(&self, attribute: impl Fn(&str) -> Option<&'a str>) -> bool {
         let (value, placement) = (self.value.as_str(), Placement::of(&attribute));
         match &self.key {
@@ -204,8 +211,8 @@ impl Filter {
     }
 }
 
-/// The days of UTC on which the actors had agreed on a label, as of a height; as intervals that ascend and do not overlap. A label of
-/// the genesis counts from the beginning of time.
+/// Returns the UTC days on which the actors had agreed on a label, by the configurations up to `height`. The
+/// intervals ascend and do not overlap. A label of the genesis also counts for all earlier days.
 pub fn label_days(anchor: &Anchor, key: &str, height: u64) -> Vec<Interval> {
     let mut versions = anchor.versions();
     versions.retain(|version| version.from <= height);

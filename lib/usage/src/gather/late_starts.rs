@@ -1,5 +1,5 @@
-//! Finds containers that started before midnight, and whose `start` is in the next day's log. An engine reports a start a little after it
-//! happened.
+//! Finds containers that started before midnight, and whose `start` is in the next day's log. An engine
+//! reports a start a little after it happened.
 
 use super::day::{is_container, time_of};
 use super::{Gatherer, Question, Recorder};
@@ -9,11 +9,12 @@ use e2l_ledger::event::{Day, Event};
 use e2l_reader::ENTRY_BYTES;
 use e2l_reader::Source;
 
-/// Such a `start` is found if it comes onto the ledger within this time after midnight: an hour, in nanoseconds.
+/// How long after midnight a delayed `start` of the previous day is searched for: one hour, in nanoseconds.
 const LATEST: i64 = 3_600_000_000_000;
 
 impl<S: Source> Gatherer<'_, S> {
-    /// The containers that started before the period's end, according to an actor's log of the day after it.
+    /// Finds containers that started before the period's end, but whose `start` is in an actor's log of
+    /// `day`, the day after the period. A container engine reports a start slightly after it happened.
     pub(super) async fn started_before(
         &self,
         actor: &str,
@@ -47,7 +48,7 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
-/// The collector and the container, if this entry says that the container started before a moment.
+/// Returns the collector and the container id, if the entry reports that a container started before `moment`.
 fn start_before(entry: &LogEntry, moment: i64) -> Option<(Recorder, String)> {
     let event = Event::decode(&entry.value).ok()?;
     let is_before = event.action == "start" && event.facts?.started_nano? < moment;

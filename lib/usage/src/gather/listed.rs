@@ -1,4 +1,5 @@
-//! Finds the containers of a period at the end of the contract's lists, so that a reading costs the same however old the ledger is.
+//! Finds the containers of a period in the events contract's indexes. Only the end of each index is read, so
+//! the cost does not grow with the ledger's age.
 
 use super::day::is_container;
 use super::seen::Seen;
@@ -9,14 +10,15 @@ use e2l_ledger::event::logs::Index;
 use e2l_reader::Source;
 use futures::future::try_join_all;
 
-/// A container that runs at some moment is filed in a block that is at most this much older, nanoseconds. A collector compares at
-/// least once a day, its clock may be a day ahead, and the contract files a container once a day.
+/// Maximum age of a running container's last index entry, in nanoseconds. A collector checks its containers
+/// at least once a day, its clock may be a day ahead, and the contract indexes a container once a day.
 const FILED_WITHIN: i64 = RELABEL_EVERY + 3 * DAY;
-/// Entries of a list's first page. Most lists are shorter.
+/// The number of entries in an index's first page. Most indexes are shorter.
 const FIRST_PAGE: u64 = 16;
 
 impl<S: Source> Gatherer<'_, S> {
-    /// The containers of some lists that may have run within the period or after it, and whether the lists have no others.
+    /// Returns the containers in these indexes that may have run within the period or after it, and whether
+    /// the indexes were read from their start.
     pub(super) async fn listed(
         &self,
         lists: &[Index<'_>],
@@ -24,7 +26,8 @@ impl<S: Source> Gatherer<'_, S> {
     ) -> Result<(Seen, bool), S::Error> {
         let mut readings = Vec::new();
         for list in lists {
-            // An id must be found however old it is: another container may have it as its name.
+            // Read the whole index of ids: an old id must still win over another container that has it as its
+            // name.
             let since = match list {
                 Index::Short(_) => 0,
                 _ => question.period.from.saturating_sub(FILED_WITHIN),
@@ -48,7 +51,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok((seen, is_whole))
     }
 
-    /// The entries of a log in the blocks from a time on, and the position of the first. A binary search finds it.
+    /// Reads a log's entries in the blocks from `since_nano` on, and returns them with the position of the
+    /// first. That position is found by binary search.
     async fn filed_since(&self, log: Vec<u8>, since_nano: i64) -> Result<(u64, Vec<LogEntry>), S::Error> {
         let is_older = |entry: &LogEntry| entry.provenance.block_time_nano < since_nano;
         let page = self

@@ -29,7 +29,7 @@ fn event(kind: EventKind, action: &str, attributes: &[(&str, &str)]) -> Event {
     }
 }
 
-/// A container and its host, which both have this name.
+/// Returns a container and its collector's reports, where both the container and the host have this name.
 fn named(name: &str) -> (Container, Watch) {
     let recorder = Recorder {
         actor: "m".to_owned(),

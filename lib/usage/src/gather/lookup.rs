@@ -1,4 +1,5 @@
-//! Resolves what people type for a container or service: a name, or the start of an id. All commands and the console use this.
+//! Resolves what people type for a container or service: a name, or the start of an id. All commands and the
+//! console use this.
 
 use super::{Gatherer, Recorder};
 use e2l_ledger::event::Subject;
@@ -12,16 +13,16 @@ use std::collections::BTreeSet;
 /// How many of the newest entries are read from each actor's list.
 const NEWEST: u64 = 1000;
 
-/// A container or service that a text may stand for.
+/// A container or service that matches a name or an id prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Match {
-    /// Its whole id.
+    /// The object's full id.
     pub id: String,
-    /// Who has recorded it: a collector as `ACTOR/NAME`, or for a service the actor.
+    /// The recorder: a collector as `ACTOR/NAME`, or the actor for a service.
     pub recorder: String,
-    /// Height and index of the event that says so.
+    /// Height and index of the matching event.
     pub place: (u64, u32),
-    /// When that was, nanoseconds since the Unix epoch.
+    /// Time of the matching event or of its block, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
 }
 
@@ -30,29 +31,29 @@ pub struct Match {
 pub struct Lookup {
     /// The objects whose id begins with the text.
     pub by_id: Vec<Match>,
-    /// The objects that have or had it as their name.
+    /// The objects whose current or former name is the text.
     pub by_name: Vec<Match>,
     /// Whether older matches are missing, because an actor has more than 1,000.
     pub is_cut: bool,
-    /// The newest gaps, if all events were searched. `None` if lists have answered.
+    /// The newest gaps, if all events were scanned. `None` if the indexes had the answer.
     pub searched: Option<Vec<PageEntry>>,
 }
 
-/// What a text stands for.
+/// What a name or an id prefix resolves to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Meaning {
-    /// Nothing that was recorded.
+    /// The text matches no recorded object.
     Nothing,
-    /// The start of this id, and the name of no other object.
+    /// The text is a prefix of this id, and matches no other object.
     Id(String),
-    /// A name. These objects have or had it, the newest first.
+    /// The text is the current or former name of the objects with these ids, newest first.
     Name(Vec<String>),
-    /// The start of several ids, or of one id and the name of another object.
+    /// The text is a prefix of several ids, or of one id and also the name of another object.
     Ambiguous,
 }
 
 impl Lookup {
-    /// What the text stands for.
+    /// Resolves the matches to one id, a name, nothing, or an ambiguity.
     pub fn meaning(&self) -> Meaning {
         let all = || self.by_id.iter().chain(&self.by_name).map(|one| &one.id);
         match (self.by_id.first(), self.by_name.first()) {
@@ -74,7 +75,7 @@ impl Lookup {
     }
 }
 
-/// Whether a text is the start of an id. The namespace of a containerd id may be left out.
+/// Returns whether `text` is a prefix of `id`. The namespace of a containerd id may be left out.
 pub(super) fn starts_id(text: &str, id: &str) -> bool {
     id.starts_with(text)
         || id
@@ -82,7 +83,7 @@ pub(super) fn starts_id(text: &str, id: &str) -> bool {
             .is_some_and(|(_, local)| local.starts_with(text))
 }
 
-/// Which objects count.
+/// Restricts a lookup to one kind of object, and to one actor or collector.
 #[derive(Clone, Copy)]
 struct Scope<'a> {
     kind: Option<&'a str>,
@@ -90,7 +91,7 @@ struct Scope<'a> {
 }
 
 impl Scope<'_> {
-    /// The match, if this recording of an object counts.
+    /// Returns the [`Match`] for a recording, unless its kind or its recorder is out of scope.
     fn admit(self, id: &str, by: &Recorder, place: (u64, u32), time_nano: i64) -> Option<Match> {
         let subject =
             Subject::of(id).filter(|subject| self.kind.is_none_or(|kind| kind == subject.kind()))?;
@@ -107,14 +108,15 @@ impl Scope<'_> {
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Looks a text up in the contract's lists, and searches all events if they have nothing. No list has fewer than 12 characters of
-    /// an id, so a name comes before such a start.
+    /// Looks up a name or an id prefix in the events contract's indexes, and scans all events if they have no
+    /// match. Prefixes of fewer than 12 characters are not indexed, so a name takes precedence over them.
     ///
-    /// `kind` is `container` or `service`, and `recorded_by` is `ACTOR` or `ACTOR/NAME`. Without them all count, and the
-    /// name of a Compose service or a Kubernetes workload stands for its containers.
+    /// `kind` is `container` or `service`, and `recorded_by` is `ACTOR` or `ACTOR/NAME`; `None` does not
+    /// restrict. Without `kind`, the name of a Compose service or a Kubernetes workload matches its
+    /// containers.
     ///
     /// # Errors
-    /// There is no answer, it is not proven, or it exceeds the read limit.
+    /// The source does not answer, its proof is invalid, or the read limit is exceeded.
     pub async fn lookup(
         &self,
         text: &str,
@@ -144,7 +146,7 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(lookup.sorted())
     }
 
-    /// The newest containers of a service, given as `NAME` or `PROJECT/NAME`.
+    /// Returns the newest containers of a service, given as `NAME` or `PROJECT/NAME`.
     async fn containers_of_service(
         &self,
         text: &str,
@@ -162,10 +164,11 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(found)
     }
 
-    /// The first step of [`lookup`](Self::lookup). Its cost does not grow with the ledger.
+    /// Looks up a name or an id prefix in the indexes only: the first step of [`lookup`](Self::lookup). Its
+    /// cost does not grow with the ledger.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn lookup_in_lists(
         &self,
         text: &str,
@@ -179,7 +182,7 @@ impl<S: Source> Gatherer<'_, S> {
             self.newest(Index::Name(text), scope),
         );
         let ((mut by_id, _), (mut by_name, is_cut)) = lists.await?;
-        // The lists are named by the first characters only.
+        // Indexes are keyed by a prefix only, so check the rest of the text here.
         by_id.retain(|one| starts_id(text, &one.id));
         by_name.retain(|_| text.len() <= MAX_INDEXED);
         let lookup = Lookup {
@@ -191,10 +194,11 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(lookup.sorted())
     }
 
-    /// The newest objects in each actor's list, such as that of a service.
+    /// Returns the newest objects in each actor's copy of an index, such as that of a service. At most 1,000
+    /// are read per actor.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn newest_in(
         &self,
         index: Index<'_>,
@@ -212,7 +216,7 @@ impl<S: Source> Gatherer<'_, S> {
             .0)
     }
 
-    /// The newest entries of each actor's list, and whether there are older ones.
+    /// Returns the newest matches in each actor's copy of an index, and whether there are older entries.
     async fn newest(&self, index: Index<'_>, scope: Scope<'_>) -> Result<(Vec<Match>, bool), S::Error> {
         let logs = Vec::from_iter(
             self.actors(scope.recorded_by)

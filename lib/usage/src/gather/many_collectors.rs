@@ -1,4 +1,5 @@
-//! Tests of what an actor can do with many collectors. Code whose cost is a product with their count needs far too long for the large ones.
+//! Tests against an actor with very many collectors. They take far too long if a cost is multiplied by the
+//! number of collectors.
 
 use super::day::DayRecord;
 use super::{Container, Key, Recorder, compared, compared_life};
@@ -15,7 +16,7 @@ const ALWAYS: Interval = Interval {
     to: i64::MAX,
 };
 
-/// The end of a run, with the seconds of its start and its end.
+/// Returns a `die` event whose facts have the run's start and end, given in seconds.
 fn died(image: &str, (from, to): (i64, i64)) -> Event {
     Event {
         kind: EventKind::Container,
@@ -47,7 +48,7 @@ fn recording((actor, number): (&str, i64), image: &str, runs: &[(i64, i64)]) -> 
     container
 }
 
-/// The line of the image `web`.
+/// Returns the usage line of the image `web`.
 fn usage(recordings: &[Container]) -> Line {
     let (watch, mut usage) = (Watch::default(), Usage::within(ALWAYS));
     let told = recordings.iter().map(|one| (one, one.life(&watch), &watch));
@@ -59,7 +60,7 @@ fn usage(recordings: &[Container]) -> Line {
         .unwrap()
 }
 
-/// The lowest and the highest seconds. Usage and statements must agree on them.
+/// Returns the lowest and the highest run time in seconds, and asserts that both ways to compute them agree.
 fn seconds(recordings: &[Container]) -> (i64, i64) {
     let watch = Watch::default();
     let watched: Vec<_> = recordings.iter().map(|one| (one, &watch)).collect();
@@ -68,7 +69,7 @@ fn seconds(recordings: &[Container]) -> (i64, i64) {
     (run.least as i64 / SECOND, run.most as i64 / SECOND)
 }
 
-/// Runs of five seconds, with five seconds between them.
+/// Returns `count` runs of five seconds, with five seconds between them.
 fn runs(count: i64) -> Vec<(i64, i64)> {
     (0..count).map(|run| (10 * run, 10 * run + 5)).collect()
 }

@@ -1,7 +1,7 @@
 //! What collectors have recorded of the containers that somebody asks for, read from the ledger.
 //!
-//! Lists of the events contract lead to the containers of a service, project, name or label. For all others the actors' logs of the period's days
-//! are read. What was verified once is kept on a [`Shelf`].
+//! Lists of the events contract lead to the containers of a service, project, name or label. For all others
+//! the actors' logs of the period's days are read. What was verified once is kept on a [`Shelf`].
 
 mod attributes;
 mod compared;
@@ -52,76 +52,81 @@ use futures::lock::Mutex;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
-/// Version of the rules that turn events into usage and bills (docs/spec/billing.md). Statements and exports name it, and a release
-/// refuses versions that it does not know. Raise it when the same ledger would give other rows, or another statement in any byte.
+/// Version of the rules that turn events into usage and bills (docs/spec/billing.md). Statements and exports
+/// name it, and a release refuses versions that it does not know. Raise it when the same ledger would yield
+/// other rows, or a statement that differs in any byte.
 pub const RULES: u32 = 1;
-/// The usual name of the contract that keeps events.
+/// The default name of the events contract.
 pub const EVENTS_CONTRACT: &str = "eventdb";
 
-/// Bytes of memory that a run takes as a row of a table.
+/// Estimated memory of one run as a table row, in bytes.
 const ROW: u64 = 512;
 
-/// What is asked.
+/// A request for the containers of a period.
 #[derive(Debug, Clone, Copy)]
 pub struct Question<'a> {
-    /// When.
+    /// The period in which the containers ran.
     pub period: Interval,
-    /// Which containers; all without.
+    /// The filter on containers; `None` selects all.
     pub of: Option<&'a Filter>,
-    /// Whose recordings count, as `actor` or `actor/name`. Without it, all do: see [`Gathered::add_to`].
+    /// The actor or collector whose recordings count, as `ACTOR` or `ACTOR/NAME`. With `None` all recordings
+    /// count, and are compared as in [`Gathered::add_to`].
     pub recorded_by: Option<&'a str>,
-    /// What to add them up by, where single containers are not wanted.
+    /// The key to group by, if only totals are wanted. With `None` every container is returned separately.
     pub sum_by: Option<&'a Key>,
 }
 
 impl Question<'_> {
-    /// Whether this collector's recordings count.
+    /// Returns whether this collector's recordings count.
     fn counts(self, recorder: &Recorder) -> bool {
         self.recorded_by.is_none_or(|wanted| recorder.is(wanted))
     }
 }
 
-/// The answer.
+/// The containers that a [`Question`] selects, with their collectors' reports.
 #[derive(Debug)]
 pub struct Gathered {
-    /// The containers that were not added up, each as the collector has recorded it that recorded it first.
+    /// The earliest recording of each container that is not included in `sum`.
     pub containers: Vec<Container>,
-    /// What other collectors have recorded of them, by id.
+    /// The later recordings of `containers`, by container id.
     others: BTreeMap<String, Vec<Container>>,
-    /// Totals of all other containers that ran within the period.
+    /// The totals of the containers that were already added up, day by day.
     pub sum: Usage,
     /// How many containers have several recordings.
     pub doubled: u64,
-    /// The lowest height that an answer was given for: everything up to it is included.
+    /// The lowest height that any answer was proven against. The result is complete up to it.
     pub height: u64,
-    /// Time of its block, nanoseconds since the Unix epoch.
+    /// Time of the block at `height`, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// Whether whole lists led to them: then these are all that there ever were, and not only those of the period.
+    /// Whether whole indexes were read. Then the result has all matching containers ever recorded, not only
+    /// those of the period.
     pub is_listed: bool,
-    /// The collectors that have no inventory near the period. Those of their containers that have no event in it may be missing.
+    /// The collectors without an inventory near the period. Their containers may be missing if they have no
+    /// event in the period.
     pub without_inventory: Vec<Recorder>,
     watches: BTreeMap<Recorder, Arc<Watch>>,
 }
 
 impl Gathered {
-    /// What the collector of a container says of itself.
+    /// Returns the reports of a container's collector. The container must be part of this result.
     pub fn watch(&self, container: &Container) -> &Watch {
-        // `gather` reads that of every container's collector.
+        // `gather` reads the reports of every container's collector.
         let watch = self.watches.get(&container.recorder);
         watch.unwrap_or_else(|| unreachable!("the collector of every container is read"))
     }
 
-    /// All collectors that have recorded anything, with what they say of themselves.
+    /// Returns the collectors that were read, each with its reports.
     pub fn watches(&self) -> impl Iterator<Item = (&Recorder, &Watch)> {
         self.watches.iter().map(|(recorder, watch)| (recorder, &**watch))
     }
 
-    /// Whether all collectors watch Kubernetes nodes, and there is one.
+    /// Returns whether there is at least one collector, and all collectors watch Kubernetes nodes.
     pub fn is_kubernetes(&self) -> bool {
         !self.watches.is_empty() && self.watches().all(|(_, watch)| watch.host().is_kubernetes)
     }
 
-    /// The gaps that overlap a period, sorted by collector. Whole containers may be missing there.
+    /// Returns the gaps that overlap a period, sorted by collector. Whole containers may be missing within
+    /// them.
     pub fn gaps(&self, period: Interval) -> impl Iterator<Item = (&Recorder, &HostGap)> {
         let all = self
             .watches()
@@ -129,14 +134,14 @@ impl Gathered {
         all.filter(move |(_, gap)| gap.time.common(period).is_some())
     }
 
-    /// Every recording of the containers that were not added up, with what its collector says of itself.
+    /// Returns every recording of the containers that were not added up, each with its collector's reports.
     pub fn recordings(&self) -> impl Iterator<Item = (&Container, &Watch)> {
         let all = self.containers.iter().chain(self.others.values().flatten());
         all.map(|container| (container, self.watch(container)))
     }
 
-    /// Adds a container to what it belongs to. Where several collectors have recorded it the first recording counts, and what others
-    /// contradict becomes a range.
+    /// Adds a container to its group in `usage`. If several collectors have recorded it, the first recording
+    /// counts, and what the others contradict becomes a range.
     pub fn add_to(&self, usage: &mut Usage, by: &Key, container: &Container) {
         let others = self.others.get(&container.id).into_iter().flatten();
         let recordings = std::iter::once(container).chain(others).map(|container| {
@@ -146,24 +151,25 @@ impl Gathered {
         compared::add(usage, by, recordings.collect());
     }
 
-    /// When a container ran. What other collectors contradict is marked as unknown.
+    /// Derives a container's life from all its recordings. Times that other collectors contradict are marked
+    /// as unknown.
     pub fn life(&self, container: &Container) -> Life {
         let others = self.others.get(&container.id).into_iter().flatten();
         let recordings = std::iter::once(container).chain(others);
         compared_life(&recordings.map(|one| (one, self.watch(one))).collect::<Vec<_>>())
     }
 
-    /// Bytes of memory that its containers take, estimated.
+    /// Returns the estimated memory of the recordings, in bytes.
     pub fn size(&self) -> u64 {
         self.recordings().map(|(container, _)| container.size).sum()
     }
 
-    /// Whether there is nothing.
+    /// Returns whether no container was found.
     pub fn is_empty(&self) -> bool {
         self.containers.is_empty() && self.sum.is_empty()
     }
 
-    /// What all containers come to.
+    /// Adds up the usage of all containers, grouped by `by`. Use the question's `sum_by` if it had one.
     pub fn usage(mut self, by: &Key) -> Usage {
         let mut usage = std::mem::replace(&mut self.sum, Usage::within(Interval::new(0, 0)));
         for container in &self.containers {
@@ -173,30 +179,35 @@ impl Gathered {
     }
 }
 
-/// Reads from one chaincode. All its answers hold as of the oldest block that it has read: make a new one for newer answers.
+/// Reads containers and collectors' reports from the events contract.
+///
+/// Its results are complete up to the oldest block that it has read. Create a new gatherer to see newer
+/// blocks.
 pub struct Gatherer<'a, S> {
     verifier: &'a Verifier<S>,
     chaincode: &'a str,
     shelf: Option<&'a dyn Shelf>,
-    /// What was recorded above this height is left out, and no older answer counts.
+    /// Entries above this height are ignored, and answers as of a lower height are refused.
     up_to: Option<u64>,
-    /// What was recorded in blocks after this time is left out, nanoseconds since the Unix epoch.
+    /// Entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
     closed_nano: i64,
     excluded: Vec<Excluded>,
-    /// What the current question keeps.
+    /// The memory that the current question holds.
     memory: MemoryUse,
-    /// Is told the unit, how many are read, and how many there are.
+    /// The progress callback. It gets the unit, the number done, and the total.
     progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
-    /// Height and time of the oldest block that an answer was given for.
+    /// Height and time of the oldest block that an answer was proven against.
     as_of: std::sync::Mutex<Option<(u64, i64)>>,
-    /// These two are read once, however many questions are asked.
+    /// Caches of lists and of collectors' reports, which are read once for all questions.
     lists: Mutex<BTreeMap<Vec<u8>, Arc<[LogEntry]>>>,
     watches: Mutex<BTreeMap<Recorder, Arc<Watch>>>,
 }
 
 impl<'a, S: Source> Gatherer<'a, S> {
-    /// `shelf` keeps what was read: what is not proven belongs on none. `progress` is told what is read, how much of it is done, and how
-    /// much there is.
+    /// Creates a gatherer that reads the events contract named `chaincode`.
+    ///
+    /// `shelf` caches verified data, so pass none if the verifier skips proofs. `progress` is called with the
+    /// unit being read, the number done, and the total.
     pub fn new(
         verifier: &'a Verifier<S>,
         chaincode: &'a str,
@@ -218,7 +229,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
         }
     }
 
-    /// The same as of a height, for questions that lists answer: whoever asks later gets the same.
+    /// Reads the ledger as of `height`, so that a later reader gets the same result. This applies only to
+    /// filters that indexes answer.
     pub fn up_to(self, height: u64) -> Self {
         Self {
             up_to: Some(height),
@@ -226,35 +238,38 @@ impl<'a, S: Source> Gatherer<'a, S> {
         }
     }
 
-    /// Leaves out the blocks after a time, in nanoseconds since the Unix epoch, for questions that lists answer.
+    /// Ignores the blocks after `closed_nano` (nanoseconds since the Unix epoch). This applies only to
+    /// filters that indexes answer.
     pub fn closed_at(self, closed_nano: i64) -> Self {
         Self { closed_nano, ..self }
     }
 
-    /// Whether an entry is within the height and the time that are asked for.
+    /// Returns whether an entry is within the limits set by `up_to` and `closed_at`.
     fn is_visible(&self, entry: &LogEntry) -> bool {
         let origin = &entry.provenance;
         self.up_to.is_none_or(|height| origin.height <= height) && origin.block_time_nano <= self.closed_nano
     }
 
-    /// Leaves out these events, for questions that lists answer.
+    /// Leaves out these events. This applies only to filters that indexes answer.
     pub fn excluding(self, excluded: Vec<Excluded>) -> Self {
         Self { excluded, ..self }
     }
 
-    /// The verifier that it reads with.
+    /// Returns the verifier through which the ledger is read.
     pub fn verifier(&self) -> &'a Verifier<S> {
         self.verifier
     }
 
-    /// The actors whose logs are read: all that there ever were, or the one of `ACTOR` or `ACTOR/NAME`.
+    /// Returns the actors whose logs are read: the actor in `recorded_by`, or else all current and former
+    /// actors.
     fn actors(&self, recorded_by: Option<&str>) -> Vec<String> {
         let all = actors_of(self.verifier.anchor()).into_iter();
         all.filter(|actor| recorded_by.is_none_or(|wanted| actor_of(wanted) == actor))
             .collect()
     }
 
-    /// Whether lists are the way to a filter's containers. Otherwise the days of the period are read.
+    /// Returns whether indexes may be used for a filter. A label's index is incomplete on days when the label
+    /// was not agreed, so the daily logs are read instead.
     fn is_listed(&self, filter: &Filter, period: Interval) -> bool {
         match &filter.key {
             Key::Label(key) if self.up_to.is_none() => period
@@ -264,10 +279,10 @@ impl<'a, S: Source> Gatherer<'a, S> {
         }
     }
 
-    /// Reads the containers that somebody asks for.
+    /// Reads the containers that a question selects, with their collectors' reports.
     ///
     /// # Errors
-    /// There is no answer, it is not proven, or it exceeds the read limit.
+    /// The source does not answer, its proof is invalid, or the read limit is exceeded.
     pub async fn gather(&self, question: Question<'_>) -> Result<Gathered, S::Error> {
         self.memory.reset();
         let lists = question
@@ -283,7 +298,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
         seen.retain(|recorder| question.counts(recorder));
         let (mut containers, others) = seen.split(|one| one.is_whole() && !one.needs_history());
         self.memory.charge(seen.size())?;
-        // Lists have only what was recorded. Inventories may name anything.
+        // Indexes list only recorded containers, but inventories can name any id.
         let others = match &lists {
             Some(_) => others,
             None => self.recorded(others).await?,
@@ -315,7 +330,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
         })
     }
 
-    /// Height and time of the oldest block that an answer was given for. All that was read is complete up to it.
+    /// Returns the height and time of the oldest block that an answer was proven against. All results are
+    /// complete up to it.
     pub fn as_of(&self) -> (u64, i64) {
         self.as_of
             .lock()
@@ -329,7 +345,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
         *as_of = Some(as_of.map_or(shown, |lowest| lowest.min(shown)));
     }
 
-    /// The entries of a log.
+    /// Reads a whole log through the cache, without the entries that are not visible.
     async fn log(&self, log: &[u8]) -> Result<Vec<LogEntry>, S::Error> {
         let mut read = self.verifier.cached_log(self.chaincode, log, self.shelf).await?;
         self.check_age(&read.block)?;
@@ -337,7 +353,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
         Ok(read.entries)
     }
 
-    /// Notes as of which block an answer was given, which must not be older than what is asked for.
+    /// Notes the block that an answer was proven against, and fails if it is below `up_to`.
     fn check_age(&self, block: &FinalHeader) -> Result<(), Unproven> {
         self.saw(block);
         match self.up_to {

@@ -1,4 +1,4 @@
-//! Reads all containers of a period from the logs of its days, and keeps each day on the shelf.
+//! Finds all containers of a period in the actors' daily logs, and caches each day's totals.
 
 use super::day::{DayRecord, is_container, time_of};
 use super::fold::{FoldedDay, Sum};
@@ -13,26 +13,28 @@ use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Part of the names on the shelf. Raise it when what is kept has another form, or when the same events come to something else.
+/// Version in the cache keys of daily totals. Raise it when their encoding changes, or when the same events
+/// yield other totals.
 const VERSION: u32 = 1;
-/// Days that are read at the same time: while one is computed, a peer prepares others.
+/// The number of days that are read concurrently, so that a peer prepares further days while one is computed.
 pub(super) const DAYS_AT_ONCE: usize = 3;
 
-/// Days, each with the actors whose logs are meant.
+/// For each day, the actors whose logs of that day are read.
 type Days = BTreeMap<Day, BTreeSet<String>>;
 
-/// What is read to find all containers of a period.
+/// The logs and containers to read in order to find all containers of a period.
 #[derive(Default)]
 struct Plan {
     days: Days,
-    /// Containers that ran within the period, and whose `start` may be in none of these days.
+    /// Containers that ran within the period, but whose `start` may not be in any of `days`.
     further: Vec<(Recorder, String)>,
-    /// The collectors whose quiet containers only an inventory of these days can name.
+    /// The collectors whose containers without events can only be found through an inventory in `days`.
     inventory_needed: Vec<Recorder>,
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// The containers that ran within the period, and the collectors of which some may be missing for lack of an inventory.
+    /// Returns the containers that ran within the period, and the collectors whose containers may be
+    /// incomplete for lack of an inventory.
     pub(super) async fn of_period(&self, question: Question<'_>) -> Result<(Seen, Vec<Recorder>), S::Error> {
         let mut plan = Plan::default();
         for actor in self.actors(question.recorded_by) {
@@ -55,7 +57,8 @@ impl<S: Source> Gatherer<'_, S> {
         }
     }
 
-    /// Adds an actor's part to the plan: the days of the period, and what names the containers that have no event on them.
+    /// Adds an actor's days to the plan: those of the period, and those needed to find containers that have
+    /// no event in the period.
     async fn plan(&self, actor: &str, question: Question<'_>, plan: &mut Plan) -> Result<(), S::Error> {
         let period = question.period;
         let (first, last) = (Day::of(period.from), Day::of(period.to.saturating_sub(1)));
@@ -76,7 +79,8 @@ impl<S: Source> Gatherer<'_, S> {
         let watches = self.own_words(&collectors).await?;
         for (collector, watch) in collectors.into_iter().zip(watches) {
             match (watch.first_word(), watch.opening_inventory()) {
-                // A replay takes no inventories, so any earlier day may have the start of a container that still runs.
+                // A replay takes no inventories, so any earlier day may have the start of a container that
+                // still runs.
                 (None, _) => days.range(..first).for_each(&mut read),
                 (_, Some((time_nano, running))) if Day::of(*time_nano) > last => {
                     let began = running
@@ -87,7 +91,8 @@ impl<S: Source> Gatherer<'_, S> {
                         .extend(began.map(|one| (collector.clone(), one.id.clone())));
                 }
                 (Some(first_word), _) => {
-                    // Its last inventory before the period is on the last day on which it reported, or on the day before.
+                    // The collector's last inventory before the period is on the last day on which it
+                    // reported, or on the day before.
                     let spoke = watch.last_day(first).into_iter();
                     spoke
                         .flat_map(|spoke| days.range(..=spoke).rev().take(2))
@@ -100,10 +105,11 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(())
     }
 
-    /// The days that have events, each with the actors that have some. `recorded_by` limits that to one actor, as `ACTOR` or `ACTOR/NAME`.
+    /// Returns the days that have events, each with the actors that have events on it. `recorded_by` (`ACTOR`
+    /// or `ACTOR/NAME`) restricts the result to one actor.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn days_with_events(&self, recorded_by: Option<&str>) -> Result<Days, S::Error> {
         let (actors, mut all) = (self.actors(recorded_by), Days::new());
         for (actor, days) in actors
@@ -117,7 +123,7 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(all)
     }
 
-    /// The days on which an actor has events.
+    /// Returns the days on which an actor has events.
     pub(super) async fn days_of(&self, actor: &str) -> Result<BTreeSet<Day>, S::Error> {
         let entries = self.list(days(actor)).await?;
         Ok(entries
@@ -126,7 +132,7 @@ impl<S: Source> Gatherer<'_, S> {
             .collect())
     }
 
-    /// An actor's collectors.
+    /// Returns an actor's collectors.
     pub(super) async fn collectors(&self, actor: &str) -> Result<Vec<Recorder>, S::Error> {
         let entries = self.list(collectors(actor)).await?;
         Ok(entries
@@ -135,7 +141,7 @@ impl<S: Source> Gatherer<'_, S> {
             .collect())
     }
 
-    /// A list that is read once, however many questions are asked.
+    /// Reads a log once, and serves it from memory for later questions.
     async fn list(&self, log: Vec<u8>) -> Result<Arc<[LogEntry]>, S::Error> {
         if let Some(known) = self.lists.lock().await.get(&log) {
             return Ok(Arc::clone(known));
@@ -163,7 +169,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(seen)
     }
 
-    /// A day, added up as far as it can be if that is wanted.
+    /// Reads one day. If the question wants totals, adds up the containers that lived only on that day, or
+    /// takes the totals from the cache.
     async fn day(
         &self,
         (day, actors): (Day, BTreeSet<String>),
@@ -182,7 +189,7 @@ impl<S: Source> Gatherer<'_, S> {
             of: question.of,
             recorded_by: question.recorded_by,
         };
-        // Totals of a part of a day are not kept: they are rarely asked for again.
+        // The totals of a partial day are not cached, because they are rarely needed again.
         let is_part = period.common(time) != Some(time);
         let subject = format!("{sum}\n{actors:?}");
         let name = format!("{VERSION}-{day}-{}", Domain::Value.hash(subject.as_bytes()));
@@ -205,8 +212,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(folded)
     }
 
-    /// Whether the actors' logs of a day still end with these heads. If the peer is behind or has other logs the answer is no, and the
-    /// day is read again.
+    /// Returns whether the actors' logs of a day still end with these heads. It is false if the peer is
+    /// behind or has other logs; the day is then read again.
     async fn are_heads(&self, day: Day, heads: &[(String, LogHead)]) -> bool {
         for (actor, head) in heads {
             let log = of_day(actor, day);
@@ -224,7 +231,8 @@ impl<S: Source> Gatherer<'_, S> {
         true
     }
 
-    /// What the collectors that count have recorded on a day. What the shelf has is not asked for again.
+    /// Reads the summary of a day's logs, for the collectors that count. Cached entries are not fetched
+    /// again.
     async fn record(
         &self,
         day: Day,

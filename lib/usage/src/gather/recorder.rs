@@ -1,4 +1,4 @@
-//! Who records what containers do.
+//! The name of a collector.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Member;
@@ -6,12 +6,12 @@ use e2l_ledger::event::logs::Recording;
 use e2l_reader::is_sender;
 use std::fmt;
 
-/// A collector.
+/// The identity of a collector, displayed as `ACTOR/NAME`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize)]
 pub struct Recorder {
-    /// Its actor.
+    /// The actor that the collector belongs to.
     pub actor: String,
-    /// Its name.
+    /// The collector's name within its actor.
     pub name: String,
 }
 
@@ -31,12 +31,12 @@ impl fmt::Display for Recorder {
 }
 
 impl Recorder {
-    /// Whether it is the one that is wanted, as `actor/name`, or one of that actor's.
+    /// Returns whether `wanted` is this collector's `ACTOR/NAME`, or its `ACTOR`.
     pub fn is(&self, wanted: &str) -> bool {
         is_sender(wanted, &self.actor, &self.name)
     }
 
-    /// Where it records a container.
+    /// Identifies this collector's history of the container `id`.
     pub fn recording<'a>(&'a self, id: &'a str) -> Recording<'a> {
         Recording::Container {
             actor: &self.actor,
@@ -45,7 +45,7 @@ impl Recorder {
         }
     }
 
-    /// Where it says something of itself.
+    /// Returns the name of the log with the collector's reports about itself, such as heartbeats and gaps.
     pub fn own_log(&self) -> Vec<u8> {
         let (actor, collector) = (self.actor.as_str(), self.name.as_str());
         Recording::Collector { actor, collector }.log()

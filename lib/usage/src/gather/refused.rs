@@ -1,7 +1,8 @@
-//! Puts refused events back in their order.
+//! Restores the order of events that were refused and sent again.
 //!
-//! A collector sends an event again if the ledger has not executed it. Later events can overtake it meanwhile. It then names the place
-//! of its first attempt, and readers count it there. That place only orders one collector's events, so a false one harms nobody else.
+//! A collector sends an event again if the ledger has not executed it, and later events can overtake it
+//! meanwhile. The event then names the ledger position of its first attempt, and readers sort it there. That
+//! position only orders one collector's events, so a false one harms nobody else.
 
 use crate::runs::LedgerPlace;
 use e2l_ledger::LogEntry;
@@ -9,12 +10,12 @@ use e2l_ledger::attributes::REFUSED_AT;
 use e2l_ledger::event::Glance;
 use std::collections::BTreeMap;
 
-/// Where an entry is on the ledger.
+/// Returns an entry's height and index on the ledger.
 pub(super) fn place(entry: &LogEntry) -> LedgerPlace {
     (entry.provenance.height, entry.provenance.index)
 }
 
-/// Where an entry's event was first ordered. That is never after its own [`place`].
+/// Returns the ledger position of an event's first attempt. It is never after the entry's own [`place`].
 pub(super) fn first_place(entry: &LogEntry) -> LedgerPlace {
     refused_at(&entry.value).map_or(place(entry), |first| first.min(place(entry)))
 }
@@ -26,7 +27,8 @@ fn refused_at(encoded: &[u8]) -> Option<LedgerPlace> {
     Some((height.parse().ok()?, index.parse().ok()?))
 }
 
-/// Sorts a history by [`first_place`], and renumbers its positions. Unread positions stay before the entry that followed them.
+/// Sorts a history by [`first_place`], and renumbers its log positions. Skipped positions stay before the
+/// entry that followed them.
 pub(super) fn restore_order(entries: &mut [LogEntry]) {
     let mut next = 0;
     for entry in &mut *entries {
@@ -42,17 +44,18 @@ pub(super) fn restore_order(entries: &mut [LogEntry]) {
     }
 }
 
-/// The overtaken entries of a history that is too long to sort in memory. One reading finds them, and the next one merges them in.
+/// The overtaken entries of a history that is too long to sort in memory. A first pass finds them, and a
+/// second pass merges them in.
 #[derive(Default)]
 pub(super) struct Overtaken {
-    /// By their first place and their position.
+    /// The overtaken entries, keyed by [`first_place`] and log position.
     entries: BTreeMap<(LedgerPlace, u64), LogEntry>,
-    /// The latest first place so far.
+    /// The highest [`first_place`] seen so far.
     latest: LedgerPlace,
 }
 
 impl Overtaken {
-    /// Takes the next entry of the first reading. It keeps a copy if the entry was overtaken, and says whether it was.
+    /// Checks the next entry of the first pass. If the entry was overtaken, keeps a copy and returns true.
     pub fn note(&mut self, entry: &LogEntry) -> bool {
         let first = first_place(entry);
         self.latest = self.latest.max(first);
@@ -66,7 +69,8 @@ impl Overtaken {
         self.entries.is_empty()
     }
 
-    /// Takes the entries of the second reading, and passes them to `each` in the order of their first places.
+    /// Returns the consumer for the second pass, which passes all entries to `each` in the order of
+    /// [`first_place`].
     pub fn merge<E>(
         &self,
         mut each: impl FnMut(&LogEntry) -> Result<(), E>,

@@ -1,4 +1,7 @@
-//! containerd lets a new container take the id of a removed one. Both are then in one history, but each has its own labels and image.
+//! Splits the history of a reused id.
+//!
+//! containerd lets a new container take the id of a removed one. Both are then in one history, but each has
+//! its own labels and image.
 
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::{Event, EventKind, Subject};
@@ -6,19 +9,20 @@ use e2l_reader::Unproven;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-/// Whether a later container can have this id too.
+/// Returns whether a later container can have the same id, as with containerd.
 pub(super) fn can_be_reused(id: &str) -> bool {
     Subject::of(id).is_some_and(Subject::is_of_containerd)
 }
 
-/// Finds the events with which another container begins, in the history of an id that [`can_be_reused`].
+/// Detects where a new container begins in the history of an id that [`can_be_reused`].
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Reuse {
     is_removed: bool,
 }
 
 impl Reuse {
-    /// Takes the next event, and says whether it begins another container. A `start` does if the collector has missed the `create`.
+    /// Checks the next event, and returns whether it begins another container. A `start` does so if the
+    /// collector has missed the `create`.
     pub fn begins_another(&mut self, event: &Event) -> bool {
         match (event.kind, event.action.as_str()) {
             (EventKind::Container, "create" | "start") => std::mem::take(&mut self.is_removed),
@@ -34,12 +38,13 @@ impl Reuse {
 /// One container's part of a history.
 pub(super) struct Part<'a> {
     pub entries: &'a [LogEntry],
-    /// When the id meant this container, in nanoseconds since the Unix epoch. It is empty if the clock has gone back.
+    /// When the id belonged to this container, in nanoseconds since the Unix epoch. The range is empty if the
+    /// clock has gone back.
     pub held: RangeInclusive<i64>,
 }
 
-/// Splits a history into its containers. Their times do not overlap, so each inventory counts for only one of them.
-/// The events at the positions in `duplicates` neither begin nor end a container.
+/// Splits a history into its containers. Their times do not overlap, so each inventory counts for only one of
+/// them. The events at the positions in `duplicates` neither begin nor end a container.
 ///
 /// # Errors
 /// An entry is not an event.

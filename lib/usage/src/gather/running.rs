@@ -1,4 +1,5 @@
-//! What runs now: each collector's newest inventory, and the events after it. The cost does not grow with the ledger.
+//! Finds the running containers from each collector's newest inventory and the events after it. The cost does
+//! not grow with the ledger.
 
 use super::day::is_container;
 use super::refused::{first_place, place};
@@ -16,39 +17,40 @@ use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// Entries of a day's log that are asked for together.
+/// The number of entries of a daily log per page.
 const PAGE: u64 = 1024;
-/// Pages that are asked for at the same time.
+/// The number of pages that are requested concurrently.
 const AT_ONCE: usize = 3;
-/// The newest days that are looked at: yesterday, today, and tomorrow for clocks that are ahead.
+/// How many of the newest daily logs are read: yesterday, today, and tomorrow for clocks that are ahead.
 const NEWEST_DAYS: usize = 3;
 
-/// A container that has a process.
+/// A container that is running or paused.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Running {
     /// The container's id.
     pub id: String,
-    /// The collector that says so.
+    /// The collector that has recorded the container.
     pub recorder: Recorder,
-    /// When its process started, nanoseconds since the Unix epoch; `None` if the collector does not know.
+    /// When the container's process started, in nanoseconds since the Unix epoch; `None` if the collector
+    /// does not know.
     pub started: Option<i64>,
-    /// Its name, if that was asked for and it has one.
+    /// The container's name; `None` if it has none, or if it was not looked up.
     pub name: Option<String>,
 }
 
-/// All containers that have a process.
+/// All containers that are running or paused now.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RunningNow {
-    /// The containers, the youngest first, once for each collector that records them.
+    /// The containers, youngest first, once for each collector that records them.
     pub containers: Vec<Running>,
-    /// Collectors whose inventory is overdue. Of their containers only those that started lately are listed.
+    /// The collectors whose inventory is overdue. Only their recently started containers are listed.
     pub overdue: BTreeSet<Recorder>,
 }
 
 impl RunningNow {
-    /// How many different containers there are.
+    /// Returns the number of distinct containers.
     pub fn count(&self) -> usize {
-        // Ids of containerd are names: those of two hosts are two containers.
+        // A containerd id is a name: the same id on two hosts means two containers.
         let each = self
             .containers
             .iter()
@@ -58,10 +60,11 @@ impl RunningNow {
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Reads what runs now, with the names of the `named` youngest containers. `recorded_by` limits that to one actor.
+    /// Finds the running containers, and looks up the names of the `named` youngest. `recorded_by` restricts
+    /// the result to one actor.
     ///
     /// # Errors
-    /// There is no answer, it is not proven, or it exceeds the read limit.
+    /// The source does not answer, its proof is invalid, or the read limit is exceeded.
     pub async fn running(&self, named: usize, recorded_by: Option<&str>) -> Result<RunningNow, S::Error> {
         self.memory.reset();
         let (actors, mut now) = (self.actors(recorded_by), RunningNow::default());
@@ -101,7 +104,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(scan.finish())
     }
 
-    /// Reads a day's log from its last entry, which `end` has, as far back as is needed.
+    /// Scans a daily log backwards until every collector's inventory is found or overdue. `end` holds the
+    /// log's last entry.
     async fn scan_backwards(&self, log: &[u8], end: &LogRead, scan: &mut Scan) -> Result<(), S::Error> {
         // An inventory may be late by a quarter of the agreed interval.
         let interval_ms = self.verifier.anchor().newest().limits.inventory_interval_ms;
@@ -130,7 +134,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(())
     }
 
-    /// The entries at these positions. Only those that say what runs keep their content.
+    /// Reads the entries at these positions. To save memory, only starts, ends and inventories keep their
+    /// value.
     async fn changes_at(&self, log: &[u8], mut positions: Range<u64>) -> Result<Vec<LogEntry>, S::Error> {
         let mut entries = Vec::new();
         while !positions.is_empty() {
@@ -150,7 +155,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(entries)
     }
 
-    /// Takes a container's name from its last events. The very last may be a gap, which has no name.
+    /// Fills in a container's name from its last few events. The very last event may be a gap, which has no
+    /// name.
     async fn name(&self, container: &mut Running) -> Result<(), S::Error> {
         let log = container.recorder.recording(&container.id).log();
         let read = self.verifier.newest_of_log(self.chaincode, &log, 4).await?;
@@ -161,7 +167,7 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
-/// Whether [`Scan::note`] needs an event's content.
+/// Returns whether [`Scan::note`] needs the content of an encoded event.
 fn says_what_runs(encoded: &[u8]) -> bool {
     let event = Glance::of(encoded).and_then(Result::ok);
     matches!(
@@ -170,28 +176,29 @@ fn says_what_runs(encoded: &[u8]) -> bool {
     )
 }
 
-/// What an event says about a container.
+/// A container's state according to one event.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum State {
     Ended,
     Started(Option<i64>),
 }
 
-/// Takes each day's events from the newest to the oldest. The order of the ledger decides, because a wrong clock files events under another day.
+/// The state of a backward scan over an actor's daily logs. Events are compared by their ledger position,
+/// because a wrong clock files events under another day.
 #[derive(Default)]
 struct Scan {
     /// Collectors whose inventory was not reached yet.
     overdue: BTreeSet<Recorder>,
     /// Collectors whose inventory is being read: the scan has seen its last part, but not yet its first.
     in_inventory: BTreeSet<Recorder>,
-    /// Where each collector's newest whole inventory begins.
+    /// The ledger position at which each collector's newest complete inventory begins.
     inventories: BTreeMap<Recorder, LedgerPlace>,
     /// The newest state of each container, by id and collector.
     containers: BTreeMap<(String, Recorder), (LedgerPlace, State)>,
 }
 
 impl Scan {
-    /// Whether an entry may be newer than some collector's inventory.
+    /// Returns whether an entry may be newer than some collector's inventory.
     fn needs(&self, entry: &LogEntry) -> bool {
         !self.overdue.is_empty() || self.inventories.values().min() < Some(&place(entry))
     }

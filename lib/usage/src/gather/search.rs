@@ -1,4 +1,4 @@
-//! Finds containers and services that no list leads to, and the events of known ids.
+//! Scans all events for containers and services that no index finds, and reads the events of known ids.
 
 use super::lookup::starts_id;
 use super::period::DAYS_AT_ONCE;
@@ -17,32 +17,32 @@ use e2l_reader::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeMap;
 
-/// Whole histories that are read at the same time.
+/// The number of whole histories that are read concurrently.
 const HISTORIES_AT_ONCE: usize = 3;
 
-/// A container or service, as one collector has named it.
+/// A container or service, under one name that a collector has recorded.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub struct Object {
-    /// Its whole id.
+    /// The object's full id.
     pub id: String,
-    /// Its name; empty if the event had none. A name of more than 512 bytes is shortened.
+    /// The object's name; empty if the event had none. A name of more than 512 bytes is shortened.
     pub name: String,
-    /// The collector.
+    /// The collector that has recorded the object.
     pub recorder: Recorder,
 }
 
 impl Object {
-    /// Whether its id begins with the text. The namespace of a containerd id may be left out.
+    /// Returns whether the object's id begins with `text`. The namespace of a containerd id may be left out.
     pub fn has_id_prefix(&self, text: &str) -> bool {
         starts_id(text, &self.id)
     }
 
-    /// Whether it [answers to](answers_to) this name.
+    /// Returns whether `text` matches the object's name, by the rules of [`answers_to`].
     pub fn is_named(&self, text: &str) -> bool {
         answers_to(&self.name, &shortened(text))
     }
 
-    /// Bytes of memory, estimated.
+    /// Returns the estimated memory, in bytes.
     fn size(&self) -> u64 {
         let texts = [&self.id, &self.name, &self.recorder.actor, &self.recorder.name];
         2 * ENTRY_BYTES + texts.map(String::len).iter().sum::<usize>() as u64
@@ -52,9 +52,9 @@ impl Object {
 /// The containers and services that events mention.
 #[derive(Debug, Default, BorshSerialize, BorshDeserialize)]
 pub struct Objects {
-    /// Each with the height, the index and the time of its last event.
+    /// Each object, with the height and index of its last event, and that event's time.
     pub found: BTreeMap<Object, (LedgerPlace, i64)>,
-    /// Events that say that others may be missing, each as [`brief_gap`] leaves it.
+    /// The newest gap events, reduced by [`brief_gap`]. Objects may be missing within these gaps.
     pub gaps: NewestGaps<PageEntry>,
 }
 
@@ -73,7 +73,7 @@ impl Summary for Objects {
         };
         let (name, is_gap) = (attribute("name"), event.observation == Observation::Gap);
         let place = (entry.provenance.height, entry.provenance.index);
-        // A gap may be all that is known of a container.
+        // Gaps count too: a gap may be all that is known of a container.
         if event.subject.local_id().is_some() && (event.kind != EventKind::Collector || is_gap) {
             let old_name = attribute("oldName").filter(|_| event.action == "rename");
             for name in old_name
@@ -101,7 +101,7 @@ impl Summary for Objects {
 }
 
 impl Objects {
-    /// Adds a later day's objects that match.
+    /// Adds the objects of a later day for which `matches` is true, and that day's gaps.
     fn add_matches(
         &mut self,
         day: Self,
@@ -120,11 +120,11 @@ impl Objects {
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// All objects that match, once for each name that they had. The first search reads every event. Later searches read only what the
-    /// shelf lacks. `recorded_by` limits it to one actor.
+    /// Scans all events for the objects that match, and returns each once per name that it had. Later
+    /// searches fetch only what the cache lacks. `recorded_by` restricts the scan to one actor.
     ///
     /// # Errors
-    /// There is no answer, it is not proven, or it exceeds the read limit.
+    /// The source does not answer, its proof is invalid, or the read limit is exceeded.
     pub async fn search(
         &self,
         matches: impl Fn(&Object) -> bool,
@@ -136,7 +136,7 @@ impl<S: Source> Gatherer<'_, S> {
             .flat_map(|(day, actors)| actors.iter().map(|actor| of_day(actor, *day)));
         let (logs, memory) = (Vec::from_iter(logs), self.verifier.memory());
         let (mut objects, mut done) = (Objects::default(), 0);
-        // A collector can date one event on each day since 1970, so short days are read together.
+        // A collector can date one event on each day since 1970, so short daily logs share their requests.
         for some in logs.chunks(SHORT_LOGS_AT_ONCE) {
             let short = self.verifier.short_logs(self.chaincode, some).await?;
             let days = some
@@ -155,7 +155,7 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(objects)
     }
 
-    /// The objects of a day's log. `whole` has its entries, if they were read already.
+    /// Returns the objects in a daily log. `whole` has the log's entries, if they were read already.
     async fn objects_of_day(
         &self,
         log: &[u8],
@@ -172,11 +172,12 @@ impl<S: Source> Gatherer<'_, S> {
         Ok((objects, whole.block))
     }
 
-    /// All events of some containers, and the newest gaps of whole hosts that `matter`, in the order of the ledger. Only collectors that
-    /// `counts` accepts are read. The hosts' gaps are as [`brief_gap`] leaves them.
+    /// Returns all events of the containers `ids`, and the newest host-wide gaps for which `matters` is true,
+    /// in ledger order. Only the collectors that `counts` accepts are read. The gaps are reduced by
+    /// [`brief_gap`].
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn events_of(
         &self,
         ids: &[String],
@@ -202,7 +203,7 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(entries)
     }
 
-    /// What the collectors that count have recorded of one container.
+    /// Reads the events of one container from each collector that `counts` accepts.
     async fn recordings_of(
         &self,
         id: &str,

@@ -1,4 +1,4 @@
-//! What several days tell, put together.
+//! Collects the containers of a period from several days, or from indexes.
 
 use super::container::Container;
 use super::fold::{FoldedDay, number_of};
@@ -8,26 +8,27 @@ use crate::runs::{Interval, Usage};
 use e2l_reader::ENTRY_BYTES;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the module.
+/// The containers found so far for a period, and the totals of those that were already added up.
 pub struct Seen {
-    /// Containers; `None` where only a list or an inventory names one. Boxed, because an inventory can name any number of made-up ids.
+    /// The recordings by collector and id; `None` if only an index or an inventory names the container. They
+    /// are boxed because an inventory can name any number of invented ids.
     containers: BTreeMap<(Recorder, String), Option<Box<Container>>>,
     /// Collectors that have recorded anything.
     pub recorders: BTreeSet<Recorder>,
     /// Totals of the containers that were added up day by day.
     pub sum: Usage,
-    /// The first 64 bits of their ids.
+    /// The first 64 bits of the id of each container in `sum`.
     folded: Vec<u64>,
-    /// How many of them had several recordings.
+    /// How many of the containers in `sum` had several recordings.
     pub doubled: u64,
     /// The collectors of which an inventory was read.
     pub inventoried: BTreeSet<Recorder>,
-    /// Bytes of memory that `containers` takes.
+    /// Estimated memory of `containers`, in bytes.
     size: u64,
 }
 
 impl Seen {
-    /// Nothing yet, within a period.
+    /// Creates an empty collection for a period.
     pub fn within(period: Interval) -> Self {
         Self {
             containers: BTreeMap::new(),
@@ -40,7 +41,7 @@ impl Seen {
         }
     }
 
-    /// A container of which nothing else is known.
+    /// Adds a container of which only the id is known, unless it is present already.
     pub fn name(&mut self, recorder: Recorder, id: String) {
         self.containers
             .entry((recorder, id))
@@ -50,12 +51,12 @@ impl Seen {
             });
     }
 
-    /// A container whose whole history must be read, whatever the days have said about it.
+    /// Adds a container whose whole history must be read, and drops any events that the days had of it.
     pub fn lacks_events(&mut self, recorder: Recorder, id: String) {
         self.containers.insert((recorder, id), None);
     }
 
-    /// Takes the next day.
+    /// Adds the next day's totals and events.
     pub fn note(&mut self, day: FoldedDay) {
         self.sum.append(day.usage);
         self.folded.extend(day.folded);
@@ -75,7 +76,7 @@ impl Seen {
         self.inventoried.extend(rest.inventoried);
     }
 
-    /// Adds a day's events to their container. Returns by how many bytes it has grown.
+    /// Adds a day's events to their container. Returns the growth of its memory, in bytes.
     fn note_events(&mut self, recorder: &Recorder, told: &Told) -> u64 {
         let key = (recorder.clone(), told.id.clone());
         let known = self.containers.entry(key).or_default();
@@ -88,12 +89,13 @@ impl Seen {
         size(known) - before
     }
 
-    /// Bytes of memory, estimated.
+    /// Returns the estimated memory, in bytes.
     pub fn size(&self) -> u64 {
         self.size + self.sum.size() + size_of_val(self.folded.as_slice()) as u64
     }
 
-    /// Containers that were added up for one day although another day mentions them too, by the first 64 bits of their ids.
+    /// Returns the 64-bit id prefixes of containers that are in one day's totals, although another day
+    /// mentions them too.
     pub fn several_days(&mut self) -> BTreeSet<u64> {
         self.folded.sort_unstable();
         let pairs = self.folded.windows(2);
@@ -103,13 +105,14 @@ impl Seen {
         twice.copied().chain(others).collect()
     }
 
-    /// Leaves what some collectors have recorded.
+    /// Keeps only the collectors for which `counts` is true, and their containers.
     pub fn retain(&mut self, counts: impl Fn(&Recorder) -> bool) {
         self.containers.retain(|(recorder, _), _| counts(recorder));
         self.recorders.retain(counts);
     }
 
-    /// Takes out the containers: first the complete ones, then those whose whole histories must still be read.
+    /// Removes all containers. Returns the complete ones, and the ids of those whose whole histories must
+    /// still be read.
     pub fn split(
         &mut self,
         is_complete: impl Fn(&Container) -> bool,

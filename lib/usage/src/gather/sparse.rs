@@ -1,4 +1,5 @@
-//! Reads a history without its routine events. The contract lists the stretches that hold nothing else.
+//! Reads a history while skipping its routine events, such as health checks. The events contract lists the
+//! stretches of a log that hold nothing else.
 
 use super::excluded::ExcludedHeights;
 use super::{Gatherer, Recorder};
@@ -10,17 +11,19 @@ use e2l_reader::{Source, Unproven};
 use futures::future::join_all;
 use std::ops::Range;
 
-// A statement's file holds the pages that were asked for. So a change of these sizes needs a new version of the `RULES`.
-/// Entries of the first page. Most histories are shorter.
+// A statement file holds exactly the requested pages, so changing these sizes needs a new version of the
+// `RULES`.
+/// The number of entries in a history's first page. Most histories are shorter.
 const FIRST_PAGE: u64 = 33;
-/// Most entries of the following pages.
+/// Maximum number of entries in each following page.
 const PAGE: u64 = 256;
-/// Pages of one history that are asked for at the same time.
+/// The number of pages of one history that are requested concurrently.
 const AT_ONCE: usize = 8;
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Passes the entries of one of a collector's histories to `each`, in order. Of a stretch of routine events only the first and the last are read, unless it
-    /// overlaps one of the `needed` times, which ascend.
+    /// Passes the entries of one of a collector's histories to `each`, in order. Only the first and the last
+    /// event of a routine stretch are read, unless the stretch overlaps one of the ascending `needed`
+    /// intervals.
     pub(super) async fn sparse_history(
         &self,
         recorder: &Recorder,
@@ -66,7 +69,8 @@ impl<S: Source> Gatherer<'_, S> {
         for pages in pages_around(rest, &stretches, needed).chunks(AT_ONCE) {
             let starts = join_all(pages.iter().map(start_of)).await;
             for (mut page, mut answer) in pages.iter().cloned().zip(starts) {
-                // A page of large entries needs many answers. Each is passed on before the next is asked for.
+                // A page of large entries needs many requests. Pass each answer on before the next request,
+                // to bound the memory.
                 loop {
                     let entries = answer?;
                     page.start += entries.len() as u64;
@@ -84,7 +88,8 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
-/// The pages that cover `all` except the inside of the stretches. A growing stretch is listed several times, each time longer.
+/// Returns the page ranges that cover `all`, except the interior of the stretches that are not `needed`. A
+/// growing stretch is listed several times, each time longer.
 fn pages_around(all: Range<u64>, stretches: &[Stretch], needed: &[Interval]) -> Vec<Range<u64>> {
     let (mut pages, mut next) = (Vec::new(), all.start);
     let mut read = |mut from: u64, to: u64| {

@@ -1,4 +1,4 @@
-//! One collector's events of one container on one day, without what usage does not need.
+//! Compact storage for one day of a recording.
 
 use super::container::Container;
 use super::recorder::Recorder;
@@ -7,43 +7,44 @@ use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT, RESTART_COUNT};
 use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
-/// The attributes in which a container's later events differ from the one that describes it.
+/// The attributes that are kept in a container's later events. All others repeat those of its first event.
 const CHANGING: [&str; 4] = ["name", "exitCode", REFUSED_AT, RESTART_COUNT];
-/// Actions that say nothing of when a container ran.
+/// The actions that do not affect a container's runs.
 const NEEDLESS: [&str; 2] = ["kill", "stop"];
 
-/// See the module.
+/// One collector's events of one container on one day, reduced to what usage needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Told {
-    /// Who has recorded it, by number.
+    /// Index of the collector in the day's `recorders`.
     pub recorder: u32,
-    /// The container.
+    /// The container's id.
     pub id: String,
     /// Height and index of the first event.
     pub begun: (u64, u32),
-    /// The encoded events, one after the other, in the order of the ledger. Decoded, they would take several times the memory.
+    /// The encoded events, concatenated in ledger order. Decoded, they would take several times the memory.
     events: Vec<u8>,
-    /// Whether one of them has the container's image and labels.
+    /// Whether an event with the container's image and labels is stored.
     is_described: bool,
-    /// Whether the last one is a gap.
+    /// Whether the last event is a gap.
     is_after_gap: bool,
-    /// The probes at the end of `events`, if the last event is one.
+    /// The series of probes at the end of `events`, if the last event is a probe.
     probes: Option<Probes>,
     /// How many probes were dropped.
     skipped: u64,
 }
 
-/// Health checks and steps of an `exec` that follow each other, and whose times do not decrease. Only the first and the last are kept.
+/// A series of consecutive probes (health checks and steps of an `exec`) whose times do not decrease. Only
+/// its first and last event are stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 struct Probes {
-    /// Where the first one ends in the encoded events.
+    /// The offset in the encoded events at which the first probe ends.
     first_end: usize,
-    /// Time of the last one, nanoseconds since the Unix epoch.
+    /// Time of the last probe, in nanoseconds since the Unix epoch.
     last_nano: i64,
 }
 
 impl Told {
-    /// Without events. `begun` is the height and index of the first one.
+    /// Creates an empty list. `begun` is the height and index of the first event.
     pub fn new(recorder: u32, id: String, begun: (u64, u32)) -> Self {
         Self {
             recorder,
@@ -53,13 +54,13 @@ impl Told {
         }
     }
 
-    /// The events, in the order of the ledger.
+    /// Decodes the events, in ledger order.
     pub fn events(&self) -> impl Iterator<Item = Event> {
         let mut rest = self.events.as_slice();
         std::iter::from_fn(move || (!rest.is_empty()).then(|| Event::deserialize(&mut rest).ok())?)
     }
 
-    /// The container, as far as this day tells it.
+    /// Builds a container from this day's events alone; `None` if there are none.
     pub fn container(&self, recorder: Recorder) -> Option<Container> {
         let mut events = self.events().peekable();
         let mut container = Container::new(recorder, self.id.clone(), events.peek()?, self.begun);
@@ -68,13 +69,13 @@ impl Told {
         Some(container)
     }
 
-    /// Adds the events to what earlier days have told of the container.
+    /// Adds this day's events to a container that was built from earlier days.
     pub fn add_to(&self, container: &mut Container) {
         self.events().for_each(|event| container.note(&event));
         container.skipped += self.skipped;
     }
 
-    /// Adds an event if usage needs it. Returns by how many bytes the kept events have grown.
+    /// Adds an event if usage needs it. Returns the growth of the stored events, in bytes.
     pub fn push(&mut self, mut event: Event) -> u64 {
         let (before, is_of_container) = (self.events.len(), event.kind == EventKind::Container);
         let is_probe = is_of_container && is_probe(&event.action);
@@ -84,7 +85,7 @@ impl Told {
                 .attributes
                 .retain(|name, _| CHANGING.contains(&name.as_str()));
         }
-        // See `Container::note`.
+        // As in `Container::note`, probes do not describe the container.
         self.is_described |= is_of_container && !is_probe && event.attributes.contains_key("image");
         // `die` says when the run ended: `kill` and `stop` add nothing to that.
         if before > 0 && !self.is_after_gap && NEEDLESS.contains(&event.action.as_str()) {

@@ -16,7 +16,8 @@ pub(super) struct WatchBuilder<'a> {
 }
 
 impl<'a> WatchBuilder<'a> {
-    /// Of inventories it keeps only the containers in `ids`, whose events are complete up to `height`.
+    /// Creates a builder that keeps inventory entries only for the containers in `ids`. The events of those
+    /// containers are complete up to `height`.
     pub fn new(ids: &'a BTreeSet<&'a str>, height: u64) -> Self {
         Self {
             watch: Watch::default(),
@@ -26,25 +27,26 @@ impl<'a> WatchBuilder<'a> {
         }
     }
 
-    /// Takes the next entry. Returns the time at which it counts, or `None` if it is ignored.
+    /// Adds the history's next entry. Returns the time at which it counts, or `None` if it is ignored.
     ///
     /// # Errors
     /// The entry is not an event.
     pub fn note(&mut self, entry: &LogEntry) -> Result<Option<i64>, Unproven> {
         let mut event = Event::decode(&entry.value)?;
         let is_above = entry.provenance.height > self.height;
-        // A later sign of life would prolong a run whose end an older answer has left out.
+        // Ignore newer reports: they would extend a run whose end is missing from the older answers.
         if is_above && event.observation != Observation::Gap {
             return Ok(None);
         }
         let block_time_nano = entry.provenance.block_time_nano;
         event.time_nano = event.time_nano.min(dating::latest_nano(block_time_nano));
         if event.action == "engine" {
-            // The newest host must stay the last one, even if the collector's clock was put back.
+            // Keep the host reports in ledger order, even if the collector's clock was set back.
             self.engine_nano = self.engine_nano.max(event.time_nano);
             event.time_nano = self.engine_nano;
         }
-        // Above the height it is not known which containers were recorded again.
+        // Above `height`, treat a lost spool as a plain gap: it is not known which containers were recorded
+        // again.
         if is_above
             || !self
                 .watch
@@ -56,7 +58,7 @@ impl<'a> WatchBuilder<'a> {
         Ok(Some(event.time_nano))
     }
 
-    /// Bytes of memory, estimated. It never shrinks.
+    /// Returns the estimated memory, in bytes. It never shrinks.
     pub fn size(&self) -> u64 {
         self.watch.size()
     }

@@ -1,4 +1,4 @@
-//! Reads what collectors have said about themselves.
+//! Reads the collectors' reports about themselves into [`Watch`]es.
 
 use super::histories::AT_ONCE;
 use super::refused::Overtaken;
@@ -12,11 +12,12 @@ use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The result of one reading of a collector's own history.
+/// The result of one pass over a collector's own history.
 #[derive(Default)]
 struct OwnLog {
     watch: Watch,
-    /// Further times whose routine events are needed. The contract lists those no later than their blocks, so a backdated block can hide them.
+    /// Further intervals whose routine events must be read. The contract dates a routine stretch no later
+    /// than its block, so a backdated block can hide needed events.
     missed: Vec<Interval>,
     overtaken: Overtaken,
     /// Bytes that were charged against the read limit.
@@ -24,7 +25,8 @@ struct OwnLog {
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// What collectors say of themselves, without the containers in their inventories.
+    /// Reads the reports of several collectors, without the containers in their inventories. The results are
+    /// cached.
     pub(super) async fn own_words(&self, recorders: &[Recorder]) -> Result<Vec<Arc<Watch>>, S::Error> {
         // Hold the lock while reading, so that concurrent days do not fetch the same history twice.
         let mut known = self.watches.lock().await;
@@ -44,10 +46,10 @@ impl<S: Source> Gatherer<'_, S> {
             .collect())
     }
 
-    /// What each collector of `ACTOR` or `ACTOR/NAME` says of itself.
+    /// Reads the reports of each collector that matches `recorded_by`, which is `ACTOR` or `ACTOR/NAME`.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn watches_of(&self, recorded_by: &str) -> Result<Vec<(Recorder, Arc<Watch>)>, S::Error> {
         let mut collectors = self.collectors(e2l_reader::actor_of(recorded_by)).await?;
         collectors.retain(|collector| collector.is(recorded_by));
@@ -55,15 +57,17 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(collectors.into_iter().zip(watches).collect())
     }
 
-    /// Up to when a collector has reported, in nanoseconds since the Unix epoch. `None` if it never has.
+    /// Returns the time up to which a collector has reported, in nanoseconds since the Unix epoch; `None` if
+    /// it has never reported.
     ///
     /// # Errors
-    /// There is no answer, or it is not proven.
+    /// The source does not answer, or its proof is invalid.
     pub async fn last_report(&self, recorder: Recorder) -> Result<Option<i64>, S::Error> {
         Ok(self.watch(recorder, &[], u64::MAX).await?.1.last_word())
     }
 
-    /// A collector's own history. Of its inventories only these containers are kept, whose events are complete up to `height`.
+    /// Reads one collector's reports. Inventory entries are kept only for `containers`, whose events are
+    /// complete up to `height`.
     async fn watch(
         &self,
         recorder: Recorder,
@@ -80,7 +84,7 @@ impl<S: Source> Gatherer<'_, S> {
             read = self.read_own_log(&recorder, builder(), &needed).await?;
         }
         if !read.overtaken.is_empty() {
-            // This reads the same pages again, so a statement needs the same proofs under all rules.
+            // The second pass reads the same pages, so reordering adds no proofs to a statement file.
             drop(read.watch);
             let mut ordered = builder();
             let note = read.overtaken.merge(|entry| {
@@ -96,7 +100,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok((recorder, Arc::new(read.watch)))
     }
 
-    /// Reads a collector's history in the order of the ledger, with the routine events of the `needed` times.
+    /// Reads a collector's own history in ledger order. Routine events are skipped, except within the
+    /// `needed` intervals.
     async fn read_own_log(
         &self,
         recorder: &Recorder,
@@ -132,7 +137,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(read)
     }
 
-    /// What collectors say of themselves and of containers.
+    /// Reads the reports of `recorders` and of the containers' collectors, with the inventory entries of
+    /// `containers`.
     pub(super) async fn watches(
         &self,
         recorders: &BTreeSet<Recorder>,

@@ -1,18 +1,18 @@
-//! A list in blocks: a new item moves only the items of its block.
+//! A sorted list that is stored in chunks, so that an insertion moves only the items of one chunk.
 
 use std::collections::BTreeSet;
 
-/// A block with more items is split.
+/// Maximum number of items in a chunk. A larger chunk is split.
 const BLOCK: usize = 1024;
 
-/// A block, and a place in it.
+/// The position of an item: the index of its chunk, and its index in that chunk.
 pub type Place = (usize, usize);
 
-/// See the module. No block is empty.
+/// A list with cheap insertion in the middle. No chunk is empty.
 #[derive(Debug, Clone)]
 pub struct Blocks<T> {
     blocks: Vec<Vec<T>>,
-    /// The numbers of the blocks that may have an open item. [`Blocks::last_open`] looks at no other block.
+    /// The indexes of the chunks that may hold an open item. [`Self::last_open`] searches only these.
     open: BTreeSet<usize>,
 }
 
@@ -26,7 +26,7 @@ impl<T> Default for Blocks<T> {
 }
 
 impl<T> Blocks<T> {
-    /// The place after the items for which `is_before` holds. These items must come first.
+    /// Returns the position after the items for which `is_before` is true. These items must come first.
     pub fn partition_point(&self, is_before: impl Fn(&T) -> bool) -> Place {
         let next = self
             .blocks
@@ -36,14 +36,15 @@ impl<T> Blocks<T> {
         (number, block.map_or(0, |block| block.partition_point(is_before)))
     }
 
-    /// The last item for which `is_before` holds, with its place. These items must come first.
+    /// Returns the last item for which `is_before` is true, with its position. These items must come first.
     pub fn last_before(&self, is_before: impl Fn(&T) -> bool) -> Option<(Place, &T)> {
         let (number, next) = self.partition_point(is_before);
         let at = next.checked_sub(1)?;
         Some(((number, at), self.blocks.get(number)?.get(at)?))
     }
 
-    /// The place of the last item that is open. An item that was closed must never be open again.
+    /// Returns the position of the last item for which `is_open` is true. An item that was closed must never
+    /// be open again.
     pub fn last_open(&mut self, is_open: impl Fn(&T) -> bool) -> Option<Place> {
         while let Some(&number) = self.open.last() {
             if let Some(at) = self.blocks.get(number)?.iter().rposition(&is_open) {
@@ -54,23 +55,23 @@ impl<T> Blocks<T> {
         None
     }
 
-    /// The item at a place.
+    /// Returns the item at a position.
     pub fn get_mut(&mut self, (number, at): Place) -> Option<&mut T> {
         self.blocks.get_mut(number)?.get_mut(at)
     }
 
-    /// The items from a place on.
+    /// Iterates over the items from a position on.
     pub fn starting_at(&mut self, (number, at): Place) -> impl Iterator<Item = &mut T> {
         let blocks = self.blocks.iter_mut().skip(number);
         blocks.flatten().skip(at)
     }
 
-    /// All items.
+    /// Iterates over all items, in order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.blocks.iter().flatten()
     }
 
-    /// Inserts an item at a place that [`partition_point`](Self::partition_point) has returned.
+    /// Inserts an item at a position that [`partition_point`](Self::partition_point) has returned.
     pub fn insert(&mut self, (number, at): Place, item: T) {
         self.open.insert(number);
         let Some(block) = self.blocks.get_mut(number) else {

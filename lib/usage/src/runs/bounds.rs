@@ -6,17 +6,17 @@ use super::measure::{Range, Share};
 use super::steps::{Steps, times};
 use std::collections::BTreeSet;
 
-/// The limits of CPUs or of memory that may have held.
+/// The range of CPU limits, or of memory limits, that a container may have had at one time.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Bound {
     /// The lowest and the highest of the container's own limits.
     own: Option<(u64, u64)>,
-    /// Whether the container may have had no limit. Then all that its host has counts.
+    /// Whether the container may have had no limit. Then the whole host's capacity counts.
     pub may_be_unlimited: bool,
 }
 
 impl Bound {
-    /// The one limit that held; `None` is no limit.
+    /// Returns the bound of a limit that is known exactly. `None` means that the container had no limit.
     fn of(limit: Option<u64>) -> Self {
         Self {
             own: limit.map(|limit| (limit, limit)),
@@ -32,10 +32,11 @@ impl Bound {
         }
     }
 
-    /// The limit times nanoseconds, within a time on the clock of `host`.
+    /// Returns the lowest and the highest limit multiplied by nanoseconds, over `time`. `host` is the host's
+    /// capacity, and `time` is measured on its clock.
     pub fn sum(self, host: &Steps, time: &std::ops::Range<u64>, cap: HostCap) -> Range {
         let fixed = |limit: u64, is_capped: bool| match is_capped {
-            // A size of 0 is unknown, and caps nothing.
+            // A host size of 0 means that it is unknown, and caps nothing.
             true => host.capped_sum(time, limit) + u128::from(limit) * host.time_at_zero(time),
             false => times(limit, time.end - time.start),
         };
@@ -61,16 +62,16 @@ impl Bound {
     }
 }
 
-/// The limits and requests that may have held at one moment.
+/// The ranges of limits and requests that a container may have had at one time.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Bounds {
-    /// CPUs, in billionths of one.
+    /// The CPU limit, in billionths of a CPU.
     pub cpu: Bound,
-    /// Memory, bytes.
+    /// The memory limit, in bytes.
     pub memory: Bound,
-    /// Requested CPUs, in billionths of one.
+    /// The CPU request, in billionths of a CPU.
     pub requested_cpu: Bound,
-    /// Requested memory, bytes.
+    /// The memory request, in bytes.
     pub requested_memory: Bound,
 }
 
@@ -84,7 +85,7 @@ impl Bounds {
         }
     }
 
-    /// Limits that are not known may be anything from nothing to the whole host.
+    /// Returns the bounds of unknown limits: anything from zero to the whole host.
     fn unknown() -> Self {
         let any = Bound::of(Some(0)).or(Bound::of(None));
         Self {
@@ -105,9 +106,10 @@ impl Bounds {
     }
 }
 
-/// Walks through time, and keeps the values whose intervals contain the present moment.
+/// A sweep line over intervals with values. It holds the values whose intervals contain the current time.
 struct Sweep<T> {
-    /// When each value comes (true) or goes, with the place of its interval. The next change is the last.
+    /// The remaining changes, with the next one last: time, whether the interval begins, its value, and its
+    /// index.
     changes: Vec<(i64, bool, T, usize)>,
     present: BTreeSet<(T, usize)>,
 }
@@ -126,7 +128,8 @@ impl<T: Ord + Copy> Sweep<T> {
         }
     }
 
-    /// The lowest and the highest value at a moment. The moments must ascend from call to call.
+    /// Advances to `moment`, and returns the lowest and the highest value there. The moments must ascend from
+    /// call to call.
     fn range_at(&mut self, moment: i64) -> Option<(T, T)> {
         while let Some((_, comes, value, place)) = self.changes.pop_if(|(at, ..)| *at <= moment) {
             match comes {
@@ -138,7 +141,7 @@ impl<T: Ord + Copy> Sweep<T> {
     }
 }
 
-/// What other collectors say of one limit, over time.
+/// The values that other collectors have recorded for one limit, over time.
 struct Others {
     own: Sweep<u64>,
     unlimited: Sweep<()>,
@@ -163,7 +166,7 @@ impl Others {
 }
 
 impl Life {
-    /// The moments at which its bounds may change, in no order.
+    /// Returns the times at which the container's [`Bounds`] may change, unsorted.
     pub(super) fn changes_of_bounds(&self) -> impl Iterator<Item = i64> {
         let unknown = self.unknown_limits.iter().map(|unknown| unknown.time);
         let times = unknown.chain(self.other_limits.iter().map(|other| other.time));
@@ -171,7 +174,8 @@ impl Life {
         told.chain(times.flat_map(|time| [time.from, time.to]))
     }
 
-    /// Its bounds at each of the ascending moments. What was told first holds for the time before, too.
+    /// Returns the container's [`Bounds`] at each of the ascending `moments`. The earliest recorded limits
+    /// also apply before they were read.
     pub(super) fn bounds_at(&self, moments: &[i64]) -> Vec<Bounds> {
         let held = self.held_bounds();
         let untold = match self.has_unread_limits() {
@@ -187,7 +191,8 @@ impl Life {
         let mut requested_cpu = Others::of(&said, |of| of.requested_cpu);
         let mut requested_memory = Others::of(&said, |of| of.requested_memory);
         let at = |moment: &i64| {
-            // The limits changed at an unknown moment: what holds afterwards may have held all the time.
+            // If the limits changed at an unknown time within an interval, the later limits may have applied
+            // throughout it.
             let after = unknown.range_at(*moment).map_or(*moment, |((_, end), _)| end);
             let others = Bounds {
                 cpu: cpu.at(*moment),

@@ -1,20 +1,21 @@
-//! What a collector's host had over time.
+//! A collector's host, and its capacity over time.
 
 use super::measure::Share;
 use super::steps::Steps;
 use super::watch::Host;
 
-/// See the module.
+/// A host's CPUs and memory, as functions of time.
 #[derive(Debug, Clone)]
 pub struct Capacity {
-    /// CPUs, in billionths of one.
+    /// The number of CPUs, in billionths of a CPU; 0 while it is unknown.
     pub cpu: Steps,
-    /// Memory, bytes.
+    /// The memory, in bytes; 0 while it is unknown.
     pub memory: Steps,
 }
 
 impl Capacity {
-    /// Takes the hosts with their ascending moments. `clock` says how many nanoseconds count before a moment.
+    /// Builds the functions from host reports with ascending times. `clock` maps a time to the number of
+    /// counted nanoseconds before it.
     pub fn of(hosts: &[(i64, Host)], clock: impl Fn(i64) -> u64) -> Self {
         let shares = hosts
             .iter()
@@ -26,7 +27,7 @@ impl Capacity {
     }
 }
 
-/// The clock that counts all time: nanoseconds since the earliest moment that can be written.
+/// Maps a time to the nanoseconds since `i64::MIN`. This is the clock that counts all time.
 pub fn elapsed(moment: i64) -> u64 {
     moment.abs_diff(i64::MIN)
 }

@@ -1,4 +1,4 @@
-//! What several collectors have recorded of one container, compared. Recordings are never added up.
+//! Compares the lives that several collectors have recorded of one container. Recordings are never added up.
 
 use super::interval::{Interval, held_at, merged};
 use super::life::{End, Life, Run, Unknown, Why};
@@ -8,33 +8,36 @@ use super::measure::Share;
 use super::watch::Watch;
 use e2l_reader::actor_of;
 
-/// How many gaps of one collector can excuse parts of one contradiction. More gaps excuse nothing: the range is then as wide as if that
-/// collector had recorded no gap. Otherwise every container would be cut into as many pieces as there are gaps.
+/// Maximum number of one collector's gaps that can excuse parts of one contradiction. With more gaps none
+/// excuses anything, as if the collector had recorded no gap. Otherwise every container would be cut into as
+/// many pieces as there are gaps.
 const EXCUSING_GAPS: usize = 256;
 
-/// How much later one collector may have seen a container run than another one, without a doubt: five minutes, in nanoseconds.
+/// How much further one collector's open run may reach than another's without a contradiction: five minutes,
+/// in nanoseconds.
 const LAG: u64 = 300_000_000_000;
 
-/// What another collector says that a container might use.
+/// Limits that another collector has recorded for a container, and that differ from the first recording's.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OtherLimits {
-    /// When.
+    /// The interval in which the limits differ.
     pub time: Interval,
-    /// The limits. Where the container has none, the numbers are 0.
+    /// The other collector's limits. The numbers are 0 where the container has no limit.
     pub limits: Share,
-    /// The collector.
+    /// The other collector, as `ACTOR/NAME`.
     pub recorder: String,
 }
 
 impl Life {
-    /// Goes on with what another collector of the same actor tells after this one's last word: it may have taken its place.
+    /// Continues this life with what another collector of the same actor has recorded after this collector's
+    /// last report. The other collector may have replaced this one.
     pub fn go_on(&mut self, watch: &Watch, other: &Self) {
         self.learn_limits(watch, other);
         self.confirm_open_run(other);
         let Some(last) = self.breaks_off(watch) else {
             return;
         };
-        // Only an open run can go on. Runs that are added below are closed, except the last one.
+        // Only an open run can be continued. The runs that are added below are closed, except the last one.
         let mut open: Vec<usize> = (0..)
             .zip(&self.runs)
             .filter(|(_, run)| run.end == End::Open)
@@ -52,7 +55,8 @@ impl Life {
                     own.pauses = merged(own.pauses.iter().chain(later).copied().collect());
                 }
                 None if run.time.from >= last => self.runs.push(run.clone()),
-                // They contradict each other.
+                // The other run began before the handover but matches no open run: the recordings contradict
+                // each other.
                 None => {}
             }
         }
@@ -60,7 +64,8 @@ impl Life {
         self.is_removed = other.is_removed;
     }
 
-    /// Ends the doubt about an unconfirmed run, as far as another collector of the same actor is sure of that run. Pauses stay in doubt.
+    /// Removes the uncertainty of an unconfirmed run where another collector of the same actor is certain of
+    /// that run. Its pauses stay uncertain.
     fn confirm_open_run(&mut self, other: &Self) {
         let open = self.runs.last().filter(|run| run.end == End::Open);
         let Some(run) = open.and_then(|open| other.runs.iter().find(|run| is_same_run(open, run))) else {
@@ -83,7 +88,8 @@ impl Life {
         }
     }
 
-    /// Takes the limits that another collector of the same actor has read after this one's last word, or all if this one has read none.
+    /// Adopts the limits that another collector of the same actor has read after this collector's last
+    /// report. Adopts all of them if this collector has read none.
     fn learn_limits(&mut self, watch: &Watch, other: &Self) {
         let last = match self.resources.last() {
             Some((since, _)) => self.breaks_off(watch).map(|last| last.max(*since)),
@@ -105,7 +111,8 @@ impl Life {
             .extend(other.resources.iter().filter(|(since, _)| *since > last));
     }
 
-    /// Like [`go_on`](Self::go_on), but the later runs count only for the highest. The cost does not depend on the size of this life.
+    /// Like [`go_on`](Self::go_on), but the later runs count only for the highest quantity. The cost does not
+    /// depend on the size of this life.
     pub(crate) fn may_go_on(&mut self, watch: &Watch, other: &Self, recorder: &str) {
         if let Some(last) = self.breaks_off(watch) {
             let doubts = other.contradicted_runs(recorder);
@@ -116,16 +123,18 @@ impl Life {
         }
     }
 
-    /// The moment after which another collector can go on; `None` if the container is gone, or if nothing was told.
+    /// Returns the time after which another collector can continue this life; `None` if the container was
+    /// removed, or if nothing was recorded.
     fn breaks_off(&self, watch: &Watch) -> Option<i64> {
         let last = watch.last_word().max(self.runs.last().map(|run| run.time.to));
         last.filter(|_| !self.is_removed)
     }
 
-    /// Compares this recording with another collector's. Where they contradict each other the container may have run, or may have been
-    /// paused, or not; and both limits may have held. Each watch is what the life's collector says of itself.
+    /// Compares this life with that of another collector, `recorder`, and marks contradicted runs, pauses and
+    /// limits as uncertain. Each watch has the reports of its life's collector.
     ///
-    /// What only one of both can know is no contradiction. Neither are times shorter than an engine's own times differ by.
+    /// Times that only one of the collectors can know are not contradictions. Neither are differences of up
+    /// to a second in runs and pauses, by which a container engine's own times vary.
     pub fn compare(&mut self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) {
         let known = self.both_know(watch, other, others_watch, recorder);
         let seen = |time: Interval| outside_gaps(time, [watch, others_watch]);
@@ -161,8 +170,10 @@ impl Life {
         self.unknown_pauses.extend(pauses);
     }
 
-    /// When a witness contradicts this recording: in whether the container ran, in its pauses, or in its limits. The result ascends.
-    /// Only the witness's own gaps excuse a difference. `witnessed` is `None` if the witness has watched the host, and has no such container.
+    /// Returns the ascending intervals in which a witness contradicts this life's runs, pauses or limits.
+    /// Only the witness's own gaps excuse a difference.
+    ///
+    /// `witnessed` is `None` if the witness has watched the host, but has not recorded this container.
     pub fn contradicted(&self, witnessed: Option<&Self>, witness: &Watch) -> Vec<Interval> {
         let Some(witnessed) = witnessed else {
             let watched = Vec::from_iter(
@@ -187,12 +198,15 @@ impl Life {
         merged(doubts.map(|doubt| doubt.time).chain(limits).collect())
     }
 
-    /// Counts for the highest what another actor's collector says has run, and this recording lacks. Call it after [`compare`](Self::compare).
+    /// Adds the runs that another actor's collector has recorded and this life lacks, as uncertain time. Call
+    /// it after [`compare`](Self::compare).
     ///
-    /// A leader decides which recording comes first. If that one knew nothing, nothing would contradict it, and the container would be hidden.
+    /// A leader decides which recording comes first. Without this step, a nearly empty first recording would
+    /// hide the container.
     pub(crate) fn may_have_run(&mut self, other: &Self, recorder: &str) {
         let counted = merged([run_times(&self.runs), self.unknown_times()].concat());
-        // Two collectors that watch a running container have not spoken at the same moment.
+        // Two collectors report at different times, so their open runs end differently and need a wider
+        // margin.
         for (is_open, least) in [(false, TOLD_WITHIN.unsigned_abs()), (true, LAG)] {
             let runs = other.runs.iter().filter(|run| (run.end == End::Open) == is_open);
             let lacking = parts_outside(runs.map(|run| run.time), &counted);
@@ -204,12 +218,12 @@ impl Life {
         }
     }
 
-    /// Doubts that it ran at all, because this other collector contradicts what it belongs to.
+    /// Marks all runs as uncertain, because the collector `recorder` puts the container into another group.
     pub fn doubt_all(&mut self, recorder: &str) {
         self.unknown.extend(self.contradicted_runs(recorder));
     }
 
-    /// The times of all its runs, as doubts that name a collector.
+    /// Returns the times of all runs, marked as contradicted by `recorder`.
     fn contradicted_runs(&self, recorder: &str) -> Vec<Unknown> {
         let doubt = |time| Unknown {
             time,
@@ -218,9 +232,11 @@ impl Life {
         run_times(&self.runs).into_iter().map(doubt).collect()
     }
 
-    /// When both collectors could tell whether the container ran, ascending. The gaps of the whole collectors are still included.
+    /// Returns the ascending intervals in which both collectors could know whether the container ran.
+    /// Host-wide gaps are not removed here.
     ///
-    /// A time that only other actors than `recorder`'s have contradicted is included too. Otherwise they could hide what `recorder` says.
+    /// Times that only other actors than `recorder`'s have contradicted stay included. Otherwise those actors
+    /// could hide `recorder`'s contradiction.
     fn both_know(&self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) -> Vec<Interval> {
         let from = watch.first_word().max(others_watch.first_word());
         let to = self
@@ -235,7 +251,8 @@ impl Life {
         Interval::new(from.unwrap_or(i64::MIN), to).without(&merged(unseen.collect()))
     }
 
-    /// Up to when its collector tells whether the container ran. Who says that a run has ended contradicts all who say that the same run went on.
+    /// Returns the time up to which this recording says whether the container ran. If it says that a run has
+    /// ended, it contradicts the rest of that run in `others`.
     fn told_until(&self, watch: &Watch, others: &[Run]) -> i64 {
         if self.is_removed {
             return i64::MAX;
@@ -252,12 +269,12 @@ impl Life {
     }
 }
 
-/// Whether two collectors' runs of a container have the same start.
+/// Returns whether two collectors' runs of a container have the same start, within a second.
 fn is_same_run(one: &Run, other: &Run) -> bool {
     one.time.from.abs_diff(other.time.from) <= TOLD_WITHIN.unsigned_abs()
 }
 
-/// The parts of the doubts that lie after a moment.
+/// Returns the parts of the uncertain intervals that lie after `moment`.
 fn after(moment: i64, doubts: impl Iterator<Item = Unknown>) -> impl Iterator<Item = Unknown> {
     doubts.filter_map(move |Unknown { time, why }| {
         let time = time.common(Interval::new(moment, i64::MAX))?;
@@ -265,9 +282,10 @@ fn after(moment: i64, doubts: impl Iterator<Item = Unknown>) -> impl Iterator<It
     })
 }
 
-/// The parts of each run that lie outside `counted`. The runs ascend by their starts, and may overlap.
+/// Returns the parts of each run that lie outside `counted`. The runs are sorted by start, and may overlap.
 ///
-/// Parts that lie within a part of an earlier run are mostly left out. Otherwise each of many long runs would repeat all holes in `counted`.
+/// Most parts that an earlier run has already yielded are left out. Otherwise each of many long runs would
+/// repeat all holes in `counted`.
 fn parts_outside(
     runs: impl Iterator<Item = Interval>,
     counted: &[Interval],
@@ -285,12 +303,13 @@ fn parts_outside(
     })
 }
 
-/// Whether a doubt is a contradiction by another actor than that of `recorder`. Collectors are named as `ACTOR/NAME`.
+/// Returns whether `why` is a contradiction by a different actor than that of `recorder`. Collectors are
+/// named as `ACTOR/NAME`.
 fn is_from_another_actor(why: &Why, recorder: &str) -> bool {
     matches!(why, Why::Contradicted(by) if actor_of(by) != actor_of(recorder))
 }
 
-/// The parts of a time in which both collectors read their engines, ascending.
+/// Returns the parts of `time` in which neither collector had a gap, ascending.
 fn outside_gaps(time: Interval, watches: [&Watch; 2]) -> Vec<Interval> {
     let gaps = watches.map(|watch| watch.index().gaps.overlapping(time));
     let excusing = gaps.into_iter().filter(|gaps| gaps.len() <= EXCUSING_GAPS);
@@ -305,7 +324,7 @@ fn pause_times(runs: &[Run]) -> Vec<Interval> {
     merged(runs.iter().flat_map(|run| run.pauses.iter().copied()).collect())
 }
 
-/// What is in one list and not in the other. Both ascend, and so does the result.
+/// Returns the symmetric difference of two ascending lists of intervals, ascending.
 fn differing(one: &[Interval], other: &[Interval]) -> Vec<Interval> {
     let only = |these: &[Interval], those: &[Interval]| -> Vec<Interval> {
         these.iter().flat_map(|time| time.without(those)).collect()
@@ -313,7 +332,8 @@ fn differing(one: &[Interval], other: &[Interval]) -> Vec<Interval> {
     merged([only(one, other), only(other, one)].concat())
 }
 
-/// When others' limits differ from one's own within a time, and what they are.
+/// Returns the parts of `time` in which another collector's limits differ from `own`, each with the other
+/// collector's limits.
 fn other_limits<'a>(
     time: Interval,
     own: &'a [Held],

@@ -1,17 +1,18 @@
 //! Finds the reports that a collector has dated by a clock that was ahead.
 //!
-//! A gap that ends in the future would put all pauses in doubt until then. A report counts as dated ahead only if two clocks say so:
-//! its block is dated earlier, and so is a later report of the same collector. The block alone is not enough, because a leader can
-//! backdate it. The later report alone is not enough, because its clock may be the wrong one.
+//! A gap that ends in the future would put all pauses in doubt until then. A report counts as dated ahead
+//! only if two clocks say so: its block is dated earlier, and so is a later report of the same collector. The
+//! block alone is not enough, because a leader can backdate it. The later report alone is not enough, because
+//! its clock may be the wrong one.
 
 use e2l_ledger::event::Event;
 
-/// What a collector has reported.
+/// A collector's report whose time may need correcting.
 #[derive(Debug, Clone, Copy)]
 pub enum Report {
-    /// Its first event that is not a gap.
+    /// The collector's first event about itself that is not a gap.
     First,
-    /// The gap with this index.
+    /// The gap with this index in the collector's list of gaps.
     Gap(usize),
 }
 
@@ -21,18 +22,20 @@ struct Suspect {
     report: Report,
     received_nano: i64,
     block_time_nano: i64,
-    /// The earliest time of the events between this suspect and the next one.
+    /// The earliest receive time of the `clock` and `engine` events between this report and the next suspect
+    /// one.
     later_nano: i64,
 }
 
-/// Takes a collector's own events in the order of the ledger.
+/// Detects reports that were dated by a fast clock, from a collector's own events in ledger order.
 #[derive(Debug, Clone, Default)]
 pub struct FastClock(Vec<Suspect>);
 
 impl FastClock {
-    /// Takes the next event, with the report that it makes.
+    /// Adds the next event. `report` is set if the event is the collector's first report, or a gap.
     pub fn note(&mut self, event: &Event, report: Option<Report>, block_time_nano: i64) {
-        // A collector records these after a step of its clock, and after each start. Readers may skip heartbeats, so those must not count.
+        // A collector records these events after a clock step, and after each start. Readers may skip
+        // heartbeats, so those must not count.
         if let ("clock" | "engine", Some(last)) = (event.action.as_str(), self.0.last_mut()) {
             last.later_nano = last.later_nano.min(event.received_nano);
         }
@@ -45,7 +48,7 @@ impl FastClock {
         }));
     }
 
-    /// The reports that were dated ahead, each with the latest time at which it was made.
+    /// Returns the reports that were dated ahead, each with the latest time at which it can have been made.
     pub fn corrections(self) -> impl Iterator<Item = (Report, i64)> {
         let mut later_nano = i64::MAX;
         self.0.into_iter().rev().filter_map(move |suspect| {

@@ -1,11 +1,12 @@
-//! A collector's gaps, arranged so that no question about a container has to look at all of them.
+//! A collector's gaps, indexed so that each query takes logarithmic time.
 
 use super::interval::{Interval, merged};
 use super::watch::HostGap;
 use e2l_ledger::event::report::GapKind;
 use std::collections::BTreeSet;
 
-/// Intervals that may overlap, ascending by start. Each end is raised to the latest end so far, so the ends ascend too.
+/// Possibly overlapping intervals, sorted by start. Each end is raised to the running maximum, so that the
+/// ends can be searched too.
 #[derive(Debug, Clone, Default)]
 struct Reach(Vec<Interval>);
 
@@ -20,38 +21,38 @@ impl Reach {
         Self(times)
     }
 
-    /// The latest end of the intervals that begin before a moment.
+    /// Returns the latest end of the intervals that start before `before`.
     fn last_end(&self, before: i64) -> Option<i64> {
         let next = self.0.partition_point(|time| time.from < before);
         Some(self.0.get(next.checked_sub(1)?)?.to)
     }
 
-    /// The earliest start of the intervals that end at a moment or later.
+    /// Returns the earliest start of the intervals that end at `until` or later.
     fn first_start(&self, until: i64) -> Option<i64> {
         let first = self.0.partition_point(|time| time.to < until);
         Some(self.0.get(first)?.from)
     }
 
-    /// Whether one interval overlaps both times.
+    /// Returns whether a single interval overlaps both `one` and `other`.
     fn overlaps(&self, one: Interval, other: Interval) -> bool {
         let end = self.last_end(one.to.min(other.to));
         end.is_some_and(|end| end > one.from.max(other.from))
     }
 }
 
-/// See the module.
+/// An index of one collector's gaps, for queries by time.
 #[derive(Debug, Clone, Default)]
 pub struct Gaps {
     all: Reach,
     by_kind: Vec<(GapKind, Reach)>,
-    /// The moments of all gaps, as intervals that ascend and do not overlap.
+    /// The union of all gaps, as ascending intervals that do not overlap.
     times: Vec<Interval>,
-    /// For each of these times, the length of all earlier ones, nanoseconds.
+    /// For each interval in `times`, the total length of all earlier ones, in nanoseconds.
     before: Vec<u64>,
 }
 
 impl Gaps {
-    /// Arranges a collector's gaps.
+    /// Builds the index of a collector's gaps.
     pub fn of(gaps: &[HostGap]) -> Self {
         let gaps = || gaps.iter().filter(|gap| gap.time.length() > 0);
         let of_kind = |kind| {
@@ -76,7 +77,8 @@ impl Gaps {
         }
     }
 
-    /// The length of all gaps before a moment, nanoseconds. It is a clock that runs only within gaps.
+    /// Returns the total length of all gaps before `moment`, in nanoseconds. It serves as a clock that runs
+    /// only within gaps.
     pub fn length_before(&self, moment: i64) -> u64 {
         let next = self.times.partition_point(|time| time.from < moment);
         let last = next.saturating_sub(1);
@@ -86,28 +88,29 @@ impl Gaps {
         })
     }
 
-    /// From the first start to the last end of the gaps that overlap a time; `None` if no gap does.
+    /// Returns the interval from the first start to the last end of the gaps that overlap `time`; `None` if
+    /// no gap does.
     pub fn around(&self, time: Interval) -> Option<Interval> {
         let from = self.all.first_start(time.from.checked_add(1)?)?;
         let around = Interval::new(from, self.all.last_end(time.to)?);
         self.all.overlaps(time, time).then_some(around)
     }
 
-    /// The earliest start of the gaps that contain a moment or end at it. Without such a gap it is the moment itself.
+    /// Returns the earliest start of the gaps that contain `moment` or end at it, or else `moment` itself.
     pub fn since(&self, moment: i64) -> i64 {
         self.all
             .first_start(moment)
             .map_or(moment, |from| from.min(moment))
     }
 
-    /// The moments of the gaps that overlap a time, as intervals that ascend and do not overlap.
+    /// Returns the merged gaps that overlap `time`, ascending.
     pub fn overlapping(&self, time: Interval) -> &[Interval] {
         let first = self.times.partition_point(|gap| gap.to <= time.from);
         let end = self.times.partition_point(|gap| gap.from < time.to);
         self.times.get(first..end).unwrap_or_default()
     }
 
-    /// The kinds of the gaps that overlap both a period and one of the runs.
+    /// Returns the kinds of the gaps that overlap both `period` and one of `runs`.
     pub fn kinds(&self, runs: &[Interval], period: Interval) -> impl Iterator<Item = GapKind> {
         let concerned = self.by_kind.iter().filter(move |(_, gaps)| {
             period.length() > 0 && runs.iter().any(|run| gaps.overlaps(*run, period))

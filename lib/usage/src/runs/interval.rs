@@ -1,18 +1,19 @@
-//! Stretches of time.
+//! Intervals of time, their set operations, and UTC days.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// From a moment up to another, which does not belong to it; nanoseconds since the Unix epoch.
+/// A half-open interval of time, in nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize)]
 pub struct Interval {
-    /// The first moment.
+    /// The start, inclusive.
     pub from: i64,
-    /// The first moment after it, never before `from`.
+    /// The end, exclusive. It is never before `from`.
     pub to: i64,
 }
 
 impl Interval {
-    /// An end before its start counts as the start: clocks of an engine's parts differ a little.
+    /// Creates an interval. It is empty if `to` is before `from`, which happens because a container engine's
+    /// clocks differ slightly.
     pub fn new(from: i64, to: i64) -> Self {
         Self {
             from,
@@ -20,30 +21,30 @@ impl Interval {
         }
     }
 
-    /// Whether a moment is in it.
+    /// Returns whether the interval contains a time.
     pub fn contains(self, nano: i64) -> bool {
         (self.from..self.to).contains(&nano)
     }
 
-    /// Nanoseconds.
+    /// Returns the interval's length, in nanoseconds.
     pub fn length(self) -> u64 {
         self.to.abs_diff(self.from)
     }
 
-    /// What it has in common with another; `None` if that is nothing.
+    /// Returns the intersection with another interval; `None` if it is empty.
     pub fn common(self, other: Self) -> Option<Self> {
         let (from, to) = (self.from.max(other.from), self.to.min(other.to));
         (from < to).then_some(Self { from, to })
     }
 
-    /// What it has in common with each of others, which ascend and do not overlap.
+    /// Returns the non-empty intersections with `others`, which must ascend and not overlap.
     pub fn common_with(self, others: &[Self]) -> impl Iterator<Item = Self> {
         let first = others.partition_point(|other| other.to <= self.from);
         let others = others.get(first..).unwrap_or_default().iter();
         others.map_while(move |other| self.common(*other))
     }
 
-    /// What is left of it without others, which ascend and do not overlap.
+    /// Returns the parts of this interval outside `others`, which must ascend and not overlap.
     pub fn without(self, others: &[Self]) -> Vec<Self> {
         let (mut left, mut from) = (Vec::new(), self.from);
         for other in self.common_with(others) {
@@ -59,13 +60,14 @@ impl Interval {
     }
 }
 
-/// What held at a moment, from a list of changes with ascending times. The first entry also holds for the time before it.
+/// Returns the value in force at `moment`, from a list of changes with ascending times. The first value also
+/// applies before its time.
 pub fn held_at<T>(changes: &[(i64, T)], moment: i64) -> Option<&T> {
     let next = changes.partition_point(|(since, _)| *since <= moment);
     changes.get(next.saturating_sub(1)).map(|(_, held)| held)
 }
 
-/// The same moments as intervals that ascend and do not overlap.
+/// Returns the union of intervals, as ascending intervals that neither overlap nor touch.
 pub fn merged(mut intervals: Vec<Interval>) -> Vec<Interval> {
     intervals.retain(|interval| interval.from < interval.to);
     intervals.sort_unstable();

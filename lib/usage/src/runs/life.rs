@@ -1,4 +1,4 @@
-//! When a container ran, as one collector has recorded it.
+//! A container's life: its runs, pauses and limits, and the times in which they are uncertain.
 
 use super::compare::OtherLimits;
 use super::interval::{Interval, merged};
@@ -10,71 +10,72 @@ use e2l_ledger::event::Event;
 use e2l_ledger::event::report::GapKind;
 use std::fmt;
 
-/// A collector that reads its engine compares limits at least this often: ten minutes, in nanoseconds.
+/// The longest time between a connected collector's checks of a container's limits: ten minutes, in
+/// nanoseconds.
 const COMPARED_WITHIN: i64 = 600_000_000_000;
 
 /// How a run ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
-    /// It has not, as far as is known: it counts up to the collector's last word.
+    /// The run is not known to have ended. It counts up to the collector's last report.
     Open,
-    /// Nothing tells when it ended: it counts up to its last sign of life.
+    /// The run has ended, but no event says when. It counts up to its last sign of life.
     Unknown,
-    /// Its process ended.
+    /// The end of the container's process was recorded.
     Ended {
-        /// With this exit code, if it was told.
+        /// The exit code, if it was recorded.
         exit_code: Option<i64>,
-        /// For lack of memory.
+        /// Whether the process was killed for lack of memory.
         oom_killed: bool,
     },
 }
 
-/// From the start of a container's process to its end.
+/// One run of a container: the time from the start of its process to its end.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Run {
-    /// When it was.
+    /// The interval from start to end, including pauses.
     pub time: Interval,
-    /// How it ended.
+    /// How the run ended.
     pub end: End,
-    /// Whether inspection has said when it began and when it ended.
+    /// Whether both start and end come from inspecting the container, rather than from event times.
     pub is_exact: bool,
-    /// When it was paused, ascending.
+    /// The intervals in which the run was paused, ascending.
     pub pauses: Vec<Interval>,
-    /// How many restarts its start stands for: 0 for a container's first run, else 1. It is more if Kubernetes has counted restarts
-    /// that were not recorded.
+    /// How many restarts this run's start counts as: usually 0 for a container's first run, and 1 for later
+    /// runs. It is more if Kubernetes has counted restarts that were not recorded.
     pub restarts: u32,
 }
 
 impl Run {
-    /// Whether it was under way in a period, or began in it.
+    /// Returns whether the run overlaps a period, or begins in it.
     pub fn is_within(&self, period: Interval) -> bool {
         self.time.common(period).is_some() || period.contains(self.time.from)
     }
 }
 
-/// Why something is not known.
+/// The reason why some usage is uncertain.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub enum Why {
-    /// Inspection did not say when it was; the event's time is a little later.
+    /// The exact time of a start or end was not inspected. The event's time is slightly later.
     NotInspected,
-    /// No event tells when the run began, or when it ended.
+    /// No event reports the start of the run, or its end.
     NotTold,
-    /// The collector had not begun.
+    /// The time is before the collector's first report.
     Before,
-    /// What it might use was changed before it was read.
+    /// The container's limits were changed before the collector read them.
     ReadLate,
-    /// The collector says that events may be missing.
+    /// The collector has recorded a gap of this kind, in which events may be missing.
     Gap(GapKind),
-    /// This other collector has recorded it otherwise.
+    /// Another collector, named as `ACTOR/NAME`, has recorded the container differently.
     Contradicted(String),
     /// No event has the container's limits.
     LimitsNotRead,
-    /// The collector may have missed the end of the run, and cannot ask the engine.
+    /// The collector may have missed the end of the run, and cannot ask the container engine.
     Unconfirmed,
 }
 
 impl Why {
-    /// Reads a [code](Self::code).
+    /// Parses the output of [`code`](Self::code); `None` for any other text.
     pub fn of_code(code: &str) -> Option<Self> {
         let gap = code
             .strip_prefix("gap: ")
@@ -98,7 +99,7 @@ impl Why {
             .find(|why| why.code() == code)
     }
 
-    /// Its name in statements. Statements are hashed, so these words never change.
+    /// Returns the reason's code in statements. Statements are hashed, so these codes never change.
     pub fn code(&self) -> String {
         match self {
             Self::NotInspected => "not inspected".to_owned(),
@@ -134,58 +135,60 @@ impl fmt::Display for Why {
     }
 }
 
-/// A stretch of time in which something is not known.
+/// An interval in which a container's runs, pauses or limits are uncertain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unknown {
-    /// When.
+    /// The uncertain interval.
     pub time: Interval,
-    /// Why.
+    /// The reason for the uncertainty.
     pub why: Why,
 }
 
-/// In which quantities a limit counts for no more than the host has.
+/// Which of the lowest and the highest quantity are capped at the host's capacity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HostCap {
-    /// In neither. Bills use it to tell whether the cap has changed a quantity.
+    /// Neither is capped. Statements use this to detect whether the cap has changed a quantity.
     Neither,
-    /// Only in the lowest, because the host may be larger than its collector says.
+    /// Only the lowest is capped, because the host may be larger than its collector says.
     Lowest,
-    /// In the lowest and the highest.
+    /// Both the lowest and the highest are capped.
     #[default]
     Both,
 }
 
-/// What one collector has recorded of a container's life.
+/// A container's runs, pauses and limits, with the times in which they are uncertain.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Life {
-    /// Its runs, ascending.
+    /// The container's runs, sorted by start.
     pub runs: Vec<Run>,
-    /// When it may have run, or not.
+    /// The intervals in which it is uncertain whether the container ran.
     pub unknown: Vec<Unknown>,
-    /// When it may have been paused, or not. The gaps of its whole collector are not listed here: see `runs_with_gaps`.
+    /// The intervals in which it is uncertain whether the container was paused. Host-wide gaps are not listed
+    /// here: see `runs_with_gaps`.
     pub unknown_pauses: Vec<Unknown>,
-    /// The times of its runs that one of [`Watch::gaps`] overlaps, ascending. Within such a gap it may have been paused, or not. All
-    /// containers of a collector share these gaps, so no life has a copy of them.
+    /// The runs that one of the [`Watch::gaps`] overlaps, ascending. Pauses are uncertain within such a gap.
+    /// All containers of a collector share those gaps, so they are not copied into each life.
     pub runs_with_gaps: Vec<Interval>,
-    /// What it might use from a moment on, ascending.
+    /// The container's limits and requests, each with the time from which it applies, ascending.
     pub resources: Vec<Held>,
-    /// Which quantities its host's size limits.
+    /// Which quantities are capped at the host's capacity.
     pub cap: HostCap,
-    /// When it is not known what it might use, or when that was changed.
+    /// The intervals in which the limits are unknown, or changed at an unknown time.
     pub unknown_limits: Vec<Unknown>,
-    /// What other collectors say that it might use, where that differs.
+    /// The differing limits that other collectors have recorded.
     pub other_limits: Vec<OtherLimits>,
-    /// Whether the container is gone: then all that could happen has happened.
+    /// Whether the container was removed, so that its life is complete.
     pub is_removed: bool,
 }
 
 impl Life {
-    /// When it may have run or not, ascending.
+    /// Returns the merged intervals in which it is uncertain whether the container ran, ascending.
     pub(crate) fn unknown_times(&self) -> Vec<Interval> {
         merged(self.unknown.iter().map(|unknown| unknown.time).collect())
     }
 
-    /// Since when its collector cannot confirm one of its runs, in nanoseconds since the Unix epoch. `None` for a run that is confirmed or has ended.
+    /// Returns since when the collector cannot confirm `run`, in nanoseconds since the Unix epoch. `None` if
+    /// the run is confirmed or has ended.
     pub fn unconfirmed_since(&self, run: &Run) -> Option<i64> {
         if run.end != End::Open {
             return None;
@@ -194,7 +197,7 @@ impl Life {
         Some(doubt.time.from)
     }
 
-    /// Puts the open run in doubt from a moment on, if there is such a run.
+    /// Marks the open run, if there is one, as unconfirmed from `since` on.
     pub(super) fn doubt_open_run(&mut self, since: i64) {
         let open = self.runs.last().filter(|run| run.end == End::Open);
         let time = open.and_then(|run| run.time.common(Interval::new(since, i64::MAX)));
@@ -204,7 +207,8 @@ impl Life {
         }));
     }
 
-    /// While its collector did not read, a container may have been paused and gone on again.
+    /// Marks pauses as uncertain before the collector's first report and within its gaps. A pause may have
+    /// begun and ended unseen there.
     pub(super) fn doubt_pauses(&mut self, watch: &Watch) {
         let mut runs = merged(self.runs.iter().map(|run| run.time).collect());
         let before = watch.first_word().map(|first| Interval::new(i64::MIN, first));
@@ -218,18 +222,20 @@ impl Life {
         self.runs_with_gaps = runs;
     }
 
-    /// Whether its limits were never read. They may then have been anything from nothing to the whole host.
+    /// Returns whether the container's limits were never read. They may then have been anything from zero to
+    /// the whole host.
     pub fn has_unread_limits(&self) -> bool {
         self.resources.is_empty()
     }
 
-    /// Takes what its events say about limits.
+    /// Sets the limits, and the intervals in which they are uncertain, from the recorded readings.
     pub(super) fn set_limits(&mut self, mut told: LimitsTold, watch: &Watch) {
         told.doubt_late_readings();
         let has_unread_update = told.has_unread_update;
         let (held, mut untold) = told.held();
         for time in &mut untold {
-            // The collector would have recorded an earlier change. Without a gap or an unread update, the start itself has made it.
+            // The collector would have recorded an earlier change. Without a gap or an unread update, the
+            // limits changed at this reading.
             let lately = Interval::new(time.to.saturating_sub(COMPARED_WITHIN), time.to);
             let gap = watch.index().gaps.overlapping(lately).first();
             let earliest = if has_unread_update { lately.from } else { time.to };
@@ -239,7 +245,8 @@ impl Life {
         self.doubt_limits(untold);
     }
 
-    /// Notes when the limits are uncertain. `untold` are times within which they changed though no event says so.
+    /// Records the intervals in which the limits are uncertain. `untold` are intervals in which they changed
+    /// without an event.
     fn doubt_limits(&mut self, untold: Vec<Interval>) {
         let nexts = self.resources.iter().skip(1).map(|(since, _)| *since);
         let held = self.resources.iter().zip(nexts.chain([i64::MAX]));
@@ -252,7 +259,8 @@ impl Life {
         self.unknown_limits.extend(unknown);
     }
 
-    /// Reads a container's history, in the order of the ledger. `watch` is what its collector says of itself.
+    /// Derives a container's life from its history, given in ledger order. `watch` has the reports of its
+    /// collector.
     pub fn of<'a>(id: &str, history: impl IntoIterator<Item = &'a Event>, watch: &Watch) -> Self {
         let mut told = LifeEvents::default();
         for event in history {

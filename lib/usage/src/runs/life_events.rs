@@ -1,4 +1,4 @@
-//! Puts a container's life together from the events that tell it.
+//! Derives a container's [`Life`] from its events (docs/spec/billing.md, "Runs").
 
 use super::blocks::{Blocks, Place};
 use super::interval::{Interval, merged};
@@ -12,22 +12,23 @@ use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// How much later than something happened an engine tells it at most, nanoseconds. 0.66 s were seen. It matters where inspection has not said
-/// the exact time.
+/// The longest assumed delay between a start or end and the container engine's event, in nanoseconds. Delays
+/// of 0.66 s were measured. It matters only where inspection has not given the exact time.
 pub(crate) const TOLD_WITHIN: i64 = 1_000_000_000;
 
-/// An inventory within this time of a pause event is ignored, nanoseconds. The event says the same more exactly, and the two have the times of
-/// different clocks.
+/// An inventory's pause is ignored within this many nanoseconds of a `pause` or `unpause` event. The event is
+/// more exact, and the two times come from different clocks.
 const SAME_PAUSE: i64 = 10_000_000_000;
 
-/// With how many runs of about the same moment a start is compared. No engine starts one container so often within two seconds.
+/// Maximum number of nearby runs that a start is compared with. No container engine starts one container so
+/// often within two seconds.
 const NEAR_RUNS: usize = 256;
 
-/// A moment that an event tells.
+/// The time of a run's start or end.
 #[derive(Debug, Clone, Copy)]
 struct Moment {
     nano: i64,
-    /// Inspection says so.
+    /// Whether the time comes from inspection, rather than from the event's timestamp.
     is_exact: bool,
 }
 
@@ -39,13 +40,14 @@ impl Moment {
         }
     }
 
-    /// Whether both may be the same moment. Engines rewrite times by some tenths of a second, either way.
+    /// Returns whether both may be the same start or end. Container engines shift times by some tenths of a
+    /// second, in either direction.
     fn is_close_to(self, other: Self) -> bool {
         let both_exact = self.is_exact && other.is_exact;
         self.nano == other.nano || !both_exact && self.nano.abs_diff(other.nano) <= TOLD_WITHIN.unsigned_abs()
     }
 
-    /// Takes another's word for the same moment, if that is better.
+    /// Replaces this time by another report of the same start or end, unless this time is already exact.
     fn correct(&mut self, other: Self) {
         if !self.is_exact {
             *self = other;
@@ -53,25 +55,25 @@ impl Moment {
     }
 }
 
-/// A run as events tell it.
+/// A run as its events report it, before missing ends and pauses are resolved.
 #[derive(Debug, Clone)]
 struct Begun {
     started: Moment,
     ended: Option<(Moment, End)>,
 }
 
-/// What is not known within a gap of one container.
+/// What a gap in one container's history leaves uncertain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Doubt {
-    /// Whether it ran.
+    /// Whether the container ran.
     Run,
-    /// Whether it was paused.
+    /// Whether the container was paused.
     Pause,
-    /// What it might use.
+    /// The container's limits.
     Limits,
 }
 
-/// A gap of one container.
+/// A gap in one container's history.
 #[derive(Debug, Clone)]
 struct Gap {
     time: Interval,
@@ -79,43 +81,46 @@ struct Gap {
     doubt: Doubt,
 }
 
-/// What the events of one container tell, taken one by one: where there are many, none of them is kept.
+/// Accumulates the events of one container, from which [`life`](Self::life) derives its runs. It stores only
+/// times and limits, not the events.
 #[derive(Debug, Clone, Default)]
 pub struct LifeEvents {
-    /// Sorted by the moment at which each started.
+    /// The runs, sorted by start.
     runs: Blocks<Begun>,
-    /// Moments at which it had a process.
+    /// The times at which the container is known to have had a process.
     alive: Vec<i64>,
-    /// Moments at which it was paused (true), or went on.
+    /// The times at which the container was paused (true) or unpaused (false).
     pauses: Vec<(i64, bool)>,
     gaps: Vec<Gap>,
     /// Whether the last event was a gap.
     after_gap: bool,
     limits: LimitsTold,
     removed: Option<i64>,
-    /// Whether the first event is that of its creation.
+    /// Whether the first event is the container's `create`.
     is_from_creation: bool,
     first: Option<i64>,
-    /// Place of the gap before a run whose end is the first that was told of the container, which was created before that.
+    /// Index in `gaps` of the gap before a run whose start is unknown, if the history begins with that run
+    /// and lacks the `create`.
     before_first: Option<usize>,
-    /// How many runs have not ended.
+    /// The number of runs that have not ended.
     open: usize,
     /// Time of the last event's block, if it is known.
     recorded_until: Option<i64>,
-    /// When its id meant this container, if others have had that id too.
+    /// When the id belonged to this container, if other containers have had that id too.
     held_id: Option<RangeInclusive<i64>>,
-    /// Place and time of the last event that shows a process, if the whole history was read.
+    /// Ledger position and time of the last event that shows a process, if the whole history was read.
     last_sign: Option<(LedgerPlace, i64)>,
-    /// Time of the last `die` in whose place there is only a gap.
+    /// Time of the last `die` that was lost and replaced by a gap.
     lost_end: Option<i64>,
-    /// Moments at which a collector that had forgotten a run found it again. If it was paused then, a `pause` of that moment follows.
+    /// The times at which a collector that had forgotten a run found it again. If the run was paused then, a
+    /// `pause` with the same time follows.
     found_running: Vec<i64>,
-    /// Kubernetes's restart count for each run, by the moment of its start.
+    /// Kubernetes's restart count for each run, keyed by the run's start.
     restart_counts: BTreeMap<i64, u32>,
 }
 
 impl LifeEvents {
-    /// Takes the next one, in the order of the ledger.
+    /// Adds the container's next event, in ledger order.
     pub fn note(&mut self, event: &Event) {
         if event.kind != EventKind::Container {
             if event.observation == Observation::Gap {
@@ -141,34 +146,37 @@ impl LifeEvents {
             _ => {}
         }
         if is_sign_of_life(&event.action) {
-            // A process may have ended before the engine tells that it started.
+            // Prefer the inspected start: the process may have ended before the container engine reported the
+            // start.
             let started = facts.started_nano.filter(|_| event.action == "start");
             self.alive.push(started.unwrap_or(event.time_nano));
         }
         if let Some(resources) = facts.resources.as_ref().filter(|_| !is_probe(&event.action)) {
-            // What a run begins with holds from its first moment on.
+            // Limits that were read during a run apply from the start of that run.
             let since = facts.started_nano.unwrap_or(event.time_nano);
             self.limits.note(event, resources, since);
         }
         self.after_gap = false;
     }
 
-    /// Takes the next event if it only repeats an earlier one.
+    /// Skips an event that only repeats an earlier one.
     pub(crate) fn note_duplicate(&mut self) {
         self.after_gap = false;
     }
 
-    /// Notes the time of the last event's block. No sign of life prolongs an open run beyond it, because a fast clock would bill the future.
+    /// Notes the time of the last event's block. No sign of life prolongs an open run beyond it, because a
+    /// fast clock would bill the future.
     pub(crate) fn recorded_until(&mut self, block_time_nano: i64) {
         self.recorded_until = Some(block_time_nano);
     }
 
-    /// Notes when the id meant this container. Inventories of other times are about another container.
+    /// Notes when the id belonged to this container. Inventories from other times are about another
+    /// container.
     pub(crate) fn held_id(&mut self, time: RangeInclusive<i64>) {
         self.held_id = Some(time);
     }
 
-    /// Notes place and time of the last event that [shows a process](is_sign_of_life).
+    /// Notes the ledger position and time of the last event that [shows a process](is_sign_of_life).
     pub(crate) fn last_sign(&mut self, sign: Option<(LedgerPlace, i64)>) {
         self.last_sign = sign;
     }
@@ -180,7 +188,7 @@ impl LifeEvents {
             Some("start") => self.lost_end = None,
             _ => {}
         }
-        // Of a single event that the ledger has not taken only the time is known.
+        // A gap in place of a single rejected event has no bounds, so it covers only that event's time.
         self.gaps.push(Gap {
             time: Interval::new(
                 gap.from.unwrap_or(event.time_nano),
@@ -192,17 +200,18 @@ impl LifeEvents {
         self.after_gap = true;
     }
 
-    /// How many runs were told.
+    /// Returns the number of recorded runs.
     pub(crate) fn run_count(&self) -> u64 {
         self.runs.iter().count() as u64
     }
 
-    /// Whether every run that was told has ended, so that later events can change nothing of them.
+    /// Returns whether every recorded run has ended, so that later events cannot change any of them.
     pub fn is_closed(&self) -> bool {
         !self.after_gap && self.open == 0
     }
 
-    /// Times in which every single sign of life matters: a run's end is unknown there, so it counts up to the last such sign.
+    /// Returns the intervals in which no sign of life may be skipped. A run's end is unknown there, so it
+    /// counts up to the last such sign.
     pub fn doubtful_times(&self) -> Vec<Interval> {
         let runs = self.sorted_runs();
         let nexts = runs
@@ -220,7 +229,7 @@ impl LifeEvents {
         times
     }
 
-    /// Whether the container is gone.
+    /// Returns whether the container was removed.
     pub fn is_removed(&self) -> bool {
         self.removed.is_some()
     }
@@ -252,13 +261,13 @@ impl LifeEvents {
         let latest = started.nano.saturating_add(TOLD_WITHIN);
         let near = self.runs.starting_at(first).take(NEAR_RUNS);
         let near = near.take_while(|run| run.started.nano <= latest);
-        // What had ended before is another run, however soon the next one came.
+        // A run that had already ended is a different run, however soon the next one started.
         let had_ended = |run: &Begun| run.ended.is_some_and(|(ended, _)| ended.nano <= started.nano);
         let same = near
             .into_iter()
             .find(|run| run.started.is_close_to(started) && !had_ended(run));
         match same {
-            // What is corrected stays within its neighbours, or nearly so: they are sorted in the end.
+            // The correction may disturb the order slightly. The runs are sorted again at the end.
             Some(known) => known.started.correct(started),
             None => {
                 let at = self.runs.partition_point(|run| run.started.nano <= started.nano);
@@ -271,14 +280,14 @@ impl LifeEvents {
     fn end(&mut self, event: &Event, facts: &Facts) {
         let ended = Moment::of(facts.finished_nano, event);
         let end = End::Ended {
-            // Where inspection came too late there is what the event says, which a label can forge.
+            // If inspection came too late, use the event's attribute, although a label can forge it.
             exit_code: facts
                 .exit_code
                 .or_else(|| event.attributes.get("exitCode")?.parse().ok()),
             oom_killed: facts.oom_killed == Some(true),
         };
         if let Some(started) = facts.started_nano {
-            // Inspection names both ends of the run.
+            // Inspection gives both the start and the end of the run.
             self.begin(Moment {
                 nano: started,
                 is_exact: true,
@@ -293,7 +302,7 @@ impl LifeEvents {
             return self.end_of_unknown(ended, end);
         };
         self.open -= usize::from(run.ended.is_none());
-        // After a gap it may be the end of a later run.
+        // After a gap, a `die` that names no start may be the end of a later run.
         let ended = Moment {
             is_exact: ended.is_exact && (named.is_some() || !self.after_gap),
             ..ended
@@ -304,13 +313,13 @@ impl LifeEvents {
         }
     }
 
-    /// Place of the run that started at a moment.
+    /// Returns the position of the run that started exactly at `nano`.
     fn started_at(&self, nano: i64) -> Option<Place> {
         let (at, run) = self.runs.last_before(|run| run.started.nano <= nano)?;
         (run.started.nano == nano).then_some(at)
     }
 
-    /// Notes the end of a run whose start no event tells.
+    /// Records the end of a run whose start no event reports.
     fn end_of_unknown(&mut self, ended: Moment, end: End) {
         let after = self.runs.partition_point(|run| run.started.nano <= ended.nano);
         let before = self.runs.last_before(|run| run.started.nano <= ended.nano);
@@ -339,7 +348,8 @@ impl LifeEvents {
         self.explain_gap(Doubt::Pause);
     }
 
-    /// The event after a gap says what happened within it.
+    /// Narrows the preceding gap to pauses or limits. The event right after a gap says what changed within
+    /// it.
     fn explain_gap(&mut self, doubt: Doubt) {
         if self.after_gap
             && let Some(gap) = self.gaps.last_mut()
@@ -348,7 +358,8 @@ impl LifeEvents {
         }
     }
 
-    /// What was created while its collector did not read may have begun to run as soon as that.
+    /// Extends the first gap back to the start of a host-wide gap. A container that was created within that
+    /// gap may have run since it began.
     fn extend_first_gap(&mut self, watch: &Watch) {
         let Some((gap, first)) = self
             .before_first
@@ -360,17 +371,19 @@ impl LifeEvents {
         gap.time.from = gap.time.from.min(watch.index().gaps.since(first));
     }
 
-    /// Puts together what the events tell. `watch` is what the container's collector says of itself.
+    /// Derives the life of the container `id` from the accumulated events. `watch` has the reports of its
+    /// collector.
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
         let held = self.held_id.take().unwrap_or(i64::MIN..=i64::MAX);
         self.extend_first_gap(watch);
-        // A collector that reads the wrong engine for a while infers removals that have not happened.
+        // Cancel a removal if the run was found again later: a collector that reads the wrong container
+        // engine infers false removals.
         self.removed
             .take_if(|removed| self.found_running.iter().any(|found| found > removed));
         self.pauses
             .splice(..0, self.found_running.iter().map(|at| (*at, false)));
         self.pauses.sort_by_key(|(at, _)| *at);
-        // No event tells of a pause that began before the collector did. Only an inventory does.
+        // A pause that began before the collector started has no event. Only an inventory shows it.
         let untold = watch
             .paused(id, held.clone())
             .filter(|at| !self.tells_pause_near(*at));
@@ -403,7 +416,7 @@ impl LifeEvents {
         life
     }
 
-    /// See [`Run::restarts`].
+    /// Computes [`Run::restarts`] for a run, given the previous run.
     fn restarts(&self, run: &Begun, previous: Option<&Run>) -> u32 {
         let count = |started: i64| self.restart_counts.get(&started).copied();
         match (
@@ -413,12 +426,13 @@ impl LifeEvents {
             (Some(count), Some(Some(before))) => count.saturating_sub(before).max(1),
             (_, Some(_)) => 1,
             (Some(count), None) if self.is_from_creation => count,
-            // Earlier restarts were before the collector's time.
+            // Earlier restarts happened before the collector was recording.
             (count, None) => count.unwrap_or(0).min(1),
         }
     }
 
-    /// Whether an event tells of a pause, or of its end, close to a moment. The pauses are sorted.
+    /// Returns whether a `pause` or `unpause` event lies within [`SAME_PAUSE`] of `at`. `self.pauses` must be
+    /// sorted.
     fn tells_pause_near(&self, at: i64) -> bool {
         let first = self
             .pauses
@@ -427,7 +441,8 @@ impl LifeEvents {
         next.is_some_and(|(told, _)| *told <= at.saturating_add(SAME_PAUSE))
     }
 
-    /// A run between the end of the one before and the start of the next.
+    /// Resolves the end and the pauses of a run, and adds its uncertain intervals to `unknown`. `after` is
+    /// the end of the previous run, and `next` the start of the next one.
     fn run(
         &self,
         run: &Begun,
@@ -447,7 +462,7 @@ impl LifeEvents {
                 Why::NotInspected,
             );
         }
-        // Whatever comes next, the run has ended before.
+        // The run has ended by the next start, or else by the container's removal.
         let before = next.or(self.removed.filter(|removed| *removed >= started));
         let (ended, end) = match (run.ended, before) {
             // That `die` belongs to a later run, whose start was missed.
@@ -485,7 +500,8 @@ impl LifeEvents {
         }
     }
 
-    /// When a run without a `die` has ended; `None` if it still goes on. `before` is the next start or the removal, if there is one.
+    /// Returns the interval within which a run without a `die` has ended; `None` if the run is still open.
+    /// `before` is the next start or the removal, if there is one.
     fn missed_end(&self, (started, before): (i64, Option<i64>), watch: &Watch) -> Option<Unknown> {
         let untold = |from, to| Unknown {
             time: Interval::new(from, to),
@@ -500,30 +516,32 @@ impl LifeEvents {
             let loss = watch.loss_within(Interval::new(alive, before));
             return Some(loss.map_or_else(|| untold(alive, before), |loss| loss.end_of_run(alive..=before)));
         }
-        // The inventories of an open run are not all read, so only its own events count.
+        // The inventories of an open run are not all read, so only the container's own events count.
         let (place, alive) = self.last_sign?;
         let loss = watch.loss_after(place)?;
         Some(loss.end_of_run(alive.max(started)..=self.open_until(started, watch)))
     }
 
-    /// Up to when a run counts that has not ended.
+    /// Returns the time up to which an open run counts: the collector's last report, or the run's last sign
+    /// of life if that is later.
     fn open_until(&self, started: i64, watch: &Watch) -> i64 {
         let alive = self.last_alive((started, i64::MAX));
         let alive = alive.min(self.recorded_until.unwrap_or(i64::MAX));
         watch.last_word().unwrap_or(started).max(alive).max(started)
     }
 
-    /// The last sign of life of a run that began at a moment, up to another.
+    /// Returns the last sign of life before `to` of a run that started at `from`, or else `from`.
     fn last_alive(&self, (from, to): (i64, i64)) -> i64 {
-        // What begins at that moment is another run.
+        // A sign of life exactly at `to` belongs to the next run.
         let until = self.alive.partition_point(|alive| *alive < to);
         let last = self.alive.get(..until).and_then(|alive| alive.last());
         last.map_or(from, |last| from.max(*last))
     }
 
-    /// A process that is killed while it is paused sends no `unpause`: the pause ends with the run.
+    /// Returns the pauses within a run. A process that is killed while paused sends no `unpause`, so such a
+    /// pause ends with the run.
     fn pauses_within(&self, time: Interval) -> Vec<Interval> {
-        // Any number of empty runs and of pauses can share one moment.
+        // Return early, because any number of empty runs and pauses can share one time.
         if time.length() == 0 {
             return Vec::new();
         }
@@ -545,7 +563,8 @@ impl LifeEvents {
         merged(pauses)
     }
 
-    /// What is known for certain within a gap stays so.
+    /// Adds the container's gaps to the uncertain intervals of `life`. Time that is known for certain within
+    /// a gap stays certain.
     fn settle_gaps(&self, life: &mut Life) {
         let times = |runs: &[Run], is_exact: bool| {
             let runs = runs.iter().filter(|run| run.is_exact || !is_exact);
@@ -570,17 +589,17 @@ impl LifeEvents {
                     }
                     continue;
                 }
-                // As a whole: what holds after it may have held within it.
+                // Keep the whole gap: the limits after it may have applied at any time within it.
                 Doubt::Limits => {
                     life.unknown_limits.push(doubt(gap.time));
                     continue;
                 }
             }
-            // The run that went on when the gap began went on until its last sign of life.
+            // A run that was open when the gap began is certain up to its last sign of life.
             let open = inexact.partition_point(|from| *from <= gap.time.from);
             let open = open.checked_sub(1).and_then(|at| inexact.get(at));
             let alive = open.map(|from| Interval::new(*from, self.last_alive((*from, gap.time.to))));
-            // Gaps may overlap: each moment counts for the first gap that has it.
+            // Gaps may overlap. Each time is attributed to the first gap that contains it.
             let own = Interval::new(gap.time.from.max(covered), gap.time.to);
             covered = covered.max(gap.time.to);
             let left = own.without(&certain);
@@ -590,7 +609,7 @@ impl LifeEvents {
     }
 }
 
-/// Whether an engine tells this only of a container that has a process.
+/// Returns whether a container engine reports this action only for a container that has a process.
 pub(crate) fn is_sign_of_life(action: &str) -> bool {
     matches!(action, "start" | "pause" | "unpause") || is_probe(action)
 }

@@ -1,26 +1,28 @@
-//! What a container might use, as its events tell it.
+//! Derives a container's CPU and memory limits over time (docs/spec/billing.md, "CPU and memory limits").
 
 use super::interval::Interval;
 use super::measure::Share;
 use e2l_ledger::event::{Event, Observation, Resources};
 use std::collections::BTreeSet;
 
-/// How long before an inferred event its container was inspected, at most. In nanoseconds.
+/// The longest time between the inspection of a container and the event that is inferred from it, in
+/// nanoseconds.
 const INSPECTED_WITHIN: i64 = 2_000_000_000;
 
-/// The container's own share from a moment on; `None`: that is not known.
+/// A time, and the container's own limits from then on. `None` stands for unknown limits.
 pub type Held = (i64, Option<Share>);
 
-/// What one event says.
+/// The limits that one event reports.
 #[derive(Debug, Clone)]
 struct Told {
     since: i64,
     limits: Option<Resources>,
-    /// When the collector received the event. It inspected the container after that, and found what held then.
+    /// When the collector received the event. It inspected the container after that, so the limits are those
+    /// of that later time.
     read: i64,
-    /// Whether the limits may have been others before this event. A start does not change them.
+    /// Whether the limits may have been different before this event. A start does not change them.
     is_change: bool,
-    /// Whether the event is an inferred start, which may be read long after it.
+    /// Whether the event is an inferred start, whose limits may have been read long after the start.
     is_late: bool,
 }
 
@@ -35,18 +37,18 @@ impl Told {
         }
     }
 
-    /// The time between this event and the next, if the limits changed in it and no event says so.
+    /// Returns the interval between this reading and the next, if the limits changed in it without an event.
     fn untold_change(&self, next: &Self) -> Option<Interval> {
         let is_untold = !next.is_change && self.limits != next.limits;
         is_untold.then(|| Interval::new(self.read.clamp(self.since, next.since), next.since))
     }
 }
 
-/// See the module. Takes the events in the order of the ledger.
+/// Accumulates the limits that a container's events report, in ledger order.
 #[derive(Debug, Clone, Default)]
 pub struct LimitsTold {
     told: Vec<Told>,
-    /// The late ones again, dated when they were read.
+    /// Copies of the readings of inferred starts, dated when they were read.
     late: Vec<Told>,
     /// Time of the last `update` before which no limits had been read.
     unread_until: Option<i64>,
@@ -55,7 +57,7 @@ pub struct LimitsTold {
 }
 
 impl LimitsTold {
-    /// Takes what an event says; it holds since a moment.
+    /// Adds the limits that an event reports, which apply from `since` on.
     pub fn note(&mut self, event: &Event, limits: &Resources, since: i64) {
         let is_update = event.action == "update";
         if is_update {
@@ -76,7 +78,7 @@ impl LimitsTold {
         self.told.push(told);
     }
 
-    /// What was read after a change says nothing of the time before it.
+    /// Drops the readings that were taken after a change at `change`, but that would apply before it.
     fn forget_read_after(&mut self, change: i64) {
         let mut unknown = None;
         while let Some(last) = self
@@ -88,7 +90,7 @@ impl LimitsTold {
         self.told.extend(unknown.map(Told::unknown));
     }
 
-    /// Takes an `update`, before its limits are noted.
+    /// Notes an `update` event. Call it before [`Self::note`] for the same event.
     pub fn note_update(&mut self, event: &Event) {
         self.has_unread_update |= event.facts.as_ref().is_none_or(|facts| facts.resources.is_none());
         if self.told.is_empty() && event.observation == Observation::Observed {
@@ -96,7 +98,8 @@ impl LimitsTold {
         }
     }
 
-    /// Keeps limits that were read late from counting as certain for the time before.
+    /// Redates the limits that were read late, so that they do not count as certain for the time before the
+    /// reading.
     pub fn doubt_late_readings(&mut self) {
         self.told.retain(|told| !told.is_late);
         let changes = self
@@ -104,7 +107,7 @@ impl LimitsTold {
             .iter()
             .filter(|told| told.is_change && told.limits.is_some());
         let changes: BTreeSet<i64> = changes.map(|told| told.since).collect();
-        // A change just before it may have come after the inspection.
+        // Drop a reading if the limits changed just before it: the inspection may have preceded that change.
         self.late.retain(|late| {
             changes
                 .range(late.since.saturating_sub(INSPECTED_WITHIN)..=late.since)
@@ -119,7 +122,7 @@ impl LimitsTold {
         }
     }
 
-    /// What held when, ascending; and within which times it was changed without an event that tells it.
+    /// Returns the limits over time, ascending, and the intervals in which they changed without an event.
     pub fn held(mut self) -> (Vec<Held>, Vec<Interval>) {
         self.told.sort_by_key(|told| told.since);
         let pairs = self.told.iter().zip(self.told.iter().skip(1));
@@ -127,7 +130,7 @@ impl LimitsTold {
             .filter_map(|(told, next)| told.untold_change(next))
             .collect();
         self.told.dedup_by(|next, before| next.limits == before.limits);
-        // A set of CPUs can be a long text. It is parsed only here.
+        // A CPU set can be a long text, so it is parsed only after duplicates are removed.
         let held = |told: &Told| (told.since, told.limits.as_ref().map(Share::own));
         (self.told.iter().map(held).collect(), untold)
     }

@@ -1,4 +1,4 @@
-//! Usage of many containers, added up by what they belong to.
+//! Adds up the usage of many containers by group.
 
 use super::interval::Interval;
 use super::life::{Life, Why};
@@ -8,7 +8,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_reader::ENTRY_BYTES;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Usage within a period, by group.
+/// The usage within a period, by group, such as by service.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Usage {
     period: Interval,
@@ -21,29 +21,29 @@ struct Group {
     containers: u64,
     recorded_by: BTreeMap<String, u64>,
     reasons: BTreeSet<Why>,
-    /// How many more containers ran from a moment on, or fewer; in no order.
+    /// The changes in the number of running containers, as pairs of time and difference, unsorted.
     changes: Vec<(i64, i32)>,
 }
 
-/// Usage of one group.
+/// The usage of one group of containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
-    /// Its name.
+    /// The group's name, such as a service.
     pub group: String,
-    /// What its containers come to together.
+    /// The total usage of the group's containers.
     pub measured: Measured,
-    /// Containers that had a process in the period, or may have had.
+    /// The number of containers that ran in the period, or may have run.
     pub containers: u64,
-    /// The actors whose recordings count, with how many of the containers that is.
+    /// For each actor whose recordings count, the number of containers that it has recorded.
     pub recorded_by: BTreeMap<String, u64>,
-    /// Most of them at one time, as far as is certain.
+    /// The highest number of the group's recorded runs at the same time.
     pub most_at_once: u64,
-    /// Why the lowest and the highest differ, where they do.
+    /// The reasons why the lowest and the highest quantities differ.
     pub reasons: Vec<Why>,
 }
 
 impl Usage {
-    /// Nothing, in a period.
+    /// Creates empty usage for a period.
     pub fn within(period: Interval) -> Self {
         Self {
             period,
@@ -51,7 +51,8 @@ impl Usage {
         }
     }
 
-    /// Adds a container to a group, as a collector of `actor` has recorded it. One that did not run in the period adds nothing.
+    /// Adds a container's life to a group. `actor` is the actor whose collector recorded it. A container that
+    /// did not run in the period adds nothing.
     pub fn add(&mut self, group: &str, actor: &str, life: &Life, watch: &Watch) {
         let measured = life.measure(self.period, watch);
         if measured.runs == 0 && measured.run.most == 0 {
@@ -80,7 +81,7 @@ impl Usage {
         group.reasons.extend(others);
     }
 
-    /// Adds usage of other containers, within the same period or a part of it.
+    /// Adds the usage of other containers, which must be for the same period or a part of it.
     pub fn append(&mut self, other: Self) {
         for (name, other) in other.groups {
             let group = self.groups.entry(name).or_default();
@@ -94,8 +95,8 @@ impl Usage {
         }
     }
 
-    /// Each group's run time between every two neighbours of the ascending `bounds`, nanoseconds. It is the time of the recorded runs,
-    /// without lowest and highest: for charts.
+    /// Returns each group's run time between consecutive `bounds`, in nanoseconds, for charts. `bounds` must
+    /// ascend. Only the recorded runs count, without a range for uncertain time.
     pub fn run_times(&self, bounds: &[i64]) -> BTreeMap<String, Vec<i128>> {
         let of_group = |group: &Group| {
             let until = |bound: &i64| -> i128 {
@@ -116,7 +117,7 @@ impl Usage {
             .collect()
     }
 
-    /// Bytes of memory, estimated.
+    /// Returns the estimated memory, in bytes.
     pub(crate) fn size(&self) -> u64 {
         let each = self
             .groups
@@ -125,12 +126,12 @@ impl Usage {
         each.map(|bytes| 8 * ENTRY_BYTES + 2 * bytes as u64).sum()
     }
 
-    /// Whether nothing ran.
+    /// Returns whether no container ran in the period.
     pub fn is_empty(&self) -> bool {
         self.groups.is_empty()
     }
 
-    /// One line for each group, that with the longest time first.
+    /// Returns one line for each group, sorted by descending run time.
     pub fn lines(self) -> Vec<Line> {
         let lines = self.groups.into_iter().map(|(name, group)| Line {
             group: name,
@@ -152,9 +153,9 @@ impl Usage {
     }
 }
 
-/// The highest sum of changes up to any moment.
+/// Returns the maximum of the running sum of `changes`, taken in the order of time.
 fn peak(mut changes: Vec<(i64, i32)>) -> u64 {
-    // At one moment ends come before beginnings: a container that is replaced counts once.
+    // At equal times, ends sort before starts, so a container and its replacement count once.
     changes.sort_unstable();
     let (mut now, mut most) = (0_i64, 0);
     for (_, change) in changes {

@@ -1,24 +1,27 @@
-//! A collector that loses its spool forgets which containers ran. It records those again that still run, but never the end of the others.
+//! A collector that loses its spool forgets which containers ran. It records those again that still run, but
+//! never the end of the others.
 
 use super::interval::Interval;
 use super::life::{Unknown, Why};
 use e2l_ledger::event::report::{Gap, GapKind};
 use std::ops::RangeInclusive;
 
-/// Height and index of an event on the ledger.
+/// The position of an event on the ledger: its block's height, and its index in that block.
 pub type LedgerPlace = (u64, u32);
 
-/// One loss of a spool.
+/// The loss of a collector's spool. The collector forgets which containers ran. It records the running ones
+/// again, but never the end of the others.
 #[derive(Debug, Clone, Copy)]
 pub struct Loss {
-    /// Where its gap is recorded.
+    /// The ledger position of the gap event that reports the loss.
     pub place: LedgerPlace,
-    /// When events may be missing.
+    /// The interval in which events may be missing.
     pub time: Interval,
 }
 
 impl Loss {
-    /// When a run has ended that this loss has cut off. Its certain part ends within `bounds`.
+    /// Returns the interval in which a run has ended that this loss has cut off. The run's certain part ends
+    /// within `bounds`.
     pub fn end_of_run(&self, bounds: RangeInclusive<i64>) -> Unknown {
         let certain = self.time.from.max(*bounds.start()).min(*bounds.end());
         Unknown {
@@ -27,9 +30,11 @@ impl Loss {
         }
     }
 
-    /// The loss that a gap of the time `now_nano` reports, if any. `last_word` is when the collector had reported last before it.
+    /// Returns the loss that a gap event at `now_nano` reports; `None` for other kinds of gaps. `last_word`
+    /// is the time of the collector's previous report.
     pub fn of(gap: &Gap, now_nano: i64, place: LedgerPlace, last_word: Option<i64>) -> Option<Self> {
-        // An older copy names its own age, but the ledger is complete up to the last report.
+        // A spool restored from a backup dates the gap from the backup, but the ledger is complete up to the
+        // last report.
         let time = Interval::new(gap.from.max(last_word).unwrap_or(now_nano), now_nano);
         (gap.kind() == GapKind::Reset).then_some(Self { place, time })
     }

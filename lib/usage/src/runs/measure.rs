@@ -1,4 +1,4 @@
-//! What a container's life comes to within a period.
+//! Measures a container's usage within a period.
 
 use super::interval::{Interval, merged};
 use super::life::{End, Life};
@@ -11,17 +11,17 @@ use e2l_ledger::event::Resources;
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 
-/// Billionths of a CPU.
+/// One CPU, in billionths of a CPU.
 const CPU: u64 = 1_000_000_000;
-/// What engines take for the period of a quota, where none is given, microseconds.
+/// The container engines' default period of a CPU quota, in microseconds.
 const QUOTA_PERIOD: i64 = 100_000;
 
-/// A quantity that is not less than one number and not more than another. Mostly they are equal.
+/// The lowest and the highest possible value of a quantity. They are equal unless the usage is uncertain.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Range {
-    /// The lowest.
+    /// The lowest possible value.
     pub least: u128,
-    /// The highest.
+    /// The highest possible value.
     pub most: u128,
 }
 
@@ -32,24 +32,24 @@ impl AddAssign for Range {
     }
 }
 
-/// What a container might use of its host.
+/// A container's CPU and memory limits, and its Kubernetes requests.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Share {
-    /// CPUs, in billionths of one.
+    /// The CPU limit, in billionths of a CPU.
     pub nano_cpus: u64,
-    /// Whether it had no limit of CPUs of its own: it might use all of the host's.
+    /// Whether the container has no CPU limit, and may use all of the host's CPUs.
     pub all_cpus: bool,
-    /// Memory, bytes.
+    /// The memory limit, in bytes.
     pub memory: u64,
-    /// Whether it had no limit of memory of its own.
+    /// Whether the container has no memory limit, and may use all of the host's memory.
     pub all_memory: bool,
-    /// Its Kubernetes CPU request, in billionths of a CPU; 0 for none.
+    /// The Kubernetes CPU request, in billionths of a CPU; 0 for none.
     pub requested_nano_cpus: u64,
-    /// Its Kubernetes memory request, bytes; 0 for none.
+    /// The Kubernetes memory request, in bytes; 0 for none.
     pub requested_memory: u64,
 }
 
-/// CPUs and memory for people: `0.5 CPU, 256 MiB`, or `none`.
+/// Formats CPUs and memory for people: `0.5 CPU, 256 MiB`, or `none`.
 fn in_words(nano_cpus: Option<u64>, memory: Option<u64>) -> String {
     let amounts = [(nano_cpus, u128::from(CPU), "CPU"), (memory, 1 << 20, "MiB")];
     let each = amounts.into_iter().filter_map(|(amount, unit, name)| {
@@ -61,7 +61,7 @@ fn in_words(nano_cpus: Option<u64>, memory: Option<u64>) -> String {
 }
 
 impl Share {
-    /// The container's own limits for people: `0.5 CPU, 256 MiB`, or `none`.
+    /// Formats the container's own limits for people: `0.5 CPU, 256 MiB`, or `none`.
     pub fn limits_in_words(&self) -> String {
         in_words(
             (!self.all_cpus).then_some(self.nano_cpus),
@@ -69,24 +69,25 @@ impl Share {
         )
     }
 
-    /// The same of its requests.
+    /// Formats the container's Kubernetes requests for people: `0.5 CPU, 256 MiB`, or `none`.
     pub fn requests_in_words(&self) -> String {
         let [cpus, memory] =
             [self.requested_nano_cpus, self.requested_memory].map(|amount| (amount > 0).then_some(amount));
         in_words(cpus, memory)
     }
 
-    /// The share of a container without limits, on an unknown host.
+    /// Returns the share of a container without limits, on a host of unknown size.
     pub(super) fn unlimited() -> Self {
         Self::of(None, &Host::default())
     }
 
-    /// The share of a container with these limits, on an unknown host.
+    /// Returns the share of a container with these limits, on a host of unknown size.
     pub(super) fn own(limits: &Resources) -> Self {
         Self::of(Some(limits), &Host::default())
     }
 
-    /// The share of a container with these limits on a host. What the host has is 0 where it was not told.
+    /// Returns the share of a container with these limits on a host. A missing limit is replaced by the
+    /// host's capacity, or by 0 if that is unknown.
     pub fn of(limits: Option<&Resources>, host: &Host) -> Self {
         let above_zero = |value: Option<i64>| {
             value
@@ -122,7 +123,7 @@ impl Share {
     }
 }
 
-/// The CPUs of a set such as `0-2,4`, in billionths; `None` for none, or for what is no set.
+/// Counts the CPUs in a set such as `0-2,4`, in billionths of a CPU; `None` if the set is empty or malformed.
 fn cpus_of_set(text: &str) -> Option<u64> {
     let counts = text.split(',').map(|part| {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
@@ -133,36 +134,37 @@ fn cpus_of_set(text: &str) -> Option<u64> {
     count.checked_mul(CPU)
 }
 
-/// What a container's life, or that of several, comes to within a period.
+/// The usage of one or more containers within a period.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Measured {
-    /// Time from start to end of its runs, pauses included, nanoseconds.
+    /// The run time including pauses, in nanoseconds.
     pub run: Range,
-    /// Time that it was paused, nanoseconds.
+    /// The paused time, in nanoseconds.
     pub paused: Range,
-    /// CPUs that it might use, in billionths, times nanoseconds.
+    /// The CPU limit times the run time, in billionths of a CPU times nanoseconds.
     pub cpu: Range,
-    /// Memory that it might use, bytes times nanoseconds.
+    /// The memory limit times the run time, in bytes times nanoseconds.
     pub memory: Range,
-    /// CPUs that it requested from Kubernetes, in billionths, times nanoseconds.
+    /// The Kubernetes CPU request times the run time, in billionths of a CPU times nanoseconds.
     pub requested_cpu: Range,
-    /// Memory that it requested, bytes times nanoseconds.
+    /// The Kubernetes memory request times the run time, in bytes times nanoseconds.
     pub requested_memory: Range,
-    /// Of `run`, the time without a limit of CPUs: then the host's count. Nanoseconds.
+    /// The run time without a CPU limit, in nanoseconds. All of the host's CPUs count during it.
     pub without_cpu_limit: u128,
-    /// Time without a memory limit, in nanoseconds.
+    /// The run time without a memory limit, in nanoseconds. All of the host's memory counts during it.
     pub without_memory_limit: u128,
-    /// Runs that began in the period.
+    /// The number of runs that began in the period.
     pub starts: u64,
-    /// Sum of their [`Run::restarts`](super::Run::restarts).
+    /// The sum of [`Run::restarts`](crate::Run::restarts) over the runs that began in the period.
     pub restarts: u64,
-    /// Runs that were under way in the period, or began in it.
+    /// The number of runs that overlap the period, or began in it.
     pub runs: u64,
-    /// Runs that go on, as far as is known, up to the end of the period or to their collector's last word.
+    /// The number of runs that began before the period's end and are not known to have ended.
     pub open: u64,
-    /// Runs that ended in the period, by exit code; those without one are not told.
+    /// The number of runs that ended in the period, by exit code. Runs without a known exit code are not
+    /// counted.
     pub exits: BTreeMap<i64, u64>,
-    /// Runs that ended in the period for lack of memory.
+    /// The number of runs that were killed for lack of memory in the period.
     pub out_of_memory: u64,
 }
 
@@ -202,10 +204,10 @@ impl Measured {
 }
 
 impl Life {
-    /// What it comes to within a period. `watch` is what its collector says of itself.
+    /// Measures the container's usage within a period. `watch` has the reports of its collector.
     pub fn measure(&self, period: Interval, watch: &Watch) -> Measured {
         let (meter, unknown) = (Meter::of(self, watch), self.unknown_times());
-        // Times at which runs overlap, as engines may tell it, count once.
+        // A container engine may report overlapping runs. Their common time counts once.
         let runs = merged(
             self.runs
                 .iter()
@@ -231,7 +233,7 @@ impl Life {
         measured
     }
 
-    /// How long it was paused for certain within a period, nanoseconds.
+    /// Returns how long the container was certainly paused within a period, in nanoseconds.
     fn surely_paused(
         &self,
         period: Interval,

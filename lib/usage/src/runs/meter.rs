@@ -1,7 +1,7 @@
-//! Reads what any stretch of a container's life comes to, in logarithmic time.
+//! Computes a container's usage over any interval, in logarithmic time.
 //!
-//! A collector can record any number of hosts, gaps and limits. So the meter keeps running totals, and a stretch is the difference of two
-//! readings.
+//! A collector can record any number of hosts, gaps and limits. So the meter keeps running totals, and the
+//! usage of an interval is the difference of two totals.
 
 use super::bounds::{Bound, Bounds};
 use super::capacity::{Capacity, elapsed};
@@ -11,16 +11,17 @@ use super::measure::Range;
 use super::used::Used;
 use super::watch::{Index, Watch};
 
-/// See the module.
+/// The running totals of one container's limits over time, from which the usage of any interval can be read.
 #[derive(Debug)]
 pub struct Meter<'a> {
     index: &'a Index,
     cap: HostCap,
-    /// Ascending. The first stage begins at the earliest moment.
+    /// The stages, sorted by start. The first begins at `i64::MIN`.
     stages: Vec<Stage>,
 }
 
-/// A time in which the container's own record does not change. Its host may change, and its collector may have gaps.
+/// An interval in which the container's own limits, and the certainty of its pauses, are constant. Its host's
+/// capacity may change, and its collector may have gaps.
 #[derive(Debug, Clone, Copy)]
 struct Stage {
     since: i64,
@@ -30,7 +31,7 @@ struct Stage {
     before: Reading,
 }
 
-/// When it is known whether the container was paused.
+/// Whether it is known, during a stage, if the container was paused.
 #[derive(Debug, Clone, Copy)]
 enum Pauses {
     Known,
@@ -38,17 +39,17 @@ enum Pauses {
     Unknown,
 }
 
-/// What a time comes to, if the container ran then.
+/// The usage of an interval, assuming that the container ran throughout it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Reading {
-    /// The whole time.
+    /// The usage of the whole interval.
     pub all: Used,
-    /// The part in which the container may have been paused, or not.
+    /// The part of `all` during which it is uncertain whether the container was paused.
     pub doubtful: Used,
 }
 
 impl<'a> Meter<'a> {
-    /// `watch` is what the life's collector says of itself.
+    /// Builds the meter of a container's life. `watch` has the reports of its collector.
     pub fn of(life: &Life, watch: &'a Watch) -> Self {
         let index = watch.index();
         let unknown = merged(life.unknown_pauses.iter().map(|unknown| unknown.time).collect());
@@ -87,7 +88,7 @@ impl<'a> Meter<'a> {
         meter
     }
 
-    /// What a time comes to.
+    /// Returns the usage of an interval, assuming that the container ran throughout it.
     pub fn read(&self, time: Interval) -> Reading {
         let (start, end) = (self.until(time.from), self.until(time.to));
         Reading {
@@ -96,7 +97,7 @@ impl<'a> Meter<'a> {
         }
     }
 
-    /// The totals of all time before a moment.
+    /// Returns the totals of all time before `moment`.
     fn until(&self, moment: i64) -> Reading {
         let next = self.stages.partition_point(|stage| stage.since <= moment);
         let Some(stage) = self.stages.get(next.saturating_sub(1)) else {
@@ -121,7 +122,7 @@ impl<'a> Meter<'a> {
         }
     }
 
-    /// What a time on the clock of `host` comes to.
+    /// Returns the usage of `time` under constant bounds. `time` is measured on the clock of `host`.
     fn used(&self, bounds: Bounds, host: &Capacity, time: std::ops::Range<u64>) -> Used {
         let length = u128::from(time.end - time.start);
         let unlimited = |bound: Bound| if bound.may_be_unlimited { length } else { 0 };
@@ -140,7 +141,7 @@ impl<'a> Meter<'a> {
     }
 }
 
-/// Whether a moment is in one of the times, which ascend and do not overlap.
+/// Returns whether `moment` lies in one of `times`, which ascend and do not overlap.
 fn contains(times: &[Interval], moment: i64) -> bool {
     let next = times.get(times.partition_point(|time| time.to <= moment));
     next.is_some_and(|time| time.contains(moment))

@@ -1,18 +1,19 @@
-//! An amount that changes in steps, and its sum over any stretch of time.
+//! A step function of time, and its integral over any interval, optionally with its values capped.
 
 use std::ops::Range;
 use std::sync::OnceLock;
 
-/// How many blocks of one level make a block of the next level.
+/// The number of blocks of one level that form a block of the next level.
 const BRANCHES: usize = 16;
 
-/// See the module. A moment is a reading of a clock that begins at 0, in nanoseconds. No sum can overflow: it is at most the product of
-/// two `u64`.
+/// An amount that changes in steps over time. Times are nanoseconds on a clock that begins at 0. No integral
+/// can overflow, because it is at most the product of two `u64`.
 #[derive(Debug, Clone)]
 pub struct Steps {
-    /// Ascending. The first step begins at 0.
+    /// The steps, sorted by time. The first step begins at 0.
     steps: Vec<Step>,
-    /// The steps in ever larger blocks. Only sums with a cap need them.
+    /// The steps grouped into ever larger blocks. They are built on first use, because only capped sums need
+    /// them.
     levels: OnceLock<Vec<Level>>,
 }
 
@@ -20,7 +21,7 @@ pub struct Steps {
 struct Step {
     since: u64,
     amount: u64,
-    /// The sum of all earlier steps.
+    /// The integral over all earlier steps.
     before: u128,
 }
 
@@ -31,7 +32,7 @@ struct Level {
     entries: Vec<Entry>,
 }
 
-/// A step in a block. Its length and its sum include the entries before it.
+/// A step within a block. `length` and `sum` are running totals over the block's entries up to this one.
 #[derive(Debug, Clone, Copy, Default)]
 struct Entry {
     amount: u64,
@@ -39,13 +40,14 @@ struct Entry {
     sum: u128,
 }
 
-/// An amount times nanoseconds.
+/// Multiplies an amount by a length in nanoseconds, without overflow.
 pub fn times(amount: u64, length: u64) -> u128 {
     u128::from(amount) * u128::from(length)
 }
 
 impl Steps {
-    /// Takes the amounts with their ascending moments. The first amount also holds for the time before it.
+    /// Builds the function from pairs of time and amount, with ascending times. The first amount also applies
+    /// before its time.
     pub fn of(changes: impl Iterator<Item = (u64, u64)>) -> Self {
         let mut steps: Vec<Step> = Vec::new();
         for (since, amount) in changes {
@@ -62,7 +64,7 @@ impl Steps {
         }
     }
 
-    /// The amount times nanoseconds, within a time.
+    /// Integrates the amount over `time`. The result is in the amount's unit times nanoseconds.
     pub fn sum(&self, time: &Range<u64>) -> u128 {
         let until = |moment: u64| {
             let (_, step) = self.step_at(moment);
@@ -71,7 +73,7 @@ impl Steps {
         until(time.end) - until(time.start)
     }
 
-    /// Sums the amount over `time`. An amount above `cap` counts as `cap`.
+    /// Integrates the amount over `time`. An amount above `cap` counts as `cap`.
     pub fn capped_sum(&self, time: &Range<u64>, cap: u64) -> u128 {
         let until = |moment: u64| {
             let (place, step) = self.step_at(moment);
@@ -80,7 +82,7 @@ impl Steps {
         until(time.end) - until(time.start)
     }
 
-    /// Nanoseconds of `time` in which the amount is 0.
+    /// Returns for how many nanoseconds of `time` the amount is 0.
     pub fn time_at_zero(&self, time: &Range<u64>) -> u128 {
         u128::from(time.end - time.start) - self.capped_sum(time, 1)
     }
@@ -91,11 +93,12 @@ impl Steps {
         (place, self.steps.get(place).copied().unwrap_or_default())
     }
 
-    /// The capped sum of the steps before a place. Fewer than [`BRANCHES`] blocks of each level cover these steps.
+    /// Returns the capped integral over the first `place` steps. Fewer than [`BRANCHES`] blocks of each level
+    /// cover these steps.
     fn capped_before(&self, place: usize, cap: u64) -> u128 {
         let (mut done, mut sum) = (0, 0);
         for level in self.levels.get_or_init(|| self.levels()).iter().rev() {
-            // A level has only whole blocks, so it may end before the place.
+            // A level has only whole blocks, so it may end before `place`.
             let end = place.min(level.entries.len());
             let left = level.entries.get(done..end).unwrap_or_default();
             for block in left.chunks_exact(level.size) {
@@ -120,7 +123,7 @@ impl Steps {
     }
 }
 
-/// Makes a block of steps, each given as its amount and its length.
+/// Builds a block from steps, each given as its amount and its length.
 fn block(steps: &[(u64, u64)]) -> impl Iterator<Item = Entry> {
     let mut steps = steps.to_vec();
     steps.sort_unstable();

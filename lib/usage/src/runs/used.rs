@@ -1,20 +1,21 @@
-//! What a stretch of time comes to, if a container ran then.
+//! The quantities of usage, each as a range.
 
 use super::measure::Range;
 use std::ops::{Add, Sub};
 
-/// See the module. Pauses count like other time.
+/// The usage of an interval, assuming that a container ran throughout it. Paused time counts like running
+/// time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Used {
-    /// Nanoseconds.
+    /// The length of the interval, in nanoseconds.
     pub run: Range,
-    /// CPUs that the container might use, in billionths, times nanoseconds.
+    /// The CPU limit times the length, in billionths of a CPU times nanoseconds.
     pub cpu: Range,
-    /// Memory that it might use, bytes times nanoseconds.
+    /// The memory limit times the length, in bytes times nanoseconds.
     pub memory: Range,
-    /// CPUs that it requested from Kubernetes, in billionths, times nanoseconds.
+    /// The Kubernetes CPU request times the length, in billionths of a CPU times nanoseconds.
     pub requested_cpu: Range,
-    /// Memory that it requested, bytes times nanoseconds.
+    /// The Kubernetes memory request times the length, in bytes times nanoseconds.
     pub requested_memory: Range,
     /// Time without a CPU limit, in nanoseconds.
     pub without_cpu_limit: u128,
@@ -63,7 +64,7 @@ impl Add for Used {
     }
 }
 
-/// Takes away a part of the same time.
+/// Subtracts the usage of a part of the same interval.
 impl Sub for Used {
     type Output = Self;
 

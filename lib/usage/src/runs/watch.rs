@@ -1,4 +1,4 @@
-//! What a collector says of itself: until when it watched, what ran then, and when it may have missed something.
+//! A collector's reports about itself: when it was recording, its inventories, its host, and its gaps.
 
 use super::capacity::{Capacity, elapsed};
 use super::fast_clock::{FastClock, Report};
@@ -16,33 +16,35 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 
-/// A time in which a collector may have missed events of any container, also of one that came and went meanwhile.
+/// A host-wide gap: an interval in which a collector may have missed events of any container, or whole
+/// containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostGap {
-    /// When.
+    /// The interval in which events may be missing.
     pub time: Interval,
-    /// What happened.
+    /// The cause of the gap.
     pub kind: GapKind,
-    /// The collector's sentence for people, cut after 512 bytes.
+    /// The collector's explanation for people, cut after 512 bytes.
     pub reason: String,
 }
 
-/// What an engine runs on, as far as it is told. Texts of more than 512 bytes are shortened.
+/// The host of a container engine, as its collector has reported it. Texts of more than 512 bytes are
+/// shortened.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Host {
-    /// Its name.
+    /// The host's name.
     pub name: Option<String>,
-    /// Its id as a node of a Swarm.
+    /// The host's node id in a Swarm.
     pub swarm_node: Option<String>,
-    /// Its CPUs.
+    /// The number of CPUs.
     pub cpus: Option<u64>,
-    /// Its memory, bytes.
+    /// The memory, in bytes.
     pub memory: Option<u64>,
-    /// Whether it is watched as a Kubernetes node.
+    /// Whether the collector watches the host as a Kubernetes node.
     pub is_kubernetes: bool,
 }
 
-/// Where nothing was told.
+/// The host of a collector that has not reported one.
 static UNKNOWN: Host = Host {
     name: None,
     swarm_node: None,
@@ -51,41 +53,43 @@ static UNKNOWN: Host = Host {
     is_kubernetes: false,
 };
 
-/// See the module. Made from a collector's own history, in the order of the ledger.
+/// A collector's reports about itself: heartbeats, inventories, hosts and gaps. It is built from the
+/// collector's own history, in ledger order.
 #[derive(Debug, Clone, Default)]
 pub struct Watch {
     first: Option<i64>,
     last: Option<i64>,
-    /// On which days it spoke of itself.
+    /// The days on which the collector has reported.
     days: BTreeSet<Day>,
     alive: BTreeMap<String, BTreeSet<i64>>,
     paused: BTreeMap<String, BTreeSet<i64>>,
     gaps: Vec<HostGap>,
-    /// In the order of the ledger.
+    /// The losses of the collector's spool, in ledger order.
     losses: Vec<Loss>,
     fast_clock: FastClock,
-    /// Since when each run is unconfirmed, from its last heartbeat or inventory.
+    /// Since when each container's run is unconfirmed, according to the last heartbeat or inventory.
     unconfirmed: BTreeMap<String, i64>,
-    /// The time and the containers of its first inventory.
+    /// The time and the containers of the collector's first inventory.
     opening: Option<(i64, Vec<RunningContainer>)>,
-    /// The containers to which it was last limited.
+    /// The selector that last restricted which containers the collector records.
     selector: Option<String>,
-    /// What the engine ran on from a moment on. The second part of the key keeps the order of the ledger within one moment.
+    /// Each reported host, keyed by the time from which it applies. The key's second part keeps the ledger
+    /// order for equal times.
     hosts: BTreeMap<(i64, usize), Host>,
-    /// Bytes of memory that gaps, hosts and inventories take, estimated.
+    /// Estimated memory of the gaps, hosts and inventories, in bytes.
     size: u64,
-    /// Made when it is first needed after the last event.
+    /// Built on first use, and dropped when an event is added.
     index: OnceLock<Index>,
 }
 
-/// Hosts and gaps, arranged once for all containers of the collector.
+/// A collector's hosts and gaps, indexed once for all its containers.
 #[derive(Debug, Clone)]
 pub(super) struct Index {
     hosts: Vec<(i64, Host)>,
     pub gaps: Gaps,
-    /// What the host had, on the clock of all time.
+    /// The host's capacity, on the clock that counts all time.
     pub always: Capacity,
-    /// What the host had, on the clock that runs only within gaps.
+    /// The host's capacity, on the clock that runs only within gaps.
     pub in_gaps: Capacity,
 }
 
@@ -107,12 +111,14 @@ impl Index {
 }
 
 impl Watch {
-    /// Adds what the collector has said next of itself. Of its inventories only those containers are kept that are `wanted`.
+    /// Adds the collector's next event about itself. Inventory entries are kept only for the container ids
+    /// that `wanted` accepts.
     pub fn note(&mut self, event: &Event, wanted: impl Fn(&str) -> bool) {
         self.note_in_block(event, i64::MAX, wanted);
     }
 
-    /// Like [`note`](Self::note), for an event whose block has this time. A collector with a fast clock has not watched beyond that time.
+    /// Like [`note`](Self::note), but the report counts no further than `block_time_nano`, the time of its
+    /// block. That guards against a fast clock.
     pub(crate) fn note_in_block(
         &mut self,
         event: &Event,
@@ -158,7 +164,7 @@ impl Watch {
         self.note_unconfirmed(inventory.unconfirmed, &wanted);
         let alive = inventory.containers.iter().map(|one| (&one.id, false));
         for (id, is_paused) in alive.chain(inventory.paused.iter().map(|id| (id, true))) {
-            // An inventory also names unconfirmed runs, so that readers find them. That does not show that they ran.
+            // An inventory also lists unconfirmed runs, so that readers find them. That is no sign of life.
             if wanted(id) && self.unconfirmed_since(id).is_none() {
                 let moments = if is_paused {
                     &mut self.paused
@@ -202,7 +208,7 @@ impl Watch {
         self.fast_clock
             .note(event, Some(Report::Gap(self.gaps.len())), block_time_nano);
         let reason = beginning(gap.reason.as_deref().unwrap_or(gap.kind().as_str())).into_owned();
-        // The index has each gap again.
+        // The index stores each gap a second time.
         self.size += 2 * ENTRY_BYTES + reason.len() as u64;
         self.gaps.push(HostGap {
             time,
@@ -212,7 +218,7 @@ impl Watch {
         self.index.take();
     }
 
-    /// Adds the next event if it reports the loss of the collector's spool, and says whether it does.
+    /// Adds the next event if it reports the loss of the collector's spool. Returns whether it does.
     pub(crate) fn note_loss(&mut self, event: &Event, place: LedgerPlace, block_time_nano: i64) -> bool {
         let Some(gap) = Gap::of(event) else { return false };
         let Some(loss) = Loss::of(&gap, event.time_nano, place, self.last) else {
@@ -224,7 +230,8 @@ impl Watch {
         true
     }
 
-    /// Since when a container's open run is unconfirmed, in nanoseconds since the Unix epoch; `None` if it is confirmed.
+    /// Returns since when a container's open run is unconfirmed, in nanoseconds since the Unix epoch; `None`
+    /// if it is confirmed.
     pub(super) fn unconfirmed_since(&self, id: &str) -> Option<i64> {
         let since = self.unconfirmed.get(id);
         since
@@ -232,17 +239,19 @@ impl Watch {
             .copied()
     }
 
-    /// The time and the containers of its first inventory.
+    /// Returns the time and the containers of the collector's first inventory.
     pub(crate) fn opening_inventory(&self) -> Option<&(i64, Vec<RunningContainer>)> {
         self.opening.as_ref()
     }
 
-    /// The containers to which it says it is limited, such as `project=shop`; `None` if it records all.
+    /// Returns the selector that restricts which containers the collector records, such as `project=shop`;
+    /// `None` if it records all.
     pub fn selector(&self) -> Option<&str> {
         self.selector.as_deref()
     }
 
-    /// Moves the first report and the ends of gaps back, where the collector's clock was ahead. Call it after the last event.
+    /// Moves the first report and the ends of gaps back, where the collector's clock was ahead. Call it after
+    /// the last event.
     pub(crate) fn correct_fast_clock(&mut self) {
         self.index.take();
         for (report, latest) in std::mem::take(&mut self.fast_clock).corrections() {
@@ -257,19 +266,20 @@ impl Watch {
         }
     }
 
-    /// The first loss of its spool that was recorded after an event.
+    /// Returns the first loss of the spool that was recorded after this ledger position.
     pub(super) fn loss_after(&self, event: LedgerPlace) -> Option<&Loss> {
         self.losses
             .get(self.losses.partition_point(|loss| loss.place <= event))
     }
 
-    /// The first loss of its spool that was reported within a time, its end included.
+    /// Returns the first loss of the spool that was reported after the start of `time`, and no later than its
+    /// end.
     pub(super) fn loss_within(&self, time: Interval) -> Option<&Loss> {
         let next = self.losses.partition_point(|loss| loss.time.to <= time.from);
         self.losses.get(next).filter(|loss| loss.time.to <= time.to)
     }
 
-    /// Bytes of memory, estimated.
+    /// Returns the estimated memory, in bytes.
     pub(crate) fn size(&self) -> u64 {
         self.size
     }
@@ -278,58 +288,59 @@ impl Watch {
         self.index.get_or_init(|| Index::of(self))
     }
 
-    /// When it spoke first of itself: what ended before it cannot know. `None` if it never did.
+    /// Returns the time of the collector's first report; `None` if it has never reported. It cannot know of
+    /// runs that ended earlier.
     pub fn first_word(&self) -> Option<i64> {
         self.first
     }
 
-    /// When it spoke last of itself; `None` if it never did.
+    /// Returns the time of the collector's last report; `None` if it has never reported.
     pub fn last_word(&self) -> Option<i64> {
         self.last
     }
 
-    /// The last day up to this one on which it spoke of itself.
+    /// Returns the last day on which the collector reported, up to and including `until`.
     pub fn last_day(&self, until: Day) -> Option<Day> {
         self.days.range(..=until).next_back().copied()
     }
 
-    /// What its engine runs on, as it was told last.
+    /// Returns the collector's host, as it was last reported.
     pub fn host(&self) -> &Host {
         self.hosts.last_key_value().map_or(&UNKNOWN, |(_, host)| host)
     }
 
-    /// What its engine ran on at a moment. What was told first holds for the time before, too.
+    /// Returns the collector's host at a time. The first reported host also applies before its report.
     pub fn host_at(&self, nano: i64) -> &Host {
         held_at(self.hosts(), nano).unwrap_or(&UNKNOWN)
     }
 
-    /// What its engine ran on from each moment on, ascending.
+    /// Returns each reported host with the time from which it applies, ascending.
     pub fn hosts(&self) -> &[(i64, Host)] {
         &self.index().hosts
     }
 
-    /// The changes of its host within a time, ascending.
+    /// Returns the changes of the host within `time`, ascending.
     pub(crate) fn hosts_within(&self, time: Interval) -> &[(i64, Host)] {
         let at = |nano: i64| self.hosts().partition_point(|(since, _)| *since < nano);
         self.hosts().get(at(time.from)..at(time.to)).unwrap_or_default()
     }
 
-    /// The gaps that overlap a time, merged and ascending.
+    /// Returns the gaps that overlap `time`, merged and ascending.
     pub(crate) fn gaps_within(&self, time: Interval) -> &[Interval] {
         self.index().gaps.overlapping(time)
     }
 
-    /// Its gaps, in the order of the ledger.
+    /// Returns the collector's host-wide gaps, in ledger order.
     pub fn gaps(&self) -> &[HostGap] {
         &self.gaps
     }
 
-    /// When its inventories say that a container was paused, ascending.
+    /// Returns the times of the inventories that list a container as paused, ascending.
     pub fn paused(&self, id: &str, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
         moments(self.paused.get(id), within)
     }
 
-    /// When its inventories say that a container had a process, ascending.
+    /// Returns the times of the inventories that list a container as having a process, ascending.
     pub fn alive(&self, id: &str, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
         moments(self.alive.get(id), within)
     }

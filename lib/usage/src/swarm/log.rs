@@ -1,4 +1,4 @@
-//! What a Swarm check needs of a history: the managers' statements about tasks, and when a container was there.
+//! Summarises a history for the Swarm check: the managers' task reports, and a container's lifetime.
 
 use crate::gather::Excluded;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -10,23 +10,25 @@ use e2l_reader::ENTRY_BYTES;
 use e2l_reader::{LogRead, Shelf, Source, Summary, Unproven, Verifier};
 use std::collections::BTreeSet;
 
-/// Bytes of memory that a task takes once it is parsed and indexed, without its texts.
+/// Estimated memory of a parsed and indexed task, in bytes, without its strings.
 const TASK: u64 = 4 * ENTRY_BYTES;
 
-/// See the module.
+/// The parts of a history that the Swarm check needs: a service's task reports, or a container's lifetime.
 #[derive(Debug, Clone, Default, BorshSerialize, BorshDeserialize)]
 pub struct SwarmLog {
     statements: Vec<Statement>,
-    /// All tasks that they name, as text.
+    /// The text of every task in the reports so far, to detect repetitions.
     tasks: BTreeSet<String>,
-    /// The container's first event after `create`, and its first `die` or `destroy`: action, the engine's time, and the time of the block.
+    /// The container's first event after `create`, and its first `die` or `destroy`. Each has the action, the
+    /// event's time and the block's time.
     life: Vec<(String, i64, i64)>,
-    /// Bytes of memory that the statements take, estimated.
+    /// Estimated memory of the task reports, in bytes.
     size: u64,
     has_events: bool,
 }
 
-/// A manager's statement, with only those tasks that no earlier statement has named in the same words. Managers repeat them all the time.
+/// A manager's task report, without the tasks that an earlier report has listed identically. Managers repeat
+/// them all the time.
 #[derive(Debug, Clone, BorshSerialize, BorshDeserialize)]
 struct Statement {
     actor: String,
@@ -58,7 +60,7 @@ impl From<Statement> for TaskStatement {
 
 impl Summary for SwarmLog {
     const NAME: &str = "swarm-1";
-    // A short log comes with the one page that is needed in any case.
+    // Caching a short log saves nothing: it fits into the one page that is always fetched.
     const SHORTEST: u64 = 64;
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
@@ -104,7 +106,7 @@ impl Summary for SwarmLog {
 }
 
 impl SwarmLog {
-    /// From a short log that was read whole; `None` if it holds something else than events.
+    /// Summarises a log that was read completely; `None` if an entry is not an event.
     pub fn of(read: LogRead) -> Option<Self> {
         let mut log = Self::default();
         for page in read.proofs {
@@ -121,7 +123,8 @@ impl SwarmLog {
             .try_for_each(|entry| self.push(entry).map(drop))
     }
 
-    /// Bytes of memory that it takes to remember this log. Empty logs are forgotten again, and count as nothing.
+    /// Returns the estimated memory for caching this log, in bytes. An empty log counts as 0, because it is
+    /// evicted again.
     pub(super) fn size(&self) -> u64 {
         u64::from(self.has_events) * 2 * ENTRY_BYTES + self.size
     }
@@ -134,7 +137,7 @@ impl SwarmLog {
         )
     }
 
-    /// What this actor's managers have said about the service.
+    /// Returns the service's tasks, according to the managers of `actor`.
     pub fn tasks(self, actor: &str) -> ServiceTasks {
         let statements = self.statements.into_iter().map(TaskStatement::from);
         ServiceTasks::of(actor, statements.collect())
@@ -148,10 +151,11 @@ fn attribute<'a>(event: &Glance<'a>, wanted: &str) -> Option<&'a str> {
 }
 
 impl SwarmLog {
-    /// Reads a history page by page, and keeps what a Swarm check needs. What the shelf has is not asked for again.
+    /// Reads a history page by page, and keeps what the Swarm check needs. Cached entries are not fetched
+    /// again.
     ///
     /// # Errors
-    /// There is no answer, it is not proven, or the log holds something else than events.
+    /// The source does not answer, its proof is invalid, or an entry is not an event.
     pub async fn read<S: Source>(
         verifier: &Verifier<S>,
         chaincode: &str,

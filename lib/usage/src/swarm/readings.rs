@@ -1,5 +1,7 @@
-//! Remembers what was read of logs, and decides when one is read again. A malicious collector chooses the logs, their lengths, and the order
-//! in which they are needed. Pure: times are arguments.
+//! Caches what was read from logs, and limits how often a log is read again.
+//!
+//! A malicious collector chooses the logs, their lengths, and the order in which they are needed. The cache
+//! has no clock: times are arguments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -7,34 +9,37 @@ use std::time::Duration;
 
 /// How long a reading counts as fresh.
 const FRESH: Duration = Duration::from_secs(2);
-/// Reading again is paid for with a pause so many times as long: it takes a tenth of the time at most.
+/// Each repeated read incurs a waiting time of this many times its duration. So repeated reads take at most a
+/// tenth of the time.
 const PAUSE: u32 = 10;
-/// How much of these pauses may be owed.
+/// Maximum outstanding waiting time at which a log may still be read again.
 const CREDIT: Duration = Duration::from_secs(20);
-/// After so many new readings, those of empty logs are forgotten. Any other log may be costly to read again.
+/// After this many new readings, those of empty logs are evicted. Other logs stay, because they may be costly
+/// to read again.
 const ROOM: usize = 4096;
 
 struct Reading<V> {
     value: V,
     ended: Duration,
-    /// Bytes of memory; 0 for an empty log.
+    /// The value's memory, in bytes; 0 for an empty log.
     size: u64,
 }
 
-/// See the module.
+/// A cache of the last reading of each log, with a rate limit on repeated reads.
 #[derive(Default)]
 pub(super) struct Readings<K, V> {
     known: BTreeMap<K, Reading<V>>,
-    /// Readings since empty ones were last forgotten.
+    /// The number of new readings since empty logs were last evicted.
     added: usize,
-    /// When the pauses for all repeated readings end.
+    /// When the waiting time for all repeated reads ends.
     paid_at: Duration,
     /// The value of a log that was never read.
     default: V,
 }
 
 impl<K: Ord, V> Readings<K, V> {
-    /// Whether a log must be read now: for the first time, or again if a fresh reading is wanted and there is time for it.
+    /// Returns whether a log must be read now. That is so if it was never read, or if `wants_fresh` is set,
+    /// the reading is stale and the rate limit allows it.
     pub fn is_due(&self, key: &K, wants_fresh: bool, now: Duration) -> bool {
         let may_repeat = wants_fresh && self.paid_at <= now + CREDIT;
         self.known
@@ -42,7 +47,7 @@ impl<K: Ord, V> Readings<K, V> {
             .is_none_or(|known| may_repeat && now > known.ended + FRESH)
     }
 
-    /// Those of these logs that must be read for the first time. Empty logs may be forgotten here.
+    /// Returns those of `keys` that are not cached. It may evict the readings of empty logs first.
     pub fn unread(&mut self, keys: BTreeSet<K>) -> Vec<K> {
         if self.added >= ROOM {
             self.known.retain(|_, known| known.size > 0);
@@ -53,7 +58,8 @@ impl<K: Ord, V> Readings<K, V> {
             .collect()
     }
 
-    /// Keeps what was read of a log during this time. `size` is its memory in bytes, and 0 for an empty log.
+    /// Caches the value of a log that was read during `time`. `size` is its memory in bytes, and 0 for an
+    /// empty log.
     pub fn keep(&mut self, key: K, value: V, size: u64, time: Range<Duration>) {
         let reading = Reading {
             value,
@@ -80,7 +86,7 @@ impl<K: Ord, V> Readings<K, V> {
         }
     }
 
-    /// The `size` that was given to [`keep`](Self::keep) when this log was last read; 0 if it was never read.
+    /// Returns the `size` of a log's last reading; 0 if it was never read.
     pub fn size(&self, key: &K) -> u64 {
         self.known.get(key).map_or(0, |known| known.size)
     }
