@@ -1,53 +1,63 @@
-//! Statements: what containers cost by a tariff, computed from the ledger.
+//! Statements: what containers cost under a tariff, computed from the ledger.
 //!
-//! The tariff, the customer's agreement and the containers' events are all on the ledger. A statement is computed from these alone, up to a given
-//! height. Everybody who computes it gets the same result, so nobody has to trust the issuer.
+//! The tariff, the customer's agreement and the containers' events are all on the ledger. A statement is
+//! computed from these alone, up to a given height. Everybody gets the same result, so nobody has to trust
+//! the issuer.
 //!
-//! - [`Record`]: what the ledger has of a tariff and its statements.
-//! - [`Statement`]: what is to be paid, line by line.
-//! - [`Biller`]: computes statements from verified reading.
-//! - [`Coverage`]: which of an issuer's tariffs bill a container, and when.
-//! - [`StatementFile`]: a statement with all that proves it, as JSON or as an invoice in HTML.
-//! - [`reconcile`]: compares somebody else's bill with a statement.
+//! ```text
+//! tariff's messages ─► Record ─► Terms ─┬─► Biller ─► Statement ─► StatementFile ─► bill (HTML)
+//! containers' events ─► e2l-usage ──────┘                          with its proofs
+//! ```
 //!
-//! Money is counted in exact fractions and rounded once, at the end of a line.
+//! [`Coverage`] finds which of an issuer's tariffs bill a container, and [`reconcile()`] compares another
+//! system's bill with a statement. Money is counted in [`Exact`] fractions, and each line is rounded once.
+//!
+//! Each room uses only those before it: `statement`, `tariff`, `pricing`, `biller`, `reconcile`, `file`.
+//!
+//! This verifies a bill without a peer:
+//!
+//! ```
+//! use e2l_billing::StatementFile;
+//! use e2l_ledger::proof::Anchor;
+//! use std::sync::Arc;
+//!
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! # let data = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data");
+//! let genesis = std::fs::read_to_string(format!("{data}/genesis.json"))?;
+//! let anchor = Arc::new(Anchor::new(&serde_json::from_str(&genesis)?)?);
+//!
+//! let html = std::fs::read_to_string(format!("{data}/bill.html"))?;
+//! let file = StatementFile::from_html(&html).ok_or("not a bill")??;
+//! let verified = futures::executor::block_on(file.verify_html(&html, anchor))?;
+//! assert!(verified.issued.is_some() && !verified.rests_on_issuer());
+//! # Ok(())
+//! # }
+//! ```
 
-mod allocation;
-mod bill;
 mod biller;
-mod book;
-mod coverage;
 mod error;
 mod file;
-pub mod focus;
-mod lines;
 mod money;
-mod quantity;
-mod reasons;
+mod pricing;
 mod reconcile;
-mod record;
-mod reporting;
-mod selection;
-mod state;
 mod statement;
-mod terms;
-mod words;
+mod tariff;
 
 pub use biller::{Affected, Biller, ContainerCost, Cost, Draft, Findings, Preview, Until};
-pub use coverage::Coverage;
 pub use error::BillingError;
 pub use file::{NotValid, StatementFile, Verified, confirm};
-pub use lines::{RunPart, sort_by_container};
 pub use money::{Exact, exact, fixed, parse as parse_exact, shortened};
+pub use pricing::coverage::Coverage;
+pub use pricing::lines::{RunPart, sort_by_container};
 pub use reconcile::{Bill, BilledRow, Comparison, Difference, Precision, What, reconcile};
-pub use record::{Record, Said, TariffName, statement_of};
-pub use state::State;
+pub use statement::focus;
+pub use statement::text::{Note, Row, deed_in_words, unit_name};
 pub use statement::{
     Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, Reporting, ServiceAmount, Statement,
     TaxAmount, TierPart,
 };
-pub use terms::{Terms, unit_name};
-pub use words::{Note, Row, deed_in_words};
+pub use tariff::record::{Record, Said, State, TariffName, statement_of};
+pub use tariff::terms::Terms;
 
 /// The billing contract's messages, rules and log names.
 pub use billing_terms as contract;

@@ -1,10 +1,18 @@
-//! Verified reading. A peer's answer counts only as far as it is proven from the genesis.
+//! Verified reading of the ledger. An answer is used only if it is proven from the genesis.
 //!
-//! - [`Source`]: who sends answers. The gRPC client is one, the proofs in an export are another.
-//! - [`Verifier`]: reads from a source, and checks every proof.
-//! - [`Answers`]: what a source has sent, kept so that others can check it with no peer.
-//! - [`proof_file`]: one proof as JSON, which [`strict_json`] reads.
-//! - [`EventRecord`]: an event of the ledger as every output shows it.
+//! ```text
+//! Source ──proofs──► Verifier ──► blocks, receipts, logs, state values
+//! untrusted          trusts the genesis and a checkpoint
+//! ```
+//!
+//! - [`Source`] supplies the proofs: a gRPC client, a browser page, or the files of an export.
+//! - [`Verifier`] requests them and checks each one. A failed check is an [`Unproven`] error.
+//! - [`Keeping`] records a source's [`Answers`], which others can replay without a peer.
+//! - [`proof_file`] stores one proof as JSON, which [`strict_json`] parses.
+//! - [`EventRecord`] is an event in the form that all outputs show.
+//!
+//! Nothing here uses a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times
+//! are nanoseconds since the Unix epoch, in UTC.
 //!
 //! ```
 //! use e2l_reader::{Source, Verifier};
@@ -14,22 +22,21 @@
 //!     Ok(verifier.log("eventdb", log).await?.entries.len())
 //! }
 //! ```
-//!
-//! Nothing here knows a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times are nanoseconds since the Unix
-//! epoch, in UTC.
 
+mod event_record;
 mod member_name;
 pub mod proof_file;
 mod read_limit;
-mod record;
 pub mod strict_json;
+mod unproven;
 mod verify;
 
-pub use member_name::{actor_of, is_by};
+pub use event_record::{EVENT_FIELDS, Endorsers, EventRecord, Place, lateness, nano_of, rfc3339};
+pub use member_name::{actor_of, is_by, is_sender};
 pub use read_limit::{ENTRY_BYTES, MemoryUse, decoded_size};
-pub use record::{EVENT_FIELDS, Endorsers, EventRecord, Place, lateness, nano_of, rfc3339};
+pub use unproven::Unproven;
 pub use verify::{
     Answers, Chained, Checkpoint, Heights, Keeping, LogPages, LogRead, Page, SHORT_LOGS_AT_ONCE, SenderPlace,
-    SentBlock, SentCode, SentHead, Shelf, Source, Summary, Unproven, Verifier, actors_of, is_sender,
-    learn_changes, learn_changes_from,
+    SentBlock, SentCode, SentHead, Shelf, Source, Summary, Verifier, actors_of, learn_changes,
+    learn_changes_from,
 };

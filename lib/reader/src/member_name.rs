@@ -10,3 +10,8 @@ pub fn actor_of(member: &str) -> &str {
 pub fn is_by(wanted: &str, recorder: &str) -> bool {
     wanted == recorder || actor_of(wanted) == recorder || wanted == actor_of(recorder)
 }
+
+/// Returns whether `wanted`, which is `ACTOR` or `ACTOR/NAME`, matches the member with this actor and name.
+pub fn is_sender(wanted: &str, actor: &str, name: &str) -> bool {
+    wanted == actor || wanted.split_once('/') == Some((actor, name))
+}

@@ -3,9 +3,7 @@
 //! Only the proofs are trusted. Verification derives the claim from them, and requires the file's claim to be
 //! equal.
 
-mod entry_value;
-
-use crate::{Endorsers, EventRecord, Place, lateness};
+use crate::event_record::{Endorsers, EventRecord, Place, lateness};
 use e2l_ledger::event::logs::{Recording, recorded};
 use e2l_ledger::event::{Event, Subject};
 use e2l_ledger::proof::{
@@ -13,7 +11,6 @@ use e2l_ledger::proof::{
     VerifiedTransaction,
 };
 use e2l_ledger::{COLLECTOR, Canonical, DecodeError, Digest, LogEntry, LogHead};
-use entry_value::entry_value;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -540,6 +537,36 @@ fn evidence_claim(guilt: &Guilt) -> Value {
         "what": guilt.what,
         "statements": [guilt.statements.0, guilt.statements.1],
     })
+}
+
+/// Converts a log entry to the JSON object that the query `getHistory` returns for it.
+///
+/// # Errors
+/// The entry's value is not an event.
+fn entry_value(entry: &LogEntry) -> Result<Value, String> {
+    let event = Event::decode(&entry.value).map_err(|error| error.to_string())?;
+    let place = &entry.provenance;
+    Ok(json!({
+        "tx_id": place.transaction,
+        "height": place.height,
+        "index": place.index,
+        "position": entry.position,
+        "type": event.kind.as_str(),
+        "action": event.action,
+        "actor_id": event.actor_id,
+        "attributes": event.attributes,
+        "scope": event.scope,
+        "time": event.time,
+        "time_nano": event.time_nano,
+        "received_nano": event.received_nano,
+        "block_time_nano": place.block_time_nano,
+        "sequence": event.sequence,
+        "observed": event.observation.as_str(),
+        "facts": event.facts,
+        "sender": place.sender.name,
+        "actor": place.sender.actor,
+        "role": place.sender.role.as_str(),
+    }))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //!
 //! All sizes are estimates in bytes, computed from the ledger's content rather than measured.
 
-use crate::verify::Unproven;
+use crate::unproven::Unproven;
 use e2l_ledger::event::Glance;
 use std::sync::atomic::{AtomicU64, Ordering};
 

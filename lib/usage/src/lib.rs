@@ -1,38 +1,90 @@
 //! Runs and usage, computed from proven events with integers only. Every actor gets the same result.
 //!
 //! ```text
-//! Question ─► Gatherer ─► Container ─► Life ─► Meter ─► Usage
-//!             reads logs   its events   its runs         within a period
+//! Question ─► Gatherer ─┬─► Container ─┬─► Life ─► Meter ─► Usage
+//!             reads     │   its events │   its runs         totals of a period
+//!             logs      └─► Watch ─────┘
+//!                           its collector's reports
 //! ```
 //!
-//! - [`Lookup`]: the containers and services that a name or the start of an id stands for.
-//! - [`SwarmCheck`]: whether containers are the Swarm tasks that their labels claim.
+//! A *recording* is one collector's events of one container. Where events leave usage open, a quantity is a
+//! [`Range`], and a [`Why`] gives the reason. [`Lookup`] resolves names and id prefixes, and [`SwarmCheck`]
+//! checks whether containers are the Swarm tasks that their labels claim.
 //!
-//! Nothing here knows a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times are nanoseconds since the Unix
-//! epoch, in UTC.
+//! Each room uses only those before it: `collector`, `runs`, `metering`, `recording`, `days`, `gather`,
+//! `swarm`.
+//!
+//! Nothing here uses a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times
+//! are nanoseconds since the Unix epoch, in UTC.
+//!
+//! ```
+//! use e2l_ledger::event::{Event, EventKind, Facts, Observation};
+//! use e2l_usage::{Interval, Life, Watch};
+//!
+//! const SECOND: i64 = 1_000_000_000;
+//! let die = Event {
+//!     kind: EventKind::Container,
+//!     action: "die".to_owned(),
+//!     actor_id: "ab".repeat(32),
+//!     attributes: Default::default(),
+//!     scope: "local".to_owned(),
+//!     time: 70,
+//!     time_nano: 70 * SECOND,
+//!     received_nano: 70 * SECOND,
+//!     sequence: 1,
+//!     observation: Observation::Observed,
+//!     facts: Some(Facts {
+//!         started_nano: Some(10 * SECOND),
+//!         finished_nano: Some(70 * SECOND),
+//!         ..Facts::default()
+//!     }),
+//! };
+//! let watch = Watch::default();
+//! let life = Life::of(&die.actor_id, [&die], &watch);
+//!
+//! // The run lasted from second 10 to second 70, so 50 seconds lie within the first minute.
+//! let run_time = life.measure(Interval::new(0, 60 * SECOND), &watch).run;
+//! assert_eq!((run_time.least, run_time.most), (50_000_000_000, 50_000_000_000));
+//! ```
 
+mod collector;
+mod days;
 mod gather;
 mod image_name;
+mod interval;
+mod metering;
 mod newest_gaps;
+mod recording;
 mod rows;
 mod runs;
-mod shortened;
 mod swarm;
+mod text;
 
-pub use gather::{
-    Container, DAY, EVENTS_CONTRACT, EventRef, Excluded, Filter, Gathered, Gatherer, Key, Lookup, Match,
-    Meaning, Object, Objects, Question, RULES, Recorder, Running, RunningNow, SHORT_ID, compared_life,
-    continued_life, label_days, time_of,
-};
+pub use collector::gaps::HostGap;
+pub use collector::host::Host;
+pub use collector::recorder::Recorder;
+pub use collector::watch::Watch;
+pub use gather::gatherer::{EVENTS_CONTRACT, Gathered, Gatherer, Question, RULES};
+pub use gather::lookup::{Lookup, Match, Meaning};
+pub use gather::running::{Running, RunningNow};
+pub use gather::search::{Object, Objects};
 pub use image_name::is_image;
+pub use interval::{DAY, Interval, merged, time_of};
+pub use metering::measure::Measured;
+pub use metering::meter::{Meter, Reading};
+pub use metering::usage::{Line, Usage};
+pub use metering::used::{Range, Used};
 pub use newest_gaps::{GAPS_OF_ACTOR, NewestGaps};
+pub use recording::combine::{compared_life, continued_life};
+pub use recording::container::{Container, EventRef, SHORT_ID};
+pub use recording::exclusions::Excluded;
+pub use recording::key::{Filter, Key, label_days};
 pub use rows::{
-    CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, decimal, line_object, measured_fields,
-    paused, run_fields, run_object,
+    CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, line_object, measured_fields, paused,
+    run_fields, run_object,
 };
-pub use runs::{
-    End, Host, HostCap, HostGap, Interval, Life, LifeEvents, Line, Measured, Meter, OtherLimits, Range,
-    Reading, Run, Share, Unknown, Usage, Used, Watch, Why, merged,
-};
-pub use shortened::brief_gap;
+pub use runs::life::{End, HostCap, Life, OtherLimits, Run, Unknown, Why};
+pub use runs::life_events::LifeEvents;
+pub use runs::share::Share;
 pub use swarm::{Histories, SwarmCheck, SwarmLog};
+pub use text::{brief_gap, decimal};

@@ -1,6 +1,7 @@
 //! Keeps only the newest gaps of each actor. A collector can record millions of gaps, but readers show only a
 //! few.
 
+use crate::interval::LedgerPlace;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::collections::BTreeMap;
 
@@ -8,12 +9,9 @@ use std::collections::BTreeMap;
 /// are more.
 pub const GAPS_OF_ACTOR: usize = 100;
 
-/// Height and index of an event.
-type Place = (u64, u32);
-
 /// The newest [`GAPS_OF_ACTOR`] gaps of each actor. One actor's gaps never push out another's.
 #[derive(Debug, BorshSerialize, BorshDeserialize)]
-pub struct NewestGaps<T>(BTreeMap<String, BTreeMap<Place, T>>);
+pub struct NewestGaps<T>(BTreeMap<String, BTreeMap<LedgerPlace, T>>);
 
 impl<T> Default for NewestGaps<T> {
     fn default() -> Self {
@@ -23,7 +21,7 @@ impl<T> Default for NewestGaps<T> {
 
 impl<T> NewestGaps<T> {
     /// Adds a gap with its height and index. Gaps may come in any order.
-    pub fn add(&mut self, actor: &str, place: Place, gap: T) {
+    pub fn add(&mut self, actor: &str, place: LedgerPlace, gap: T) {
         let gaps = self.0.entry(actor.to_owned()).or_default();
         gaps.insert(place, gap);
         if gaps.len() > GAPS_OF_ACTOR {

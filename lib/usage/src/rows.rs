@@ -1,8 +1,12 @@
 //! Converts runs and usage to JSON objects, for machine-readable output.
 
-use crate::gather::{Container, Key};
-use crate::runs::{End, Line, Measured, Run, Watch};
-use crate::shortened::beginning;
+use crate::collector::watch::Watch;
+use crate::metering::measure::Measured;
+use crate::metering::usage::Line;
+use crate::recording::container::Container;
+use crate::recording::key::Key;
+use crate::runs::life::{End, Run};
+use crate::text::{beginning, decimal};
 use e2l_ledger::event::labels::WORKLOAD;
 use e2l_reader::rfc3339;
 use serde_json::{Map, Value, json};
@@ -183,30 +187,4 @@ pub fn line_object(line: &Line) -> Value {
 /// Returns how long a run was paused, in nanoseconds.
 pub fn paused(run: &Run) -> u128 {
     run.pauses.iter().map(|pause| u128::from(pause.length())).sum()
-}
-
-/// Formats `amount` divided by 10 to the power of `decimals` as an exact decimal number, without trailing
-/// zeros. `decimals` must be at most 38.
-pub fn decimal(amount: u128, decimals: u32) -> String {
-    let unit = 10_u128.pow(decimals);
-    let fraction = format!("{:0width$}", amount % unit, width = decimals as usize);
-    let fraction = fraction.trim_end_matches('0');
-    match fraction {
-        "" => (amount / unit).to_string(),
-        _ => format!("{}.{fraction}", amount / unit),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn nothing_is_lost_in_a_decimal() {
-        let day = 86_400_000_000_000;
-        assert_eq!(decimal(day, 9), "86400");
-        assert_eq!(decimal(day + 1, 9), "86400.000000001");
-        assert_eq!(decimal(5, 9), "0.000000005");
-        assert_eq!(decimal(3 * 10_u128.pow(17), 18), "0.3");
-    }
 }

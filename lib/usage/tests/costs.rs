@@ -149,7 +149,7 @@ fn many_runs_go_on_after_many_runs() {
     let (all, none) = (runs(6 * MANY), Watch::default());
     let all: Vec<Event> = all.collect();
     let mut life = Life::of(ID, &all[..all.len() / 2], &none);
-    life.go_on(&none, &Life::of(ID, &all, &none));
+    life.continue_with(&none, &Life::of(ID, &all, &none));
     assert_eq!(life.runs.len(), all.len());
 }
 

@@ -242,7 +242,7 @@ fn a_successor_confirms_the_run_that_its_predecessor_could_not() {
             inspected("die", ended, 10, Some(ended)),
         ];
         let mut life = Life::of(ID, &history[..1], &watch);
-        life.go_on(&watch, &Life::of(ID, &history, &Watch::default()));
+        life.continue_with(&watch, &Life::of(ID, &history, &Watch::default()));
         assert_eq!(
             life.measure(ALWAYS, &watch).run.least,
             ((ended - 10) * SECOND) as u128
@@ -560,7 +560,7 @@ fn who_takes_a_collectors_place_goes_on_with_its_containers() {
         inspected("start", 60, 60, None),
     ];
     let other = Life::of(ID, &history, &next);
-    life.go_on(&gone, &other);
+    life.continue_with(&gone, &other);
     assert_eq!(times(&life), [(10, 50), (60, 90)]);
     life.compare(&gone, &other, &next, "provider/next");
     assert!(life.unknown.is_empty(), "{life:?}");

@@ -30,7 +30,7 @@ fn the_limits_that_a_replacing_collector_reads_count() {
     let [old, new] = [[0, 20], [30, 50]].map(|seconds| watch(&seconds.map(heartbeat)));
     let mut life = Life::of(ID, &[with_memory(inspected("start", 10, 10, None), 1)], &old);
     let later = [found(30, 2), with_memory(event("update", 40), 4)];
-    life.go_on(&old, &Life::of(ID, &later, &new));
+    life.continue_with(&old, &Life::of(ID, &later, &new));
     assert_eq!(seconds(life.measure(ALWAYS, &old).memory), (80, 90));
 }
 

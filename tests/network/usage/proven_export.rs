@@ -81,7 +81,7 @@ fn rows_are_computed_again_without_a_peer() {
             .join(manifest(&updated)["files"][0]["day"].as_str().unwrap()),
     )
     .unwrap();
-    verify(network, &updated, 1, "does not hold page");
+    verify(network, &updated, 1, "do not include page");
     forge(&updated, |forged| forged["proofs"] = false.into());
     verify(network, &updated, 0, "The rows are NOT proven");
     let (manifest, genesis) = (

@@ -1,9 +1,8 @@
 //! Answers questions about the viewer's own tariffs: their cost, and the decisions that await the viewer.
 
-use crate::money::{biller, failed, names_of, state};
 use crate::page_source::Failure;
-use crate::question::milliseconds;
-use crate::reading::Desk;
+use crate::session::{Session, milliseconds};
+use crate::tariffs::{biller, failed, names_of, open_version, state};
 use e2l_billing::contract::{Calendar, Deed, Exchange};
 use e2l_billing::{
     CHAINCODE, CostGroup, Record, State, TariffName, Terms, exact, fixed, shortened, unit_name,
@@ -14,7 +13,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 /// Maximum number of bars in the cost chart. In longer periods each bar covers several days.
-const MOST_BARS: usize = 100;
+const MAX_BARS: usize = 100;
 
 /// The tariffs that the viewer issues or pays.
 #[derive(Default)]
@@ -26,13 +25,13 @@ struct OwnTariffs {
     proposed: Vec<(TariffName, Exchange)>,
 }
 
-async fn own_tariffs(desk: &Desk) -> Result<OwnTariffs, Failure> {
+async fn own_tariffs(session: &Session) -> Result<OwnTariffs, Failure> {
     let mut own = OwnTariffs::default();
-    if desk.verifier.anchor().newest().chaincode(CHAINCODE).is_none() {
+    if session.verifier.anchor().newest().chaincode(CHAINCODE).is_none() {
         return Ok(own);
     }
-    for name in names_of(desk, &desk.viewer).await? {
-        let biller = biller(desk, &name);
+    for name in names_of(session, &session.viewer).await? {
+        let biller = biller(session, &name);
         if let Some(summary) = biller
             .summary()
             .await?
@@ -92,20 +91,20 @@ impl Days {
 
 /// Returns the cost of `period`, and of each bar of `chart`, under each of the viewer's tariffs. Time after
 /// `now_nano` is not counted.
-pub async fn of_period(desk: &Desk, [period, chart]: [&Days; 2], now_nano: i64) -> Result<Value, Failure> {
+pub async fn of_period(
+    session: &Session,
+    [period, chart]: [&Days; 2],
+    now_nano: i64,
+) -> Result<Value, Failure> {
     let mut shown = Vec::new();
-    for (record, terms) in own_tariffs(desk).await?.agreed {
+    for (record, terms) in own_tariffs(session).await?.agreed {
         let today = format!("{:.10}", terms.calendar.show(now_nano));
         let (period, chart) = period
             .in_utc(&today)
             .zip(chart.in_utc(&today))
             .ok_or(Failure::NoAnswer("the period has an invalid date".to_owned()))?;
         let days = Vec::from_iter(Day::of(chart.from).through(Day::of(chart.to - 1)));
-        let bars = Vec::from_iter(
-            days.iter()
-                .step_by(days.len().div_ceil(MOST_BARS).max(1))
-                .copied(),
-        );
+        let bars = Vec::from_iter(days.iter().step_by(days.len().div_ceil(MAX_BARS).max(1)).copied());
         let start = |day: Day| {
             terms
                 .calendar
@@ -121,7 +120,7 @@ pub async fn of_period(desk: &Desk, [period, chart]: [&Days; 2], now_nano: i64) 
         {
             continue;
         }
-        let cost = biller(desk, &record.name)
+        let cost = biller(session, &record.name)
             .cost(&record, period, &bounds)
             .await
             .map_err(failed)?;
@@ -138,14 +137,14 @@ pub async fn of_period(desk: &Desk, [period, chart]: [&Days; 2], now_nano: i64) 
             "services": Vec::from_iter(cost.services.iter().map(|one| (group(&one.group), &one.amount))),
         }));
     }
-    Ok(json!({ "viewer": desk.viewer, "tariffs": shown }))
+    Ok(json!({ "viewer": session.viewer, "tariffs": shown }))
 }
 
 /// Returns the cost of one container under each of the viewer's tariffs that bills it.
-pub async fn of_container(desk: &Desk, id: &str) -> Result<Value, Failure> {
+pub async fn of_container(session: &Session, id: &str) -> Result<Value, Failure> {
     let mut shown = Vec::new();
-    for (record, terms) in own_tariffs(desk).await?.agreed {
-        let lines = biller(desk, &record.name)
+    for (record, terms) in own_tariffs(session).await?.agreed {
+        let lines = biller(session, &record.name)
             .cost_of_container(&record, id)
             .await
             .map_err(failed)?;
@@ -179,13 +178,13 @@ pub async fn of_container(desk: &Desk, id: &str) -> Result<Value, Failure> {
             "has_tiers": lines.iter().any(|line| line.rate.free.is_some() || !line.rate.tiers.is_empty()),
         }));
     }
-    Ok(json!({ "viewer": desk.viewer, "tariffs": shown }))
+    Ok(json!({ "viewer": session.viewer, "tariffs": shown }))
 }
 
 /// Lists the tariffs and statements that await the viewer's decision. Each entry has a `title`, a `detail`,
 /// and the `name` of the tariff or statement.
-pub async fn tasks(desk: &Desk) -> Result<Value, Failure> {
-    let (own, viewer) = (own_tariffs(desk).await?, desk.viewer.as_str());
+pub async fn tasks(session: &Session) -> Result<Value, Failure> {
+    let (own, viewer) = (own_tariffs(session).await?, session.viewer.as_str());
     let mut tasks = Vec::new();
     let mut add = |name: String, title: String, detail: String| {
         tasks.push(json!({ "name": name, "title": title, "detail": detail }))
@@ -237,7 +236,7 @@ pub async fn tasks(desk: &Desk) -> Result<Value, Failure> {
         .iter()
         .map(|(record, _)| (&record.name, &record.exchange));
     for (name, exchange) in agreed.chain(own.proposed.iter().map(|(name, exchange)| (name, exchange))) {
-        if let Some(version) = crate::money::open_version(exchange).filter(|_| exchange.customer == viewer) {
+        if let Some(version) = open_version(exchange).filter(|_| exchange.customer == viewer) {
             add(
                 name.to_string(),
                 "Agree to a tariff, or decline it".to_owned(),

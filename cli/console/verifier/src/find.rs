@@ -1,8 +1,7 @@
 //! Answers questions about single containers, services and collectors: histories, latest events and search.
 
 use crate::page_source::Failure;
-use crate::question::milliseconds;
-use crate::reading::Desk;
+use crate::session::{Session, milliseconds};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::{Index, Recording, of_day, recorded};
 use e2l_ledger::event::{Subject, is_probe};
@@ -21,18 +20,18 @@ const SEARCHED: u64 = 5000;
 /// Maximum number of recordings of one id that are shown per actor.
 const RECORDINGS_OF_ACTOR: usize = 10;
 /// Maximum number of search hits per actor, so that no actor can crowd out another.
-const MOST: usize = 50;
+const HITS_PER_ACTOR: usize = 50;
 
 /// Returns each actor's first recordings of an id, with their newest events. `more` counts the omitted
 /// recordings. The list is empty if no collector has recorded the id.
-pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
+pub async fn history(session: &Session, id: &str) -> Result<Value, Failure> {
     let Some(subject) = Subject::of(id) else {
         return Err(Failure::NoAnswer(format!("`{id}` is not a whole id")));
     };
     let mut logs = match subject {
         Subject::Collector { actor, name } => vec![Recording::by(actor, name, subject).log()],
         _ => {
-            let list = desk
+            let list = session
                 .verifier
                 .cached_log(EVENTS_CONTRACT, &recorded(id), None)
                 .await?;
@@ -44,7 +43,8 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
         }
     };
     let counts = |recording: Recording<'_>| {
-        desk.recorded_by
+        session
+            .recorded_by
             .as_ref()
             .is_none_or(|by| is_by(by, &recording.recorder()))
     };
@@ -58,11 +58,14 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
     });
     let mut recordings = Vec::new();
     let (mut check, memory) = (
-        SwarmCheck::new(Read(desk), desk.verifier.memory()),
-        desk.verifier.memory(),
+        SwarmCheck::new(PageHistories(session), session.verifier.memory()),
+        session.verifier.memory(),
     );
     for log in logs {
-        let read = desk.verifier.newest_of_log(EVENTS_CONTRACT, &log, NEWEST).await?;
+        let read = session
+            .verifier
+            .newest_of_log(EVENTS_CONTRACT, &log, NEWEST)
+            .await?;
         // Charge each event three times: it is decoded here, written as JSON, and decoded again by the page.
         let size: u64 = read
             .entries
@@ -70,7 +73,7 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
             .map(|entry| 3 * decoded_size(&entry.value))
             .sum();
         memory.charge(size)?;
-        let events = read.events(desk.verifier.anchor());
+        let events = read.events(session.verifier.anchor());
         let mut events = events.map_err(|why| Failure::NoAnswer(why.to_string()))?;
         check.mark_history(&mut events).await?;
         recordings.push(json!({
@@ -82,9 +85,9 @@ pub async fn history(desk: &Desk, id: &str) -> Result<Value, Failure> {
 }
 
 /// Reads the histories that a [`SwarmCheck`] needs, through the page.
-struct Read<'a>(&'a Desk);
+struct PageHistories<'a>(&'a Session);
 
-impl Histories for Read<'_> {
+impl Histories for PageHistories<'_> {
     type Error = Failure;
 
     async fn log(&mut self, log: &[u8]) -> Result<SwarmLog, Failure> {
@@ -98,28 +101,28 @@ impl Histories for Read<'_> {
 }
 
 /// Returns the last `count` events of each actor's log of the two newest days, newest first.
-async fn newest_events(desk: &Desk, count: u64) -> Result<Vec<EventRecord>, Failure> {
-    let days = desk
+async fn newest_events(session: &Session, count: u64) -> Result<Vec<EventRecord>, Failure> {
+    let days = session
         .gatherer()
-        .days_with_events(desk.recorded_by.as_deref())
+        .days_with_events(session.recorded_by.as_deref())
         .await?;
     let newest = days.iter().rev().take(2);
     let logs =
         Vec::from_iter(newest.flat_map(|(day, actors)| actors.iter().map(|actor| of_day(actor, *day))));
     let read = logs
         .iter()
-        .map(|log| desk.verifier.newest_of_log(EVENTS_CONTRACT, log, count));
+        .map(|log| session.verifier.newest_of_log(EVENTS_CONTRACT, log, count));
     let mut events = Vec::new();
     for read in try_join_all(read).await? {
-        events.extend(read.events(desk.verifier.anchor()).map_err(Unproven::from)?);
+        events.extend(read.events(session.verifier.anchor()).map_err(Unproven::from)?);
     }
     events.sort_by_key(|event| Reverse((event.height, event.index)));
     Ok(events)
 }
 
 /// Returns the newest events of containers and services, without health checks.
-pub async fn latest(desk: &Desk, count: usize) -> Result<Value, Failure> {
-    let mut events = newest_events(desk, NEWEST).await?;
+pub async fn latest(session: &Session, count: usize) -> Result<Value, Failure> {
+    let mut events = newest_events(session, NEWEST).await?;
     events.retain(|event| event.r#type != "collector" && !is_probe(&event.action));
     events.truncate(count);
     Ok(json!(events))
@@ -142,15 +145,15 @@ struct Hit {
 ///
 /// A whole name or a long id prefix is looked up in the events contract's indexes. Any other text needs a
 /// scan of all names.
-pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, Failure> {
-    let (gatherer, by) = (desk.gatherer(), desk.recorded_by.as_deref());
+pub async fn find(session: &Session, text: &str, in_all_names: bool) -> Result<Value, Failure> {
+    let (gatherer, by) = (session.gatherer(), session.recorded_by.as_deref());
     let is_hex = text.bytes().all(|digit| digit.is_ascii_hexdigit());
     let transaction = match is_hex {
-        true => desk.verifier.source().transaction(text).await?,
+        true => session.verifier.source().transaction(text).await?,
         false => None,
     };
     if let Some(id) = &transaction {
-        desk.verifier.receipt(id).await?;
+        session.verifier.receipt(id).await?;
     }
     let groups = [Index::Service(text), Index::Project(text), Index::Image(text)];
     let groups = try_join_all(groups.map(|index| gatherer.newest_in(index, by))).await?;
@@ -173,7 +176,7 @@ pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, 
         ),
         false => {
             search(
-                desk,
+                session,
                 text,
                 groups.iter().flatten().map(|one| one.id.clone()).collect(),
             )
@@ -193,7 +196,7 @@ pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, 
     found.retain(|hit| {
         let count = counts.entry(hit.actor.clone()).or_default();
         *count += 1;
-        *count <= MOST
+        *count <= HITS_PER_ACTOR
     });
     // Only a Kubernetes container has slashes in its name.
     let is_kubernetes = !found.is_empty() && found.iter().all(|hit| hit.name.contains('/'));
@@ -207,15 +210,15 @@ pub async fn find(desk: &Desk, text: &str, in_all_names: bool) -> Result<Value, 
         .zip(groups)
         .filter(|(_, members)| !members.is_empty());
     Ok(json!({
-        "hits": found, "groups": Vec::from_iter(groups.map(|(key, _)| key)), "has_more": counts.values().any(|count| *count > MOST),
+        "hits": found, "groups": Vec::from_iter(groups.map(|(key, _)| key)), "has_more": counts.values().any(|count| *count > HITS_PER_ACTOR),
         "is_exact": is_exact, "transaction": transaction,
     }))
 }
 
 /// Scans for the objects that have one of `ids`, or have `text` in their name or at the start of their id.
-async fn search(desk: &Desk, text: &str, mut ids: BTreeSet<String>) -> Result<Vec<Hit>, Failure> {
+async fn search(session: &Session, text: &str, mut ids: BTreeSet<String>) -> Result<Vec<Hit>, Failure> {
     // The contract's index has only one spelling of each image, so also compare the images of recent events.
-    let recent = newest_events(desk, SEARCHED).await?.into_iter();
+    let recent = newest_events(session, SEARCHED).await?.into_iter();
     let of_image = recent.filter(|event| {
         event
             .attributes
@@ -223,14 +226,14 @@ async fn search(desk: &Desk, text: &str, mut ids: BTreeSet<String>) -> Result<Ve
             .is_some_and(|image| is_image(image, text))
     });
     ids.extend(of_image.map(|event| event.actor_id));
-    let (part, by) = (text.to_lowercase(), desk.recorded_by.as_deref());
+    let (part, by) = (text.to_lowercase(), session.recorded_by.as_deref());
     let matches = |object: &Object| {
         let is_wanted = object.has_id_prefix(text)
             || object.name.to_lowercase().contains(&part)
             || ids.contains(&object.id);
         is_wanted && by.is_none_or(|by| object.recorder.is(by))
     };
-    let mut found = Vec::from_iter(desk.gatherer().search(matches, by).await?.found);
+    let mut found = Vec::from_iter(session.gatherer().search(matches, by).await?.found);
     // An event without a name, such as a gap, would list a named container a second time.
     let named = BTreeSet::from_iter(
         found

@@ -1,8 +1,7 @@
 //! Answers questions about blocks, transactions, evidence and the network's configuration.
 
 use crate::page_source::Failure;
-use crate::question::milliseconds;
-use crate::reading::Desk;
+use crate::session::{Session, milliseconds};
 use e2l_billing::contract::Message;
 use e2l_billing::deed_in_words;
 use e2l_ledger::event::Event;
@@ -12,18 +11,18 @@ use futures::future::try_join_all;
 use serde_json::{Value, json};
 
 /// Maximum number of blocks in one answer.
-const MOST_BLOCKS: u32 = 50;
+const MAX_BLOCKS: u32 = 50;
 /// Maximum number of transactions that are shown per block.
-const MOST_TRANSACTIONS: usize = 200;
+const MAX_TRANSACTIONS: usize = 200;
 /// How many decided governance proposals are shown.
 const CLOSED_SHOWN: usize = 5;
 
 /// Returns up to `count` blocks with their transactions, from height `from` downwards.
-pub async fn blocks(desk: &Desk, from: Option<u64>, count: u32, newest: u64) -> Result<Value, Failure> {
+pub async fn blocks(session: &Session, from: Option<u64>, count: u32, newest: u64) -> Result<Value, Failure> {
     let from = from.unwrap_or(newest).min(newest);
     let mut blocks = Vec::new();
-    let heights = (1..=from).rev().take(count.min(MOST_BLOCKS) as usize);
-    for (block, proven) in try_join_all(heights.map(|height| desk.verifier.block(height))).await? {
+    let heights = (1..=from).rev().take(count.min(MAX_BLOCKS) as usize);
+    for (block, proven) in try_join_all(heights.map(|height| session.verifier.block(height))).await? {
         let height = block.header.height;
         blocks.push(json!({
             "height": height, "time": milliseconds(block.header.time_nano), "block": block.header.digest(),
@@ -46,7 +45,7 @@ fn transactions(block: &Block) -> Vec<Value> {
             .map(Some)
             .chain(std::iter::repeat(None));
         for (result, call) in outcome.results.iter().zip(calls) {
-            if shown.len() == MOST_TRANSACTIONS {
+            if shown.len() == MAX_TRANSACTIONS {
                 return shown;
             }
             shown.push(transaction_object(
@@ -60,8 +59,8 @@ fn transactions(block: &Block) -> Vec<Value> {
 }
 
 /// Returns the network's actors, contracts and governance proposals.
-pub async fn network(desk: &Desk, height: u64) -> Result<Value, Failure> {
-    let config = desk.verifier.anchor().newest();
+pub async fn network(session: &Session, height: u64) -> Result<Value, Failure> {
+    let config = session.verifier.anchor().newest();
     let actors = config.actors.iter().map(|actor| {
         json!({
             "name": actor.name, "votes": actor.suffrage, "peer": actor.peer.as_ref().map(|peer| &peer.address),
@@ -70,7 +69,7 @@ pub async fn network(desk: &Desk, height: u64) -> Result<Value, Failure> {
     let contracts = config.chaincodes.iter().map(
         |contract| json!({ "name": contract.name, "version": contract.version, "digest": contract.digest }),
     );
-    let (index, _) = desk.verifier.state_value(&StateKey::proposals()).await?;
+    let (index, _) = session.verifier.state_value(&StateKey::proposals()).await?;
     let index = index
         .and_then(|bytes| ProposalIndex::decode(&bytes).ok())
         .unwrap_or_default();
@@ -80,7 +79,7 @@ pub async fn network(desk: &Desk, height: u64) -> Result<Value, Failure> {
         .keys()
         .chain(index.closed.iter().rev().take(CLOSED_SHOWN))
     {
-        let (record, _) = desk.verifier.state_value(&StateKey::proposal(id)).await?;
+        let (record, _) = session.verifier.state_value(&StateKey::proposal(id)).await?;
         let Some(record) = record.and_then(|bytes| ProposalRecord::decode(&bytes).ok()) else {
             continue;
         };
@@ -100,15 +99,15 @@ pub async fn network(desk: &Desk, height: u64) -> Result<Value, Failure> {
         }));
     }
     Ok(json!({
-        "network": config.network, "hash": desk.verifier.anchor().network(), "actors": actors.collect::<Vec<_>>(),
+        "network": config.network, "hash": session.verifier.anchor().network(), "actors": actors.collect::<Vec<_>>(),
         "contracts": contracts.collect::<Vec<_>>(), "proposals": proposals,
     }))
 }
 
 /// Returns one transaction. The sender of a refused envelope is omitted, because its signature may be
 /// invalid.
-pub async fn transaction(desk: &Desk, id: &Digest) -> Result<Value, Failure> {
-    let (_, proven) = desk.verifier.receipt(id).await?;
+pub async fn transaction(session: &Session, id: &Digest) -> Result<Value, Failure> {
+    let (_, proven) = session.verifier.receipt(id).await?;
     let sender = proven.call.as_ref().map(|_| proven.sender.to_string());
     let mut object = transaction_object(&proven.result, sender.as_ref(), proven.call.as_ref());
     object["height"] = proven.block.header.height.into();
@@ -173,8 +172,8 @@ fn event_in_words(action: &str) -> String {
 }
 
 /// Returns the evidence that the peer has found. Each piece is verified, but the list may be incomplete.
-pub async fn evidence(desk: &Desk) -> Result<Value, Failure> {
-    let found = desk.verifier.evidence().await?.into_iter();
+pub async fn evidence(session: &Session) -> Result<Value, Failure> {
+    let found = session.verifier.evidence().await?.into_iter();
     Ok(found
         .map(|(_, guilt)| json!({ "guilty": guilt.member.to_string(), "what": guilt.what }))
         .collect())

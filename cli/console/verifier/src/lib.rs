@@ -1,14 +1,26 @@
-//! Verifies in a browser what the console shows. The page fetches what peers send and hands it over; nothing of it is believed that does not follow
-//! from the genesis. The same code verifies for `e2l`.
+//! The console's verifier: `e2l-reader`, `e2l-usage` and `e2l-billing` as WebAssembly, for browsers.
+//!
+//! It trusts only the genesis, and runs the same verification as `e2l`. It has no network access, so the page
+//! fetches for it:
+//!
+//! ```text
+//! page ── begin(question) ──► Readings ─► Question ─► cost, find, ledger, tariffs, usage
+//!      ◄─ go-on: requests ─── PageSource ◄─ Verifier ◄─ Session ◄──┘
+//!      ── answer, fail ─────►
+//! ```
+//!
+//! The page repeats `go-on` until it returns the verified answer as JSON. [`bill`] serves `verify.html`, and
+//! needs no requests.
 
 mod bill;
 mod cost;
 mod find;
 mod ledger;
-mod money;
 mod page_source;
 mod question;
 mod reading;
+mod session;
+mod tariffs;
 mod usage;
 
 use reading::Readings;

@@ -1,8 +1,8 @@
 //! The questions that the page can ask, and their dispatch. Times are milliseconds since the Unix epoch.
 
 use crate::page_source::Failure;
-use crate::reading::Desk;
-use crate::{cost, find, ledger, money, usage};
+use crate::session::{Session, milliseconds, nanoseconds};
+use crate::{cost, find, ledger, tariffs, usage};
 use e2l_ledger::{Digest, StateKey};
 use e2l_reader::Unproven;
 use e2l_usage::Interval;
@@ -111,21 +111,11 @@ pub fn period(since: f64, until: f64) -> Interval {
     Interval::new(nanoseconds(since), nanoseconds(until))
 }
 
-/// Converts a JavaScript time to nanoseconds. It drops fractions of a millisecond, and saturates on overflow.
-pub fn nanoseconds(moment: f64) -> i64 {
-    (moment as i64).saturating_mul(1_000_000)
-}
-
-/// Converts nanoseconds to JavaScript's milliseconds.
-pub fn milliseconds(nano: i64) -> f64 {
-    nano as f64 / 1e6
-}
-
 impl Question {
     /// Answers the question. Returns the `answer`, and in `verified` the block that it was verified against.
-    pub async fn answer(self, desk: &Desk) -> Result<Value, Failure> {
+    pub async fn answer(self, session: &Session) -> Result<Value, Failure> {
         // Reading the newest state also makes the anchor learn the current configuration.
-        let (_, newest) = desk.verifier.state_value(&StateKey::headers()).await?;
+        let (_, newest) = session.verifier.state_value(&StateKey::headers()).await?;
         let newest = newest.header.height;
         let is_limited = matches!(
             self,
@@ -137,41 +127,43 @@ impl Question {
                 | Self::Find { .. }
         );
         let answer = match self {
-            Self::Runs { since, until, of } => usage::runs(desk, period(since, until), of.as_deref()).await?,
+            Self::Runs { since, until, of } => {
+                usage::runs(session, period(since, until), of.as_deref()).await?
+            }
             Self::Usage {
                 since,
                 until,
                 by,
                 of,
                 bounds,
-            } => usage::lines(desk, period(since, until), (&by, of.as_deref()), &bounds).await?,
-            Self::Running { count } => usage::running(desk, count).await?,
-            Self::Latest { count } => find::latest(desk, count).await?,
-            Self::Evidence => ledger::evidence(desk).await?,
-            Self::Transaction { id } => ledger::transaction(desk, &id).await?,
-            Self::History { id } => find::history(desk, &id).await?,
-            Self::Find { text, in_all_names } => find::find(desk, &text, in_all_names).await?,
-            Self::Blocks { from, count } => ledger::blocks(desk, from, count, newest).await?,
+            } => usage::lines(session, period(since, until), (&by, of.as_deref()), &bounds).await?,
+            Self::Running { count } => usage::running(session, count).await?,
+            Self::Latest { count } => find::latest(session, count).await?,
+            Self::Evidence => ledger::evidence(session).await?,
+            Self::Transaction { id } => ledger::transaction(session, &id).await?,
+            Self::History { id } => find::history(session, &id).await?,
+            Self::Find { text, in_all_names } => find::find(session, &text, in_all_names).await?,
+            Self::Blocks { from, count } => ledger::blocks(session, from, count, newest).await?,
             Self::Cost { period, chart, now } => {
-                cost::of_period(desk, [&period, &chart], nanoseconds(now)).await?
+                cost::of_period(session, [&period, &chart], nanoseconds(now)).await?
             }
-            Self::ContainerCost { id } => cost::of_container(desk, &id).await?,
-            Self::Tasks => cost::tasks(desk).await?,
-            Self::Bills => money::bills(desk).await?,
-            Self::Tariff { tariff } => money::one_tariff(desk, &tariff).await?,
-            Self::Statement { tariff, number } => money::statement(desk, &tariff, number).await?,
-            Self::Network => ledger::network(desk, newest).await?,
+            Self::ContainerCost { id } => cost::of_container(session, &id).await?,
+            Self::Tasks => cost::tasks(session).await?,
+            Self::Bills => tariffs::bills(session).await?,
+            Self::Tariff { tariff } => tariffs::one_tariff(session, &tariff).await?,
+            Self::Statement { tariff, number } => tariffs::statement(session, &tariff, number).await?,
+            Self::Network => ledger::network(session, newest).await?,
         };
-        let recorded_by = desk.recorded_by.as_ref().filter(|_| is_limited);
-        let oldest = desk.verifier.oldest_answer();
+        let recorded_by = session.recorded_by.as_ref().filter(|_| is_limited);
+        let oldest = session.verifier.oldest_answer();
         let oldest = oldest.ok_or_else(|| Failure::NoAnswer("nothing was read".to_owned()))?;
-        let block = oldest.verify(desk.verifier.anchor()).map_err(Unproven::from)?;
+        let block = oldest.verify(session.verifier.anchor()).map_err(Unproven::from)?;
         Ok(json!({
             "answer": answer,
             "verified": {
                 "height": block.header.height, "time": milliseconds(block.header.time_nano), "block": block.header.digest(),
                 "endorsed_by": block.endorsed_by, "voters": block.voters, "newest": newest, "recorded_by": recorded_by,
-                "epoch": desk.verifier.anchor().newest().epoch,
+                "epoch": session.verifier.anchor().newest().epoch,
             },
         }))
     }

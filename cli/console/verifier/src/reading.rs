@@ -3,19 +3,16 @@
 
 use crate::page_source::{Failure, PageSource};
 use crate::question::Question;
+use crate::session::{MemoryCache, Session};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, GenesisFile};
-use e2l_reader::{Checkpoint, Shelf, Unproven, Verifier};
-use e2l_usage::{EVENTS_CONTRACT, Gatherer};
+use e2l_reader::{Checkpoint, Unproven, Verifier};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
-
-/// Maximum size of the cache of verified data, in bytes.
-const MOST_KEPT: usize = 256 << 20;
 
 type Answer = Pin<Box<dyn Future<Output = Result<Value, Failure>>>>;
 
@@ -31,28 +28,9 @@ pub struct Readings {
     trusted: Option<Verifier<PageSource>>,
     recorded_by: Option<String>,
     viewer: String,
-    shelf: Arc<Memory>,
+    shelf: Arc<MemoryCache>,
     readings: BTreeMap<u32, Reading>,
     last: u32,
-}
-
-/// Everything that is needed to answer one question.
-pub struct Desk {
-    /// Verifies the answers that the page fetches.
-    pub verifier: Verifier<PageSource>,
-    /// The cache of verified data, shared by all questions.
-    pub shelf: Arc<Memory>,
-    /// The actor or collector whose recordings count. `None` counts all recordings.
-    pub recorded_by: Option<String>,
-    /// The actor who runs this console.
-    pub viewer: String,
-}
-
-impl Desk {
-    /// Returns a [`Gatherer`] that uses this verifier and cache.
-    pub fn gatherer(&self) -> Gatherer<'_, PageSource> {
-        Gatherer::new(&self.verifier, EVENTS_CONTRACT, Some(&*self.shelf), &|_, _, _| {})
-    }
 }
 
 /// A waker that only records that it was woken.
@@ -90,15 +68,15 @@ impl Readings {
         let source = PageSource::default();
         let question = serde_json::from_str::<Question>(question)
             .map_err(|error| Failure::NoAnswer(format!("this is not a question: {error}")));
-        let desk = self.trusted.as_ref().map(|trusted| Desk {
+        let session = self.trusted.as_ref().map(|trusted| Session {
             verifier: trusted.of(source.clone()),
             shelf: Arc::clone(&self.shelf),
             recorded_by: self.recorded_by.clone(),
             viewer: self.viewer.clone(),
         });
         let answer: Answer = Box::pin(async move {
-            let desk = desk.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
-            question?.answer(&desk).await
+            let session = session.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
+            question?.answer(&session).await
         });
         self.last += 1;
         self.readings.insert(self.last, Reading { source, answer });
@@ -147,29 +125,5 @@ impl Readings {
         if let Some(reading) = self.readings.get(&number) {
             reading.source.answer(id, answer);
         }
-    }
-}
-
-/// An in-memory cache of verified data, which lasts as long as the page is open. It is cleared when it is
-/// full.
-#[derive(Default)]
-pub struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
-
-impl Shelf for Memory {
-    fn get(&self, name: &str) -> Option<Vec<u8>> {
-        let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.get(name).cloned()
-    }
-
-    fn put(&self, name: &str, content: &[u8]) {
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.remove(name);
-        if content.len() > MOST_KEPT {
-            return;
-        }
-        if kept.values().map(Vec::len).sum::<usize>() + content.len() > MOST_KEPT {
-            kept.clear();
-        }
-        kept.insert(name.to_owned(), content.to_vec());
     }
 }

@@ -1,18 +1,17 @@
 //! Answers questions about runs and usage.
 
 use crate::page_source::Failure;
-use crate::question::{milliseconds, nanoseconds};
-use crate::reading::Desk;
+use crate::session::{Session, milliseconds, nanoseconds};
 use e2l_usage::{
     Container, End, Filter, Gathered, HostGap, Interval, Key, NewestGaps, Question, Run, line_object,
 };
 use serde_json::{Value, json};
 
 /// Maximum number of usage lines in one answer.
-const MOST_LINES: usize = 500;
+const MAX_LINES: usize = 500;
 
 async fn gather(
-    desk: &Desk,
+    session: &Session,
     period: Interval,
     of: Option<&str>,
     sum_by: Option<&Key>,
@@ -21,15 +20,15 @@ async fn gather(
     let question = Question {
         period,
         of: of.as_ref(),
-        recorded_by: desk.recorded_by.as_deref(),
+        recorded_by: session.recorded_by.as_deref(),
         sum_by,
     };
-    desk.gatherer().gather(question).await
+    session.gatherer().gather(question).await
 }
 
 /// Returns the containers that ran within a period, each with its runs.
-pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Value, Failure> {
-    let gathered = gather(desk, period, of, None).await?;
+pub async fn runs(session: &Session, period: Interval, of: Option<&str>) -> Result<Value, Failure> {
+    let gathered = gather(session, period, of, None).await?;
     let containers = gathered
         .containers
         .iter()
@@ -120,13 +119,13 @@ fn run_object(run: &Run) -> Value {
 /// Returns the usage of the largest groups, and the totals of all groups. Each has its run time between
 /// consecutive `bounds`, in milliseconds.
 pub async fn lines(
-    desk: &Desk,
+    session: &Session,
     period: Interval,
     (by, of): (&str, Option<&str>),
     bounds: &[f64],
 ) -> Result<Value, Failure> {
     let by = Key::parse(by).map_err(Failure::NoAnswer)?;
-    let gathered = gather(desk, period, of, Some(&by)).await?;
+    let gathered = gather(session, period, of, Some(&by)).await?;
     let (gaps, began) = (gaps(&gathered, period), began(&gathered, period));
     let has_kubernetes = gathered.watches().any(|(_, watch)| watch.host().is_kubernetes);
     let is_kubernetes = gathered.is_kubernetes();
@@ -143,7 +142,7 @@ pub async fn lines(
             .zip(of_group)
             .for_each(|(sum, nano)| *sum += *nano as f64 / 1e6);
     }
-    let shown = lines.iter().take(MOST_LINES).map(|line| {
+    let shown = lines.iter().take(MAX_LINES).map(|line| {
         let mut object = line_object(line);
         let times = times.get(&line.group).into_iter().flatten();
         object["times"] = times.map(|nano| *nano as f64 / 1e6).collect();
@@ -156,10 +155,10 @@ pub async fn lines(
 }
 
 /// Returns the number of running containers, and the `count` youngest of them.
-pub async fn running(desk: &Desk, count: usize) -> Result<Value, Failure> {
-    let now = desk
+pub async fn running(session: &Session, count: usize) -> Result<Value, Failure> {
+    let now = session
         .gatherer()
-        .running(count, desk.recorded_by.as_deref())
+        .running(count, session.recorded_by.as_deref())
         .await?;
     let youngest = now.containers.iter().take(count).map(|one| {
         json!({ "container": one.id, "name": one.name, "collector": one.recorder.to_string(), "started": one.started.map(milliseconds) })

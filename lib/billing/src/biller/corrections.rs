@@ -2,13 +2,15 @@
 //!
 //! A period closes `late_days` after its end. After that, only a change of the exclusions can correct it.
 
-use super::{Biller, View, billed, decimals, late};
-use crate::book::scopes;
+use super::reading::LedgerView;
+use super::{Biller, billed, decimals};
 use crate::error::BillingError;
-use crate::lines::{RunPart, amount, parts, parts_of, priced};
 use crate::money::{Exact, fixed, whole};
-use crate::record::Record;
+use crate::pricing::book::scopes;
+use crate::pricing::late;
+use crate::pricing::lines::{RunPart, amount, parts, parts_of, priced};
 use crate::statement::{Correction, LateRun};
+use crate::tariff::record::Record;
 use e2l_reader::Source;
 use e2l_usage::{Gathered, Interval};
 use std::collections::BTreeMap;
@@ -80,9 +82,9 @@ impl<S: Source> Biller<'_, S> {
         let Some(closed_nano) = closed.filter(|closed| *closed > open_after) else {
             return Ok(());
         };
-        let view = |height| View {
+        let view = |height| LedgerView {
             closed_nano,
-            ..View::new(record, height, time.from)
+            ..LedgerView::new(record, height, time.from)
         };
         let read = [
             self.read(&versions, &view(heights[0])).await?,
@@ -115,7 +117,7 @@ impl<S: Source> Biller<'_, S> {
             .any(|(_, watch)| watch.last_word().is_some_and(|last| last < time.to))
         {
             let all = self
-                .read(&versions, &View::new(record, heights[1], time.from))
+                .read(&versions, &LedgerView::new(record, heights[1], time.from))
                 .await?;
             let all = self.book(&versions, &all, heights[1]);
             found.late.extend(late::after_closing(

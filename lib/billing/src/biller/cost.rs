@@ -1,14 +1,15 @@
 //! Computes the cost of usage, whether or not it is billed yet. All amounts are before taxes, corrections and
 //! extras.
 
-use super::{Biller, View, decimals};
-use crate::allocation::{allocate, largest};
-use crate::book::{Scope, scopes};
+use super::reading::LedgerView;
+use super::{Biller, decimals};
 use crate::error::BillingError;
-use crate::lines::{RunPart, exact_amount, parts_of, priced, rounded};
 use crate::money::{Exact, fixed, round};
-use crate::record::Record;
+use crate::pricing::allocation::{allocate, largest};
+use crate::pricing::book::{VersionScope, scopes};
+use crate::pricing::lines::{RunPart, exact_amount, parts_of, priced, rounded};
 use crate::statement::{CostGroup, ServiceAmount};
+use crate::tariff::record::Record;
 use billing_terms::{Rate, Rounding};
 use e2l_reader::{Source, actor_of};
 use e2l_usage::{Filter, Interval, Key};
@@ -58,10 +59,10 @@ impl<S: Source> Biller<'_, S> {
             .map_or(period.from, |first| period.from.min(*first));
         let versions = self.versions(record, u32::MAX)?;
         let read = self
-            .read(&versions, &View::new(record, record.height, from))
+            .read(&versions, &LedgerView::new(record, record.height, from))
             .await?;
         let (book, decimals) = (self.book(&versions, &read, record.height), decimals(&versions));
-        let amounts = |scopes: &[Scope<'_>], round: fn(&Exact, Scope<'_>) -> Exact| {
+        let amounts = |scopes: &[VersionScope<'_>], round: fn(&Exact, VersionScope<'_>) -> Exact| {
             Vec::from_iter(
                 priced(scopes).map(|(scope, line)| round(&exact_amount(scope, line, &book), scope)),
             )
@@ -98,7 +99,7 @@ impl<S: Source> Biller<'_, S> {
         let actors = BTreeSet::from_iter(versions.iter().map(|terms| actor_of(&terms.tariff.recorded_by)));
         let selectors = actors.into_iter().map(|actor| (actor, &filter)).collect();
         let read = self
-            .gather(selectors, 0, &View::new(record, record.height, 0))
+            .gather(selectors, 0, &LedgerView::new(record, record.height, 0))
             .await?;
         let book = self.book(&versions, &read, record.height);
         let scopes = scopes(&versions, Interval::new(0, i64::MAX));

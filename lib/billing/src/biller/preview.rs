@@ -1,11 +1,12 @@
 //! Previews the effect of an exclusion, before either side agrees to it.
 
-use super::{Biller, View, decimals, recordings};
-use crate::book::scopes;
+use super::reading::LedgerView;
+use super::{Biller, decimals, recordings};
 use crate::error::BillingError;
-use crate::lines::{amount, parts, priced};
 use crate::money::{Exact, fixed};
-use crate::record::Record;
+use crate::pricing::book::scopes;
+use crate::pricing::lines::{amount, parts, priced};
+use crate::tariff::record::Record;
 use billing_terms::Exclusion;
 use e2l_reader::Source;
 use e2l_usage::Interval;
@@ -50,7 +51,7 @@ impl<S: Source> Biller<'_, S> {
             return Err(self.nobody_agreed(record));
         }
         let scopes = scopes(&versions, Interval::new(0, until_nano));
-        let mut views = [(); 2].map(|()| View::new(record, record.height, 0));
+        let mut views = [(); 2].map(|()| LedgerView::new(record, record.height, 0));
         views[0].excluded.remove(exclusion);
         views[1].excluded.insert(exclusion.clone());
         let mut preview = Preview::default();

@@ -1,16 +1,18 @@
-//! Reads the recordings that a statement is computed from.
+//! Reads the messages about a tariff, and the recordings that a statement is computed from.
 
 use super::Biller;
+use crate::CHAINCODE;
 use crate::error::BillingError;
-use crate::record::Record;
-use crate::terms::Terms;
-use billing_terms::Exclusion;
+use crate::tariff::record::Record;
+use crate::tariff::terms::Terms;
+use billing_terms::{Exchange, Exclusion, logs};
+use e2l_ledger::StateKey;
 use e2l_reader::{Source, actor_of};
 use e2l_usage::{Excluded, Filter, Gathered, Gatherer, Interval, Question};
 use std::collections::BTreeSet;
 
 /// The part of the ledger that a computation reads: up to a height, and without excluded events.
-pub(super) struct View {
+pub(super) struct LedgerView {
     pub height: u64,
     pub excluded: BTreeSet<Exclusion>,
     /// Only containers that may have run at or after this time are read. In nanoseconds since the Unix epoch.
@@ -19,7 +21,7 @@ pub(super) struct View {
     pub closed_nano: i64,
 }
 
-impl View {
+impl LedgerView {
     /// Returns the view of the ledger at `height`, with the exclusions that were in force there.
     pub fn new(record: &Record, height: u64, since_nano: i64) -> Self {
         Self {
@@ -32,7 +34,7 @@ impl View {
 }
 
 /// Converts the billing contract's exclusion to the type that [`Gatherer`] takes.
-pub(super) fn events_of(exclusion: &Exclusion) -> Excluded {
+pub(super) fn excluded_events(exclusion: &Exclusion) -> Excluded {
     Excluded {
         recorded_by: exclusion.recorded_by.clone(),
         heights: exclusion.first..=exclusion.last,
@@ -40,18 +42,18 @@ pub(super) fn events_of(exclusion: &Exclusion) -> Excluded {
 }
 
 impl<'a, S: Source> Biller<'a, S> {
-    pub(super) fn gatherer(&self, view: &View) -> Gatherer<'a, S> {
+    pub(super) fn gatherer(&self, view: &LedgerView) -> Gatherer<'a, S> {
         Gatherer::new(self.verifier, self.events, None, &|_, _, _| {})
             .up_to(view.height)
             .closed_at(view.closed_nano)
-            .excluding(view.excluded.iter().map(events_of).collect())
+            .excluding(view.excluded.iter().map(excluded_events).collect())
     }
 
     /// Reads the recordings of the customer's containers, once for each distinct selector of the versions.
     pub(super) async fn read(
         &self,
         versions: &[Terms],
-        view: &View,
+        view: &LedgerView,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
         let (mut selectors, mut since) = (Vec::new(), view.since_nano);
         for terms in versions {
@@ -71,7 +73,7 @@ impl<'a, S: Source> Biller<'a, S> {
         &self,
         selectors: Vec<(&str, &Filter)>,
         since_nano: i64,
-        view: &View,
+        view: &LedgerView,
     ) -> Result<Vec<Gathered>, BillingError<S::Error>> {
         let (gatherer, memory, mut read) = (self.gatherer(view), self.verifier.memory(), Vec::new());
         for (recorded_by, filter) in selectors {
@@ -88,5 +90,62 @@ impl<'a, S: Source> Biller<'a, S> {
             read.push(gathered);
         }
         Ok(read)
+    }
+}
+
+impl<S: Source> Biller<'_, S> {
+    /// Reads and verifies all messages about the tariff.
+    ///
+    /// # Errors
+    /// The source does not answer, its proof is invalid, or the tariff does not exist.
+    pub async fn record(&self) -> Result<Record, BillingError<S::Error>> {
+        let log = logs::exchange(&self.name.issuer, &self.name.name);
+        let read = self.verifier.cached_log(CHAINCODE, &log, self.shelf);
+        let read = read.await.map_err(BillingError::Source)?;
+        let height = read.block.header.height;
+        let record = Record::of(self.name.clone(), &read.entries, height);
+        match record.said.is_empty() {
+            false => Ok(record),
+            true => Err(BillingError::tariff(
+                format!("there is no tariff {}, as of height {height}", self.name),
+                "`e2l tariff list` shows the tariffs",
+            )),
+        }
+    }
+
+    /// Reads the contract's short summary of the tariff; `None` if there is none. Do not rely on it for
+    /// agreements: only the [record](Self::record) proves who has agreed.
+    ///
+    /// Lists should read this first, because each side can pad its messages to 16 MiB.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn summary(&self) -> Result<Option<Exchange>, S::Error> {
+        let json = self
+            .value(&logs::exchange(&self.name.issuer, &self.name.name))
+            .await?;
+        Ok(json.and_then(|json| serde_json::from_slice(&json).ok()))
+    }
+
+    /// Returns the size in bytes of an actor's messages about the tariff, as the contract counts it
+    /// (docs/spec/billing.md, "Logs").
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn message_bytes_of(&self, actor: &str) -> Result<u32, S::Error> {
+        let count = self
+            .value(format!("said/{}/{actor}", self.name).as_bytes())
+            .await?;
+        Ok(count
+            .and_then(|count| count.try_into().ok())
+            .map_or(0, u32::from_be_bytes))
+    }
+
+    async fn value(&self, key: &[u8]) -> Result<Option<Vec<u8>>, S::Error> {
+        Ok(self
+            .verifier
+            .state_value(&StateKey::value(CHAINCODE, key))
+            .await?
+            .0)
     }
 }

@@ -1,10 +1,11 @@
 //! Recomputes issued statements, and checks the height that the issuer has chosen.
 
-use super::{Billed, Biller, Draft, Until, View};
+use super::reading::LedgerView;
+use super::{BilledPeriod, Biller, Draft, Until};
 use crate::error::BillingError;
 use crate::money::parse;
-use crate::record::Record;
 use crate::statement::Statement;
+use crate::tariff::record::Record;
 use e2l_reader::{Source, rfc3339};
 use e2l_usage::Recorder;
 
@@ -38,7 +39,7 @@ impl<S: Source> Biller<'_, S> {
         // An old height must not hide a credit: the later statement that would correct it may never be
         // issued.
         let newer = self
-            .statement(record, number, Billed { height, ..billed }, extras)
+            .statement(record, number, BilledPeriod { height, ..billed }, extras)
             .await?;
         if parse(&statement.total) > parse(&newer.total) {
             let (total, currency) = (&statement.total, &statement.currency);
@@ -57,9 +58,9 @@ impl<S: Source> Biller<'_, S> {
         statement: &Statement,
         height: u64,
     ) -> Result<bool, BillingError<S::Error>> {
-        let gatherer = self.gatherer(&View {
+        let gatherer = self.gatherer(&LedgerView {
             height,
-            ..View::new(record, statement.height, 0)
+            ..LedgerView::new(record, statement.height, 0)
         });
         for awaited in statement.reporting.iter().filter(|one| one.is_awaited) {
             let (actor, name) = awaited.collector.split_once('/').unwrap_or_default();

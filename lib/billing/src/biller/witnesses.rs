@@ -1,46 +1,48 @@
 //! Compares billed containers with the recordings of a tariff's witnesses. A contradiction is only reported:
 //! it changes no amount.
 
-use super::{Biller, View};
-use crate::book::{Book, Ran, Scope, scopes};
+use super::Biller;
+use super::reading::LedgerView;
 use crate::error::BillingError;
-use crate::record::Record;
+use crate::pricing::book::{ContainerUsage, UsageBook, VersionScope, scopes};
 use crate::statement::{Contradiction, Statement};
+use crate::tariff::record::Record;
 use e2l_reader::Source;
 use e2l_usage::{Container, Gathered, Interval, Recorder, Watch, decimal, merged};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The recordings of one witness.
-struct Testimony<'a> {
+struct WitnessRecordings<'a> {
     /// The witness's recordings of the tariff's containers, by container id.
     containers: BTreeMap<&'a str, Vec<(&'a Container, &'a Watch)>>,
     collectors: Vec<(Recorder, Arc<Watch>)>,
 }
 
-impl Testimony<'_> {
+impl WitnessRecordings<'_> {
     /// Returns each of the witness's collectors that should know a billed container, with the times in which
     /// it contradicts the billed recording.
-    fn against(&self, ran: &Ran<'_>) -> Vec<(&Recorder, Vec<Interval>)> {
+    fn against(&self, usage: &ContainerUsage<'_>) -> Vec<(&Recorder, Vec<Interval>)> {
         let is_same_host =
-            |watch: &Watch| watch.host().name.is_some() && watch.host().name == ran.watch.host().name;
+            |watch: &Watch| watch.host().name.is_some() && watch.host().name == usage.watch.host().name;
         // A containerd id is a name, which other hosts may use too.
-        let is_unique = !ran.container.id.contains('/');
+        let is_unique = !usage.container.id.contains('/');
         let recordings = self
             .containers
-            .get(ran.container.id.as_str())
+            .get(usage.container.id.as_str())
             .into_iter()
             .flatten();
         let recordings = recordings.filter(|(_, watch)| is_unique || is_same_host(watch));
         let mut found = Vec::from_iter(recordings.map(|(container, watch)| {
             (
                 &container.recorder,
-                ran.life.contradicted(Some(&container.life(watch)), watch),
+                usage.life.contradicted(Some(&container.life(watch)), watch),
             )
         }));
         if found.is_empty() {
             let watching = self.collectors.iter().filter(|(_, watch)| is_same_host(watch));
-            found.extend(watching.map(|(collector, watch)| (collector, ran.life.contradicted(None, watch))));
+            found
+                .extend(watching.map(|(collector, watch)| (collector, usage.life.contradicted(None, watch))));
         }
         found
     }
@@ -65,13 +67,13 @@ impl<S: Source> Biller<'_, S> {
             return Ok(Vec::new());
         };
         let read = self
-            .read(&versions, &View::new(record, statement.height, time.from))
+            .read(&versions, &LedgerView::new(record, statement.height, time.from))
             .await?;
         let book = self.book(&versions, &read, statement.height);
         self.contradictions(
             &scopes(&versions, time),
             &book,
-            &View::new(record, record.height, time.from),
+            &LedgerView::new(record, record.height, time.from),
         )
         .await
     }
@@ -79,9 +81,9 @@ impl<S: Source> Biller<'_, S> {
     /// Finds where the witnesses' recordings in `view` contradict the containers that `scopes` bill.
     pub(super) async fn contradictions(
         &self,
-        scopes: &[Scope<'_>],
-        book: &Book<'_>,
-        view: &View,
+        scopes: &[VersionScope<'_>],
+        book: &UsageBook<'_>,
+        view: &LedgerView,
     ) -> Result<Vec<Contradiction>, BillingError<S::Error>> {
         let mut found: BTreeMap<_, Vec<Interval>> = BTreeMap::new();
         for scope in scopes {
@@ -93,31 +95,31 @@ impl<S: Source> Biller<'_, S> {
                     .map(|filter| (witness.as_str(), filter));
                 let read = self.gather(selectors.collect(), scope.time.from, view).await?;
                 let collectors = self.gatherer(view).watches_of(witness).await;
-                let mut testimony = Testimony {
+                let mut recorded = WitnessRecordings {
                     containers: BTreeMap::new(),
                     collectors: collectors.map_err(BillingError::Source)?,
                 };
                 for recording in read.iter().flat_map(Gathered::recordings) {
-                    testimony
+                    recorded
                         .containers
                         .entry(&recording.0.id)
                         .or_default()
                         .push(recording);
                 }
-                for ran in book.recorded_for(*scope) {
+                for usage in book.recorded_for(*scope) {
                     let billed = merged(
                         scope
                             .terms
                             .lines
                             .iter()
-                            .flat_map(|line| book.billed(ran, *scope, line))
+                            .flat_map(|line| book.billed(usage, *scope, line))
                             .collect(),
                     );
-                    for (collector, times) in testimony.against(ran) {
+                    for (collector, times) in recorded.against(usage) {
                         let key = (
                             collector.to_string(),
-                            ran.container.id.clone(),
-                            ran.container.name().to_owned(),
+                            usage.container.id.clone(),
+                            usage.container.name().to_owned(),
                         );
                         found
                             .entry(key)

@@ -1,8 +1,8 @@
 //! Sorts a bill's rows and a statement's runs into accounts: one for each line and container.
 
-use super::BilledRow;
-use crate::lines::RunPart;
+use super::row::BilledRow;
 use crate::money::{Exact, number, whole};
+use crate::pricing::lines::RunPart;
 use crate::statement::{Line, Statement};
 use billing_terms::Unit;
 use e2l_usage::SHORT_ID;

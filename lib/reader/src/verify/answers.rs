@@ -1,7 +1,7 @@
 //! Records a source's answers, so that others can replay and verify a read without a peer.
 
 use super::source::{Heights, SentBlock, SentCode, SentHead, Source};
-use super::unproven::Unproven;
+use crate::unproven::Unproven;
 use borsh::{BorshDeserialize, BorshSerialize};
 use bytes::Bytes;
 use e2l_ledger::proof::Anchor;

@@ -1,8 +1,8 @@
 //! Checks that consecutive final blocks, possibly from different peers, belong to one chain.
 
 use super::source::Source;
-use super::unproven::Unproven;
 use super::verifier::Verifier;
+use crate::unproven::Unproven;
 use e2l_ledger::proof::FinalHeader;
 use e2l_ledger::{Block, Digest, Header};
 use futures::{Stream, StreamExt};
@@ -33,7 +33,7 @@ impl<S: Source + Clone> Verifier<S> {
 
 /// A range of consecutive blocks that were checked.
 #[derive(Debug)]
-struct Run {
+struct BlockRange {
     lowest: u64,
     /// The digest that the lowest block names as its predecessor.
     below: Digest,
@@ -45,7 +45,7 @@ struct Run {
 /// Checks the hash links of a sequence of blocks, ascending or descending. A finality proof covers a single
 /// block; only the links show that the blocks belong to one chain.
 #[derive(Debug, Default)]
-pub struct Chained(Mutex<Option<Run>>);
+pub struct Chained(Mutex<Option<BlockRange>>);
 
 impl Chained {
     /// Checks that a block links to its neighbour among the blocks seen so far. A block without a neighbour
@@ -55,21 +55,21 @@ impl Chained {
     /// [`Unproven::Unlinked`]: the block and its neighbour do not link.
     pub fn check(&self, header: &Header) -> Result<(), Unproven> {
         let (height, digest) = (header.height, header.digest());
-        let mut run = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let linked = match &mut *run {
-            Some(run) if height == run.highest => digest == run.top,
-            Some(run) if Some(height) == run.highest.checked_add(1) => {
-                let follows = header.previous == run.top;
-                (run.highest, run.top) = (height, digest);
+        let mut range = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let linked = match &mut *range {
+            Some(range) if height == range.highest => digest == range.top,
+            Some(range) if Some(height) == range.highest.checked_add(1) => {
+                let follows = header.previous == range.top;
+                (range.highest, range.top) = (height, digest);
                 follows
             }
-            Some(run) if height.checked_add(1) == Some(run.lowest) => {
-                let followed = digest == run.below;
-                (run.lowest, run.below) = (height, header.previous);
+            Some(range) if height.checked_add(1) == Some(range.lowest) => {
+                let followed = digest == range.below;
+                (range.lowest, range.below) = (height, header.previous);
                 followed
             }
             other => {
-                *other = Some(Run {
+                *other = Some(BlockRange {
                     lowest: height,
                     below: header.previous,
                     highest: height,

@@ -2,7 +2,7 @@
 
 use super::configurations::proven;
 use super::source::{Heights, Source};
-use super::unproven::Unproven;
+use crate::unproven::Unproven;
 use e2l_ledger::proof::{AncestryProof, Anchor};
 use e2l_ledger::{Canonical, Digest, Header};
 use futures::lock::Mutex;

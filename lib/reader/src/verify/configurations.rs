@@ -2,7 +2,7 @@
 //! configuration.
 
 use super::source::Source;
-use super::unproven::Unproven;
+use crate::unproven::Unproven;
 use bytes::Bytes;
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange, ProofError};

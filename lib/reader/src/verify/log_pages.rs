@@ -1,8 +1,8 @@
 //! Reads a whole log, page by page.
 
 use super::source::Source;
-use super::unproven::Unproven;
-use super::verifier::Verifier;
+use super::verifier::{LogRead, Verifier};
+use crate::unproven::Unproven;
 use e2l_ledger::proof::{FinalHeader, LogPage, LogPageProof};
 use e2l_ledger::{Digest, LogHead};
 
@@ -32,7 +32,7 @@ pub struct Page {
 }
 
 impl<'a, S: Source> LogPages<'a, S> {
-    pub(super) fn new(verifier: &'a Verifier<S>, chaincode: &'a str, log: &'a [u8]) -> Self {
+    fn new(verifier: &'a Verifier<S>, chaincode: &'a str, log: &'a [u8]) -> Self {
         Self {
             verifier,
             chaincode,
@@ -116,5 +116,32 @@ impl<'a, S: Source> LogPages<'a, S> {
 fn append(head: &mut LogHead, entries: &[Digest]) {
     for entry in entries {
         head.append(*entry);
+    }
+}
+
+impl<S: Source> Verifier<S> {
+    /// Reads all entries of a contract's log, complete as of one final block.
+    ///
+    /// # Errors
+    /// The source does not answer, or does not prove that the log is complete.
+    pub async fn log(&self, chaincode: &str, log: &[u8]) -> Result<LogRead, S::Error> {
+        let mut pages = self.log_pages(chaincode, log);
+        let (mut entries, mut proofs, mut block) = (Vec::new(), Vec::new(), None);
+        while let Some(page) = pages.next().await? {
+            entries.extend(page.proof.log_entries());
+            proofs.push(page.proof);
+            block = Some(page.block);
+        }
+        let nothing = || Unproven::OtherSubject("no page of the list".to_owned());
+        Ok(LogRead {
+            entries,
+            proofs,
+            block: block.ok_or_else(nothing)?,
+        })
+    }
+
+    /// Reads a log page by page, for logs that are too long to hold in memory.
+    pub fn log_pages<'a>(&'a self, chaincode: &'a str, log: &'a [u8]) -> LogPages<'a, S> {
+        LogPages::new(self, chaincode, log)
     }
 }

@@ -1,15 +1,17 @@
-//! What a peer says of the ledger, proven against a genesis.
+//! Fetches answers from an untrusted [`Source`], and verifies them.
+//!
+//! A [`Verifier`] checks that each answer has a valid proof up to a final block, that it answers the request,
+//! and that the block belongs to the chain of the [`Checkpoint`]. It learns configuration changes when a
+//! proof needs them. Most reads are of append-only logs: whole, in ranges, or as a cached [`Summary`].
 
 mod answers;
 mod chained;
 mod checkpoint;
 mod configurations;
 mod log_pages;
-mod log_parts;
-mod short_logs;
+mod log_ranges;
 mod source;
 mod summary;
-mod unproven;
 mod verifier;
 
 pub use answers::{Answers, Keeping};
@@ -17,9 +19,7 @@ pub use chained::Chained;
 pub use checkpoint::Checkpoint;
 pub use configurations::{actors_of, learn_changes, learn_changes_from};
 pub use log_pages::{LogPages, Page};
-pub use short_logs::SHORT_LOGS_AT_ONCE;
+pub use log_ranges::SHORT_LOGS_AT_ONCE;
 pub use source::{Heights, SentBlock, SentCode, SentHead, Source};
-pub use summary::Shelf;
-pub use summary::{Summary, is_sender};
-pub use unproven::Unproven;
+pub use summary::{Shelf, Summary};
 pub use verifier::{LogRead, SenderPlace, Verifier};

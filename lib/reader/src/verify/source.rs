@@ -1,6 +1,6 @@
 //! The interface through which a verifier fetches proofs.
 
-use super::unproven::Unproven;
+use crate::unproven::Unproven;
 use bytes::Bytes;
 use e2l_ledger::{Digest, Member, StateKey};
 

@@ -1,9 +1,9 @@
 //! Caches a summary of each log, so that a later read fetches only the appended entries.
 
 use super::source::Source;
-use super::unproven::Unproven;
 use super::verifier::{LogRead, Verifier};
 use crate::read_limit::ENTRY_BYTES;
+use crate::unproven::Unproven;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{Domain, LogEntry, LogHead};
@@ -120,11 +120,6 @@ impl<S: Source> Verifier<S> {
         read.head = pages.head().clone();
         Ok((read, block))
     }
-}
-
-/// Returns whether `wanted`, which is `ACTOR` or `ACTOR/NAME`, matches the member with this actor and name.
-pub fn is_sender(wanted: &str, actor: &str, name: &str) -> bool {
-    wanted == actor || wanted.split_once('/') == Some((actor, name))
 }
 
 /// The trivial summary, which keeps all entries of a log.

@@ -2,11 +2,10 @@
 
 use super::checkpoint::{Chain, Checkpoint};
 use super::configurations::{learn_changes, proven};
-use super::log_pages::LogPages;
 use super::source::Source;
-use super::unproven::Unproven;
+use crate::event_record::{Endorsers, EventRecord};
 use crate::read_limit::MemoryUse;
-use crate::record::{Endorsers, EventRecord};
+use crate::unproven::Unproven;
 use e2l_ledger::event::EventError;
 use e2l_ledger::proof::{
     Anchor, CollectorApproval, Evidence, FinalHeader, FinalHeaderProof, Guilt, LogPage, LogPageProof,
@@ -307,31 +306,6 @@ impl<S: Source> Verifier<S> {
             found.push((evidence, guilt));
         }
         Ok(found)
-    }
-
-    /// Reads all entries of a contract's log, complete as of one final block.
-    ///
-    /// # Errors
-    /// The source does not answer, or does not prove that the log is complete.
-    pub async fn log(&self, chaincode: &str, log: &[u8]) -> Result<LogRead, S::Error> {
-        let mut pages = self.log_pages(chaincode, log);
-        let (mut entries, mut proofs, mut block) = (Vec::new(), Vec::new(), None);
-        while let Some(page) = pages.next().await? {
-            entries.extend(page.proof.log_entries());
-            proofs.push(page.proof);
-            block = Some(page.block);
-        }
-        let nothing = || Unproven::OtherSubject("no page of the list".to_owned());
-        Ok(LogRead {
-            entries,
-            proofs,
-            block: block.ok_or_else(nothing)?,
-        })
-    }
-
-    /// Reads a log page by page, for logs that are too long to hold in memory.
-    pub fn log_pages<'a>(&'a self, chaincode: &'a str, log: &'a [u8]) -> LogPages<'a, S> {
-        LogPages::new(self, chaincode, log)
     }
 
     /// Fetches and verifies one log page from position `from`. The source may send more or fewer than

@@ -1,29 +1,32 @@
 //! Reads the histories of single containers.
 
-use super::{Container, EventRef, Gatherer, Recorder, dating, duplicates, refused, reused_ids};
-use crate::runs::{Interval, is_sign_of_life, merged};
+use super::gatherer::Gatherer;
+use crate::collector::recorder::Recorder;
+use crate::interval::{Interval, limit_probe, merged};
+use crate::recording::container::{Container, EventRef};
+use crate::recording::{duplicates, event_order, reused_ids};
+use crate::runs::life_events::is_sign_of_life;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Index;
 use e2l_ledger::event::{Day, Event};
-use e2l_reader::decoded_size;
-use e2l_reader::{Source, Unproven};
+use e2l_reader::{Source, Unproven, decoded_size};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of container ids per actor that are looked up unchecked. Above it, the ids are first
 /// checked against their collectors' container indexes. Otherwise each invented id in an inventory would cost
 /// a request.
-const MOST_NAMED: usize = 500;
+const MAX_UNCHECKED_IDS: usize = 500;
 /// The number of index entries that cost about as much to read as one lookup of an id.
 const LISTED_PER_ID: u64 = 16;
 /// The number of collectors whose logs are read concurrently.
 pub(super) const AT_ONCE: usize = 8;
 /// The actions that affect a container's usage.
-const DECIDING: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
+const USAGE_ACTIONS: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Drops ids that their collector has never recorded. Only actors that name more than [`MOST_NAMED`] are
-    /// checked.
+    /// Drops ids that their collector has never recorded. Only actors that name more than
+    /// [`MAX_UNCHECKED_IDS`] are checked.
     pub(super) async fn recorded(
         &self,
         others: BTreeSet<(Recorder, String)>,
@@ -35,7 +38,9 @@ impl<S: Source> Gatherer<'_, S> {
             named.entry(recorder).or_default().push(id);
         }
         let checked = futures::stream::iter(named).map(|(recorder, ids)| {
-            let is_checked = of_actor.get(&recorder.actor).is_some_and(|all| *all > MOST_NAMED);
+            let is_checked = of_actor
+                .get(&recorder.actor)
+                .is_some_and(|all| *all > MAX_UNCHECKED_IDS);
             async move {
                 let ids = if is_checked {
                     self.listed_of(&recorder, ids).await?
@@ -93,19 +98,21 @@ impl<S: Source> Gatherer<'_, S> {
         let mut found = of(&entries, &BTreeSet::new())?;
         // Which routine events are needed is known only after a first pass over the whole history.
         let skipping = found.iter().filter(|one| one.skipped > 0);
-        let needed = merged(skipping.flat_map(Container::doubtful_times).collect());
+        let needed = merged(skipping.flat_map(Container::uncertain_times).collect());
         if !needed.is_empty() {
             drop(entries);
             entries = self.entries(&recorder, &id, &needed).await?;
             found = of(&entries, &BTreeSet::new())?;
         }
-        let mut doubts = found.as_ref().map(Container::doubtful_times);
+        let mut uncertainties = found.as_ref().map(Container::uncertain_times);
         let is_reordered = found.as_ref().is_some_and(|all| all.has_refused_event);
         if is_reordered {
-            refused::restore_order(&mut entries);
+            event_order::restore_order(&mut entries);
             found = of(&entries, &BTreeSet::new())?;
         }
-        let is_suspect = found.as_ref().is_some_and(|all| all.duplicates.is_raised);
+        let is_suspect = found
+            .as_ref()
+            .is_some_and(|all| all.duplicates.may_have_duplicates);
         let duplicates = match is_suspect {
             true => duplicates::positions(&entries)?,
             false => BTreeSet::new(),
@@ -123,8 +130,8 @@ impl<S: Source> Gatherer<'_, S> {
         let mut containers = Vec::new();
         for part in parts {
             if let Some(mut container) = of(part.entries, &duplicates)? {
-                container.told.held_id(part.held);
-                container.doubts_of_history = Some(doubts.take().unwrap_or_default());
+                container.life_events.held_id(part.held);
+                container.uncertain_times_override = Some(uncertainties.take().unwrap_or_default());
                 containers.push(charged(container)?);
             }
         }
@@ -167,14 +174,14 @@ fn whole(
         let event = Event::decode(&entry.value)?;
         Ok((
             Day::filed(event.time_nano, entry.provenance.block_time_nano),
-            dating::limit_probe(event, entry.provenance.block_time_nano),
+            limit_probe(event, entry.provenance.block_time_nano),
         ))
     });
     let events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
     let deciding = events
         .iter()
         .zip(entries)
-        .filter(|((_, event), _)| DECIDING.contains(&event.action.as_str()));
+        .filter(|((_, event), _)| USAGE_ACTIONS.contains(&event.action.as_str()));
     let deciding = deciding.map(|((_, event), entry)| EventRef {
         action: event.action.clone(),
         time_nano: event.time_nano,
@@ -186,7 +193,7 @@ fn whole(
     deciding.sort_by_key(|event| event.time_nano);
     let mut placed = events.iter().map(|(_, event)| event).zip(entries);
     let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
-    let last_sign = last_sign.map(|(event, entry)| (refused::first_place(entry), event.time_nano));
+    let last_sign = last_sign.map(|(event, entry)| (event_order::first_place(entry), event.time_nano));
     let mut events = Vec::from_iter(events.iter().zip(entries));
     events.sort_by_key(|((day, _), _)| *day);
     let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
@@ -194,7 +201,7 @@ fn whole(
     };
     // This position ranks the recordings of different collectors, so it must be the real one, not one that a
     // collector claims.
-    let begun = entries.iter().map(refused::place).min().unwrap_or_default();
+    let begun = entries.iter().map(event_order::place).min().unwrap_or_default();
     let mut container = Container::new(recorder, id, first, begun);
     for ((_, event), entry) in &events {
         match duplicates.contains(&entry.position) {
@@ -202,10 +209,12 @@ fn whole(
             false => container.note(event),
         }
     }
-    if let Some(last) = entries.iter().max_by_key(|entry| refused::place(entry)) {
-        container.told.recorded_until(last.provenance.block_time_nano);
+    if let Some(last) = entries.iter().max_by_key(|entry| event_order::place(entry)) {
+        container
+            .life_events
+            .recorded_until(last.provenance.block_time_nano);
     }
-    container.told.last_sign(last_sign);
+    container.life_events.last_sign(last_sign);
     container.deciding = deciding;
     container.skipped = entries
         .last()

@@ -1,12 +1,12 @@
 //! Resolves what people type for a container or service: a name, or the start of an id. All commands and the
 //! console use this.
 
-use super::{Gatherer, Recorder};
+use super::gatherer::Gatherer;
+use crate::collector::recorder::Recorder;
 use e2l_ledger::event::Subject;
 use e2l_ledger::event::logs::{Index, MAX_INDEXED, Recording};
 use e2l_ledger::proof::PageEntry;
-use e2l_reader::Source;
-use e2l_reader::is_by;
+use e2l_reader::{Source, is_by};
 use futures::future::{try_join, try_join_all};
 use std::collections::BTreeSet;
 
@@ -85,12 +85,12 @@ pub(super) fn starts_id(text: &str, id: &str) -> bool {
 
 /// Restricts a lookup to one kind of object, and to one actor or collector.
 #[derive(Clone, Copy)]
-struct Scope<'a> {
+struct LookupScope<'a> {
     kind: Option<&'a str>,
     recorded_by: Option<&'a str>,
 }
 
-impl Scope<'_> {
+impl LookupScope<'_> {
     /// Returns the [`Match`] for a recording, unless its kind or its recorder is out of scope.
     fn admit(self, id: &str, by: &Recorder, place: (u64, u32), time_nano: i64) -> Option<Match> {
         let subject =
@@ -134,7 +134,7 @@ impl<S: Source> Gatherer<'_, S> {
             |object| object.has_id_prefix(text) || object.is_named(text),
             recorded_by,
         );
-        let (objects, scope) = (objects.await?, Scope { kind, recorded_by });
+        let (objects, scope) = (objects.await?, LookupScope { kind, recorded_by });
         for (object, (place, time_nano)) in objects.found {
             let matches = match object.has_id_prefix(text) {
                 true => &mut lookup.by_id,
@@ -175,7 +175,7 @@ impl<S: Source> Gatherer<'_, S> {
         kind: Option<&str>,
         recorded_by: Option<&str>,
     ) -> Result<Lookup, S::Error> {
-        let scope = Scope { kind, recorded_by };
+        let scope = LookupScope { kind, recorded_by };
         let local = text.split_once('/').map_or(text, |(_, local)| local);
         let lists = try_join(
             self.newest(Index::Short(local), scope),
@@ -207,7 +207,7 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(self
             .newest(
                 index,
-                Scope {
+                LookupScope {
                     kind: None,
                     recorded_by,
                 },
@@ -217,7 +217,7 @@ impl<S: Source> Gatherer<'_, S> {
     }
 
     /// Returns the newest matches in each actor's copy of an index, and whether there are older entries.
-    async fn newest(&self, index: Index<'_>, scope: Scope<'_>) -> Result<(Vec<Match>, bool), S::Error> {
+    async fn newest(&self, index: Index<'_>, scope: LookupScope<'_>) -> Result<(Vec<Match>, bool), S::Error> {
         let logs = Vec::from_iter(
             self.actors(scope.recorded_by)
                 .iter()
@@ -228,7 +228,7 @@ impl<S: Source> Gatherer<'_, S> {
                 .map(|log| self.verifier.newest_of_log(self.chaincode, log, NEWEST)),
         )
         .await?;
-        lists.iter().for_each(|list| self.saw(&list.block));
+        lists.iter().for_each(|list| self.note_block(&list.block));
         let matches = lists.iter().flat_map(|list| &list.entries).filter_map(|entry| {
             let (id, at) = (std::str::from_utf8(&entry.value).ok()?, &entry.provenance);
             scope.admit(

@@ -1,17 +1,17 @@
 //! Finds the running containers from each collector's newest inventory and the events after it. The cost does
 //! not grow with the ledger.
 
-use super::day::is_container;
-use super::refused::{first_place, place};
-use super::{Gatherer, Recorder};
-use crate::runs::LedgerPlace;
-use crate::shortened::shortened;
+use super::gatherer::Gatherer;
+use crate::collector::recorder::Recorder;
+use crate::days::summary::is_container;
+use crate::interval::LedgerPlace;
+use crate::recording::event_order::{first_place, place};
+use crate::text::shortened;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::of_day;
 use e2l_ledger::event::report::Inventory;
 use e2l_ledger::event::{Event, EventKind, Glance};
-use e2l_reader::ENTRY_BYTES;
-use e2l_reader::{LogRead, Source, Unproven};
+use e2l_reader::{ENTRY_BYTES, LogRead, Source, Unproven};
 use futures::future::{try_join, try_join_all};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
@@ -145,7 +145,7 @@ impl<S: Source> Gatherer<'_, S> {
                 .await?
             {
                 positions.start += 1;
-                match says_what_runs(&entry.value) {
+                match affects_running(&entry.value) {
                     true => self.memory.charge(2 * (ENTRY_BYTES + entry.value.len() as u64))?,
                     false => entry.value = Vec::new(),
                 }
@@ -168,7 +168,7 @@ impl<S: Source> Gatherer<'_, S> {
 }
 
 /// Returns whether [`Scan::note`] needs the content of an encoded event.
-fn says_what_runs(encoded: &[u8]) -> bool {
+fn affects_running(encoded: &[u8]) -> bool {
     let event = Glance::of(encoded).and_then(Result::ok);
     matches!(
         event.map(|event| (event.kind, event.action)),

@@ -1,19 +1,19 @@
 //! Scans all events for containers and services that no index finds, and reads the events of known ids.
 
+use super::daily_logs::DAYS_AT_ONCE;
+use super::gatherer::Gatherer;
 use super::lookup::starts_id;
-use super::period::DAYS_AT_ONCE;
-use super::{Gatherer, Recorder};
+use crate::collector::recorder::Recorder;
+use crate::interval::LedgerPlace;
 use crate::newest_gaps::NewestGaps;
-use crate::runs::LedgerPlace;
-use crate::shortened::{brief_gap, shortened};
+use crate::text::{brief_gap, shortened};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::labels::answers_to;
 use e2l_ledger::event::logs::{of_day, recorded};
 use e2l_ledger::event::{Event, EventKind, Glance, Observation};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{LogEntry, Member};
-use e2l_reader::{ENTRY_BYTES, MemoryUse};
-use e2l_reader::{LogRead, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
+use e2l_reader::{ENTRY_BYTES, LogRead, MemoryUse, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeMap;
 

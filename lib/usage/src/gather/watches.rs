@@ -1,13 +1,16 @@
 //! Reads the collectors' reports about themselves into [`Watch`]es.
 
+use super::gatherer::Gatherer;
 use super::histories::AT_ONCE;
-use super::refused::Overtaken;
-use super::watch_builder::WatchBuilder;
-use super::{Container, DAY, Gatherer, Recorder};
-use crate::runs::{Interval, Watch, merged};
+use crate::collector::recorder::Recorder;
+use crate::collector::watch::Watch;
+use crate::interval::{DAY, Interval, latest_nano, merged};
+use crate::recording::container::Container;
+use crate::recording::event_order;
+use crate::recording::event_order::Overtaken;
 use e2l_ledger::LogEntry;
-use e2l_reader::ENTRY_BYTES;
-use e2l_reader::Source;
+use e2l_ledger::event::{Event, Observation};
+use e2l_reader::{ENTRY_BYTES, Source, Unproven};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,7 +30,7 @@ struct OwnLog {
 impl<S: Source> Gatherer<'_, S> {
     /// Reads the reports of several collectors, without the containers in their inventories. The results are
     /// cached.
-    pub(super) async fn own_words(&self, recorders: &[Recorder]) -> Result<Vec<Arc<Watch>>, S::Error> {
+    pub(super) async fn cached_watches(&self, recorders: &[Recorder]) -> Result<Vec<Arc<Watch>>, S::Error> {
         // Hold the lock while reading, so that concurrent days do not fetch the same history twice.
         let mut known = self.watches.lock().await;
         let missing: Vec<Recorder> = recorders
@@ -53,7 +56,7 @@ impl<S: Source> Gatherer<'_, S> {
     pub async fn watches_of(&self, recorded_by: &str) -> Result<Vec<(Recorder, Arc<Watch>)>, S::Error> {
         let mut collectors = self.collectors(e2l_reader::actor_of(recorded_by)).await?;
         collectors.retain(|collector| collector.is(recorded_by));
-        let watches = self.own_words(&collectors).await?;
+        let watches = self.cached_watches(&collectors).await?;
         Ok(collectors.into_iter().zip(watches).collect())
     }
 
@@ -75,7 +78,7 @@ impl<S: Source> Gatherer<'_, S> {
         height: u64,
     ) -> Result<(Recorder, Arc<Watch>), S::Error> {
         let ids: BTreeSet<&str> = containers.iter().map(|one| one.id.as_str()).collect();
-        let mut needed = merged(containers.iter().flat_map(|one| one.doubtful_times()).collect());
+        let mut needed = merged(containers.iter().flat_map(|one| one.uncertain_times()).collect());
         let builder = || WatchBuilder::new(&ids, height);
         let mut read = self.read_own_log(&recorder, builder(), &needed).await?;
         if !read.missed.is_empty() {
@@ -163,8 +166,70 @@ impl<S: Source> Gatherer<'_, S> {
             .filter(|one| !wanted.contains_key(one))
             .cloned()
             .collect();
-        let own = self.own_words(&others).await?;
+        let own = self.cached_watches(&others).await?;
         watches.extend(others.into_iter().zip(own));
         Ok(watches)
+    }
+}
+
+pub(super) struct WatchBuilder<'a> {
+    watch: Watch,
+    ids: &'a BTreeSet<&'a str>,
+    height: u64,
+    /// Time of the last `engine` event, nanoseconds since the Unix epoch.
+    engine_nano: i64,
+}
+
+impl<'a> WatchBuilder<'a> {
+    /// Creates a builder that keeps inventory entries only for the containers in `ids`. The events of those
+    /// containers are complete up to `height`.
+    pub fn new(ids: &'a BTreeSet<&'a str>, height: u64) -> Self {
+        Self {
+            watch: Watch::default(),
+            ids,
+            height,
+            engine_nano: i64::MIN,
+        }
+    }
+
+    /// Adds the history's next entry. Returns the time at which it counts, or `None` if it is ignored.
+    ///
+    /// # Errors
+    /// The entry is not an event.
+    pub fn note(&mut self, entry: &LogEntry) -> Result<Option<i64>, Unproven> {
+        let mut event = Event::decode(&entry.value)?;
+        let is_above = entry.provenance.height > self.height;
+        // Ignore newer reports: they would extend a run whose end is missing from the older answers.
+        if is_above && event.observation != Observation::Gap {
+            return Ok(None);
+        }
+        let block_time_nano = entry.provenance.block_time_nano;
+        event.time_nano = event.time_nano.min(latest_nano(block_time_nano));
+        if event.action == "engine" {
+            // Keep the host reports in ledger order, even if the collector's clock was set back.
+            self.engine_nano = self.engine_nano.max(event.time_nano);
+            event.time_nano = self.engine_nano;
+        }
+        // Above `height`, treat a lost spool as a plain gap: it is not known which containers were recorded
+        // again.
+        if is_above
+            || !self
+                .watch
+                .note_loss(&event, event_order::first_place(entry), block_time_nano)
+        {
+            self.watch
+                .note_in_block(&event, block_time_nano, |id| self.ids.contains(id));
+        }
+        Ok(Some(event.time_nano))
+    }
+
+    /// Returns the estimated memory, in bytes. It never shrinks.
+    pub fn size(&self) -> u64 {
+        self.watch.size()
+    }
+
+    pub fn finish(mut self) -> Watch {
+        self.watch.correct_fast_clock();
+        self.watch
     }
 }

@@ -1,11 +1,11 @@
 //! Compares the lives that several collectors have recorded of one container. Recordings are never added up.
 
-use super::interval::{Interval, held_at, merged};
-use super::life::{End, Life, Run, Unknown, Why};
-use super::life_events::TOLD_WITHIN;
-use super::limits::Held;
-use super::measure::Share;
-use super::watch::Watch;
+use super::life::{End, Life, OtherLimits, Run, Unknown, Why};
+use super::life_events::REPORT_DELAY;
+use super::limits::LimitsSince;
+use super::share::Share;
+use crate::collector::watch::Watch;
+use crate::interval::{Interval, held_at, merged};
 use e2l_reader::actor_of;
 
 /// Maximum number of one collector's gaps that can excuse parts of one contradiction. With more gaps none
@@ -17,24 +17,13 @@ const EXCUSING_GAPS: usize = 256;
 /// in nanoseconds.
 const LAG: u64 = 300_000_000_000;
 
-/// Limits that another collector has recorded for a container, and that differ from the first recording's.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OtherLimits {
-    /// The interval in which the limits differ.
-    pub time: Interval,
-    /// The other collector's limits. The numbers are 0 where the container has no limit.
-    pub limits: Share,
-    /// The other collector, as `ACTOR/NAME`.
-    pub recorder: String,
-}
-
 impl Life {
     /// Continues this life with what another collector of the same actor has recorded after this collector's
     /// last report. The other collector may have replaced this one.
-    pub fn go_on(&mut self, watch: &Watch, other: &Self) {
+    pub fn continue_with(&mut self, watch: &Watch, other: &Self) {
         self.learn_limits(watch, other);
         self.confirm_open_run(other);
-        let Some(last) = self.breaks_off(watch) else {
+        let Some(last) = self.handover_time(watch) else {
             return;
         };
         // Only an open run can be continued. The runs that are added below are closed, except the last one.
@@ -72,7 +61,7 @@ impl Life {
             return;
         };
         let certain = run.time.without(&other.unknown_times());
-        let doubts = Vec::from_iter(
+        let uncertainties = Vec::from_iter(
             self.unknown
                 .extract_if(.., |unknown| unknown.why == Why::Unconfirmed),
         );
@@ -80,7 +69,7 @@ impl Life {
             time,
             why: Why::Unconfirmed,
         };
-        for Unknown { time, .. } in doubts {
+        for Unknown { time, .. } in uncertainties {
             self.unknown
                 .extend(time.without(&certain).into_iter().map(unconfirmed));
             self.unknown_pauses
@@ -92,7 +81,7 @@ impl Life {
     /// report. Adopts all of them if this collector has read none.
     fn learn_limits(&mut self, watch: &Watch, other: &Self) {
         let last = match self.resources.last() {
-            Some((since, _)) => self.breaks_off(watch).map(|last| last.max(*since)),
+            Some((since, _)) => self.handover_time(watch).map(|last| last.max(*since)),
             None => Some(i64::MIN),
         };
         let Some(last) = last else {
@@ -105,27 +94,27 @@ impl Life {
                 time: Interval::new(last, *since),
                 why: Why::ReadLate,
             });
-        let doubts = handover.into_iter().chain(other.unknown_limits.iter().cloned());
-        self.unknown_limits.extend(after(last, doubts));
+        let uncertainties = handover.into_iter().chain(other.unknown_limits.iter().cloned());
+        self.unknown_limits.extend(after(last, uncertainties));
         self.resources
             .extend(other.resources.iter().filter(|(since, _)| *since > last));
     }
 
-    /// Like [`go_on`](Self::go_on), but the later runs count only for the highest quantity. The cost does not
-    /// depend on the size of this life.
-    pub(crate) fn may_go_on(&mut self, watch: &Watch, other: &Self, recorder: &str) {
-        if let Some(last) = self.breaks_off(watch) {
-            let doubts = other.contradicted_runs(recorder);
+    /// Like [`continue_with`](Self::continue_with), but the later runs count only for the highest quantity.
+    /// The cost does not depend on the size of this life.
+    pub(crate) fn may_continue_with(&mut self, watch: &Watch, other: &Self, recorder: &str) {
+        if let Some(last) = self.handover_time(watch) {
+            let uncertainties = other.contradicted_runs(recorder);
             self.unknown.extend(after(
                 last,
-                doubts.into_iter().chain(other.unknown.iter().cloned()),
+                uncertainties.into_iter().chain(other.unknown.iter().cloned()),
             ));
         }
     }
 
     /// Returns the time after which another collector can continue this life; `None` if the container was
     /// removed, or if nothing was recorded.
-    fn breaks_off(&self, watch: &Watch) -> Option<i64> {
+    fn handover_time(&self, watch: &Watch) -> Option<i64> {
         let last = watch.last_word().max(self.runs.last().map(|run| run.time.to));
         last.filter(|_| !self.is_removed)
     }
@@ -138,10 +127,10 @@ impl Life {
     pub fn compare(&mut self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) {
         let known = self.both_know(watch, other, others_watch, recorder);
         let seen = |time: Interval| outside_gaps(time, [watch, others_watch]);
-        let doubts = |own: &[Interval], others: &[Interval]| {
+        let uncertainties = |own: &[Interval], others: &[Interval]| {
             let times = differing(own, others).into_iter();
             let times = times.flat_map(|time| time.common_with(&known)).flat_map(seen);
-            let times = times.filter(|time| time.length() > TOLD_WITHIN.unsigned_abs());
+            let times = times.filter(|time| time.length() > REPORT_DELAY.unsigned_abs());
             let why = Why::Contradicted(recorder.to_owned());
             times.map(move |time| Unknown {
                 time,
@@ -149,8 +138,9 @@ impl Life {
             })
         };
         let (own, others) = (run_times(&self.runs), run_times(&other.runs));
-        let runs: Vec<Unknown> = doubts(&own, &others).collect();
-        let pauses: Vec<Unknown> = doubts(&pause_times(&self.runs), &pause_times(&other.runs)).collect();
+        let runs: Vec<Unknown> = uncertainties(&own, &others).collect();
+        let pauses: Vec<Unknown> =
+            uncertainties(&pause_times(&self.runs), &pause_times(&other.runs)).collect();
         let unknown = self.unknown_limits.iter().chain(&other.unknown_limits);
         let unknown = merged(unknown.map(|unknown| unknown.time).collect());
         let both_ran = own.iter().flat_map(|run| run.common_with(&others));
@@ -187,15 +177,21 @@ impl Life {
                 .flat_map(|run| run.common_with(&watched));
             let seen = ran.flat_map(|time| time.without(witness.gaps_within(time)));
             return seen
-                .filter(|time| time.length() > TOLD_WITHIN.unsigned_abs())
+                .filter(|time| time.length() > REPORT_DELAY.unsigned_abs())
                 .collect();
         };
         let mut compared = self.clone();
         compared.compare(&Watch::default(), witnessed, witness, "");
-        let doubts = compared.unknown.iter().skip(self.unknown.len());
-        let doubts = doubts.chain(compared.unknown_pauses.iter().skip(self.unknown_pauses.len()));
+        let uncertainties = compared.unknown.iter().skip(self.unknown.len());
+        let uncertainties =
+            uncertainties.chain(compared.unknown_pauses.iter().skip(self.unknown_pauses.len()));
         let limits = compared.other_limits.iter().map(|other| other.time);
-        merged(doubts.map(|doubt| doubt.time).chain(limits).collect())
+        merged(
+            uncertainties
+                .map(|uncertain| uncertain.time)
+                .chain(limits)
+                .collect(),
+        )
     }
 
     /// Adds the runs that another actor's collector has recorded and this life lacks, as uncertain time. Call
@@ -207,7 +203,7 @@ impl Life {
         let counted = merged([run_times(&self.runs), self.unknown_times()].concat());
         // Two collectors report at different times, so their open runs end differently and need a wider
         // margin.
-        for (is_open, least) in [(false, TOLD_WITHIN.unsigned_abs()), (true, LAG)] {
+        for (is_open, least) in [(false, REPORT_DELAY.unsigned_abs()), (true, LAG)] {
             let runs = other.runs.iter().filter(|run| (run.end == End::Open) == is_open);
             let lacking = parts_outside(runs.map(|run| run.time), &counted);
             self.unknown
@@ -219,17 +215,17 @@ impl Life {
     }
 
     /// Marks all runs as uncertain, because the collector `recorder` puts the container into another group.
-    pub fn doubt_all(&mut self, recorder: &str) {
+    pub fn mark_all_uncertain(&mut self, recorder: &str) {
         self.unknown.extend(self.contradicted_runs(recorder));
     }
 
     /// Returns the times of all runs, marked as contradicted by `recorder`.
     fn contradicted_runs(&self, recorder: &str) -> Vec<Unknown> {
-        let doubt = |time| Unknown {
+        let uncertain = |time| Unknown {
             time,
             why: Why::Contradicted(recorder.to_owned()),
         };
-        run_times(&self.runs).into_iter().map(doubt).collect()
+        run_times(&self.runs).into_iter().map(uncertain).collect()
     }
 
     /// Returns the ascending intervals in which both collectors could know whether the container ran.
@@ -240,8 +236,8 @@ impl Life {
     fn both_know(&self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) -> Vec<Interval> {
         let from = watch.first_word().max(others_watch.first_word());
         let to = self
-            .told_until(watch, &other.runs)
-            .min(other.told_until(others_watch, &self.runs));
+            .recorded_until(watch, &other.runs)
+            .min(other.recorded_until(others_watch, &self.runs));
         let unseen = self
             .unknown
             .iter()
@@ -253,30 +249,30 @@ impl Life {
 
     /// Returns the time up to which this recording says whether the container ran. If it says that a run has
     /// ended, it contradicts the rest of that run in `others`.
-    fn told_until(&self, watch: &Watch, others: &[Run]) -> i64 {
+    fn recorded_until(&self, watch: &Watch, others: &[Run]) -> i64 {
         if self.is_removed {
             return i64::MAX;
         }
         let last = self.runs.last();
         let ended = last.filter(|run| matches!(run.end, End::Ended { .. }));
         let went_on = ended.and_then(|run| others.iter().find(|other| other.time.contains(run.time.to)));
-        let said = [
+        let reported = [
             watch.last_word(),
             last.map(|run| run.time.to),
             went_on.map(|run| run.time.to),
         ];
-        said.into_iter().flatten().max().unwrap_or(i64::MIN)
+        reported.into_iter().flatten().max().unwrap_or(i64::MIN)
     }
 }
 
 /// Returns whether two collectors' runs of a container have the same start, within a second.
 fn is_same_run(one: &Run, other: &Run) -> bool {
-    one.time.from.abs_diff(other.time.from) <= TOLD_WITHIN.unsigned_abs()
+    one.time.from.abs_diff(other.time.from) <= REPORT_DELAY.unsigned_abs()
 }
 
 /// Returns the parts of the uncertain intervals that lie after `moment`.
-fn after(moment: i64, doubts: impl Iterator<Item = Unknown>) -> impl Iterator<Item = Unknown> {
-    doubts.filter_map(move |Unknown { time, why }| {
+fn after(moment: i64, uncertainties: impl Iterator<Item = Unknown>) -> impl Iterator<Item = Unknown> {
+    uncertainties.filter_map(move |Unknown { time, why }| {
         let time = time.common(Interval::new(moment, i64::MAX))?;
         Some(Unknown { time, why })
     })
@@ -336,10 +332,10 @@ fn differing(one: &[Interval], other: &[Interval]) -> Vec<Interval> {
 /// collector's limits.
 fn other_limits<'a>(
     time: Interval,
-    own: &'a [Held],
-    others: &'a [Held],
+    own: &'a [LimitsSince],
+    others: &'a [LimitsSince],
 ) -> impl Iterator<Item = (Interval, Share)> + 'a {
-    let within = |held: &'a [Held]| {
+    let within = |held: &'a [LimitsSince]| {
         let later = held
             .iter()
             .skip(held.partition_point(|(since, _)| *since <= time.from));
@@ -357,7 +353,7 @@ fn other_limits<'a>(
         .map(|(from, to)| Interval::new(*from, *to))
         .collect();
     pieces.into_iter().filter_map(move |piece| {
-        let limits = |held: &'a [Held]| held_at(held, piece.from).copied().flatten();
+        let limits = |held: &'a [LimitsSince]| held_at(held, piece.from).copied().flatten();
         let other = limits(others)?;
         (limits(own).unwrap_or_else(Share::unlimited) != other).then_some((piece, other))
     })

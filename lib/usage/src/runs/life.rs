@@ -1,12 +1,10 @@
 //! A container's life: its runs, pauses and limits, and the times in which they are uncertain.
 
-use super::compare::OtherLimits;
-use super::interval::{Interval, merged};
-use super::life_events::LifeEvents;
-use super::limits::{Held, LimitsTold};
-use super::watch::Watch;
+use super::limits::{LimitHistory, LimitsSince};
+use super::share::Share;
+use crate::collector::watch::Watch;
+use crate::interval::{Interval, merged};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::event::Event;
 use e2l_ledger::event::report::GapKind;
 use std::fmt;
 
@@ -59,7 +57,7 @@ pub enum Why {
     /// The exact time of a start or end was not inspected. The event's time is slightly later.
     NotInspected,
     /// No event reports the start of the run, or its end.
-    NotTold,
+    NotRecorded,
     /// The time is before the collector's first report.
     Before,
     /// The container's limits were changed before the collector read them.
@@ -86,7 +84,7 @@ impl Why {
             .map(|by| Self::Contradicted(by.to_owned()));
         let plain = [
             Self::NotInspected,
-            Self::NotTold,
+            Self::NotRecorded,
             Self::Before,
             Self::ReadLate,
             Self::LimitsNotRead,
@@ -103,7 +101,7 @@ impl Why {
     pub fn code(&self) -> String {
         match self {
             Self::NotInspected => "not inspected".to_owned(),
-            Self::NotTold => "not told".to_owned(),
+            Self::NotRecorded => "not told".to_owned(),
             Self::Before => "before the collector".to_owned(),
             Self::ReadLate => "limits read late".to_owned(),
             Self::LimitsNotRead => "limits not read".to_owned(),
@@ -118,7 +116,7 @@ impl fmt::Display for Why {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotInspected => f.write_str("a container was gone before its exact times could be read"),
-            Self::NotTold => f.write_str("the start or end of a run was not recorded"),
+            Self::NotRecorded => f.write_str("the start or end of a run was not recorded"),
             Self::Before => f.write_str("a container may have been paused before its collector was started"),
             Self::ReadLate => f.write_str("limits were changed before the collector could read them"),
             Self::LimitsNotRead => f.write_str("a container's limits could not be read"),
@@ -170,7 +168,7 @@ pub struct Life {
     /// All containers of a collector share those gaps, so they are not copied into each life.
     pub runs_with_gaps: Vec<Interval>,
     /// The container's limits and requests, each with the time from which it applies, ascending.
-    pub resources: Vec<Held>,
+    pub resources: Vec<LimitsSince>,
     /// Which quantities are capped at the host's capacity.
     pub cap: HostCap,
     /// The intervals in which the limits are unknown, or changed at an unknown time.
@@ -193,12 +191,15 @@ impl Life {
         if run.end != End::Open {
             return None;
         }
-        let doubt = self.unknown.iter().rfind(|doubt| doubt.why == Why::Unconfirmed)?;
-        Some(doubt.time.from)
+        let uncertain = self
+            .unknown
+            .iter()
+            .rfind(|uncertain| uncertain.why == Why::Unconfirmed)?;
+        Some(uncertain.time.from)
     }
 
     /// Marks the open run, if there is one, as unconfirmed from `since` on.
-    pub(super) fn doubt_open_run(&mut self, since: i64) {
+    pub(crate) fn mark_unconfirmed(&mut self, since: i64) {
         let open = self.runs.last().filter(|run| run.end == End::Open);
         let time = open.and_then(|run| run.time.common(Interval::new(since, i64::MAX)));
         self.unknown.extend(time.map(|time| Unknown {
@@ -209,7 +210,7 @@ impl Life {
 
     /// Marks pauses as uncertain before the collector's first report and within its gaps. A pause may have
     /// begun and ended unseen there.
-    pub(super) fn doubt_pauses(&mut self, watch: &Watch) {
+    pub(crate) fn mark_uncertain_pauses(&mut self, watch: &Watch) {
         let mut runs = merged(self.runs.iter().map(|run| run.time).collect());
         let before = watch.first_word().map(|first| Interval::new(i64::MIN, first));
         if let Some(time) = before.filter(|time| time.common_with(&runs).next().is_some()) {
@@ -229,11 +230,11 @@ impl Life {
     }
 
     /// Sets the limits, and the intervals in which they are uncertain, from the recorded readings.
-    pub(super) fn set_limits(&mut self, mut told: LimitsTold, watch: &Watch) {
-        told.doubt_late_readings();
-        let has_unread_update = told.has_unread_update;
-        let (held, mut untold) = told.held();
-        for time in &mut untold {
+    pub(crate) fn set_limits(&mut self, mut history: LimitHistory, watch: &Watch) {
+        history.redate_late_readings();
+        let has_unread_update = history.has_unread_update;
+        let (held, mut unrecorded) = history.held();
+        for time in &mut unrecorded {
             // The collector would have recorded an earlier change. Without a gap or an unread update, the
             // limits changed at this reading.
             let lately = Interval::new(time.to.saturating_sub(COMPARED_WITHIN), time.to);
@@ -242,30 +243,31 @@ impl Life {
             time.from = time.from.max(gap.map_or(earliest, |gap| gap.from.min(earliest)));
         }
         self.resources = held;
-        self.doubt_limits(untold);
+        self.mark_uncertain_limits(unrecorded);
     }
 
-    /// Records the intervals in which the limits are uncertain. `untold` are intervals in which they changed
-    /// without an event.
-    fn doubt_limits(&mut self, untold: Vec<Interval>) {
+    /// Records the intervals in which the limits are uncertain. `unrecorded` are intervals in which they
+    /// changed without an event.
+    fn mark_uncertain_limits(&mut self, unrecorded: Vec<Interval>) {
         let nexts = self.resources.iter().skip(1).map(|(since, _)| *since);
         let held = self.resources.iter().zip(nexts.chain([i64::MAX]));
         let unknown = held.filter(|((_, limits), _)| limits.is_none());
         let unknown = unknown.map(|((since, _), until)| Interval::new(*since, until));
-        let unknown = unknown.chain(untold).map(|time| Unknown {
+        let unknown = unknown.chain(unrecorded).map(|time| Unknown {
             time,
             why: Why::ReadLate,
         });
         self.unknown_limits.extend(unknown);
     }
+}
 
-    /// Derives a container's life from its history, given in ledger order. `watch` has the reports of its
-    /// collector.
-    pub fn of<'a>(id: &str, history: impl IntoIterator<Item = &'a Event>, watch: &Watch) -> Self {
-        let mut told = LifeEvents::default();
-        for event in history {
-            told.note(event);
-        }
-        told.life(id, watch)
-    }
+/// Limits that another collector has recorded for a container, and that differ from the first recording's.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OtherLimits {
+    /// The interval in which the limits differ.
+    pub time: Interval,
+    /// The other collector's limits. The numbers are 0 where the container has no limit.
+    pub limits: Share,
+    /// The other collector, as `ACTOR/NAME`.
+    pub recorder: String,
 }

@@ -1,20 +1,19 @@
 //! Derives a container's [`Life`] from its events (docs/spec/billing.md, "Runs").
 
-use super::blocks::{Blocks, Place};
-use super::interval::{Interval, merged};
+use super::chunked_list::{ChunkPosition, ChunkedList};
 use super::life::{End, Life, Run, Unknown, Why};
-use super::limits::LimitsTold;
-use super::losses::LedgerPlace;
-use super::watch::Watch;
+use super::limits::LimitHistory;
+use crate::collector::watch::{Loss, Watch};
+use crate::interval::{Interval, LedgerPlace, merged};
 use e2l_ledger::attributes::RESTART_COUNT;
-use e2l_ledger::event::report;
-use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe};
+use e2l_ledger::event::report::GapKind;
+use e2l_ledger::event::{Event, EventKind, Facts, Observation, is_probe, report};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// The longest assumed delay between a start or end and the container engine's event, in nanoseconds. Delays
 /// of 0.66 s were measured. It matters only where inspection has not given the exact time.
-pub(crate) const TOLD_WITHIN: i64 = 1_000_000_000;
+pub(crate) const REPORT_DELAY: i64 = 1_000_000_000;
 
 /// An inventory's pause is ignored within this many nanoseconds of a `pause` or `unpause` event. The event is
 /// more exact, and the two times come from different clocks.
@@ -44,7 +43,8 @@ impl Moment {
     /// second, in either direction.
     fn is_close_to(self, other: Self) -> bool {
         let both_exact = self.is_exact && other.is_exact;
-        self.nano == other.nano || !both_exact && self.nano.abs_diff(other.nano) <= TOLD_WITHIN.unsigned_abs()
+        self.nano == other.nano
+            || !both_exact && self.nano.abs_diff(other.nano) <= REPORT_DELAY.unsigned_abs()
     }
 
     /// Replaces this time by another report of the same start or end, unless this time is already exact.
@@ -57,14 +57,14 @@ impl Moment {
 
 /// A run as its events report it, before missing ends and pauses are resolved.
 #[derive(Debug, Clone)]
-struct Begun {
+struct ReportedRun {
     started: Moment,
     ended: Option<(Moment, End)>,
 }
 
 /// What a gap in one container's history leaves uncertain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Doubt {
+enum GapEffect {
     /// Whether the container ran.
     Run,
     /// Whether the container was paused.
@@ -78,7 +78,7 @@ enum Doubt {
 struct Gap {
     time: Interval,
     why: Why,
-    doubt: Doubt,
+    effect: GapEffect,
 }
 
 /// Accumulates the events of one container, from which [`life`](Self::life) derives its runs. It stores only
@@ -86,7 +86,7 @@ struct Gap {
 #[derive(Debug, Clone, Default)]
 pub struct LifeEvents {
     /// The runs, sorted by start.
-    runs: Blocks<Begun>,
+    runs: ChunkedList<ReportedRun>,
     /// The times at which the container is known to have had a process.
     alive: Vec<i64>,
     /// The times at which the container was paused (true) or unpaused (false).
@@ -94,7 +94,7 @@ pub struct LifeEvents {
     gaps: Vec<Gap>,
     /// Whether the last event was a gap.
     after_gap: bool,
-    limits: LimitsTold,
+    limits: LimitHistory,
     removed: Option<i64>,
     /// Whether the first event is the container's `create`.
     is_from_creation: bool,
@@ -139,7 +139,7 @@ impl LifeEvents {
             "die" | "inspect" => self.end(event, facts),
             "pause" | "unpause" => self.pause(event),
             "update" => {
-                self.explain_gap(Doubt::Limits);
+                self.explain_gap(GapEffect::Limits);
                 self.limits.note_update(event);
             }
             "destroy" => self.removed = Some(event.time_nano),
@@ -195,7 +195,7 @@ impl LifeEvents {
                 gap.to.unwrap_or(event.time_nano),
             ),
             why: Why::Gap(gap.kind()),
-            doubt: Doubt::Run,
+            effect: GapEffect::Run,
         });
         self.after_gap = true;
     }
@@ -212,7 +212,7 @@ impl LifeEvents {
 
     /// Returns the intervals in which no sign of life may be skipped. A run's end is unknown there, so it
     /// counts up to the last such sign.
-    pub fn doubtful_times(&self) -> Vec<Interval> {
+    pub fn uncertain_times(&self) -> Vec<Interval> {
         let runs = self.sorted_runs();
         let nexts = runs
             .iter()
@@ -224,7 +224,7 @@ impl LifeEvents {
             .map(|(run, next)| Interval::new(run.started.nano, next))
             .collect();
         // A sign of life within a gap shortens the gap.
-        let gaps = self.gaps.iter().filter(|gap| gap.doubt == Doubt::Run);
+        let gaps = self.gaps.iter().filter(|gap| gap.effect == GapEffect::Run);
         times.extend(gaps.map(|gap| gap.time));
         times
     }
@@ -234,8 +234,8 @@ impl LifeEvents {
         self.removed.is_some()
     }
 
-    fn sorted_runs(&self) -> Vec<&Begun> {
-        let mut runs: Vec<&Begun> = self.runs.iter().collect();
+    fn sorted_runs(&self) -> Vec<&ReportedRun> {
+        let mut runs: Vec<&ReportedRun> = self.runs.iter().collect();
         runs.sort_by_key(|run| run.started.nano);
         runs
     }
@@ -256,13 +256,13 @@ impl LifeEvents {
     }
 
     fn begin(&mut self, started: Moment) {
-        let earliest = started.nano.saturating_sub(TOLD_WITHIN);
+        let earliest = started.nano.saturating_sub(REPORT_DELAY);
         let first = self.runs.partition_point(|run| run.started.nano < earliest);
-        let latest = started.nano.saturating_add(TOLD_WITHIN);
+        let latest = started.nano.saturating_add(REPORT_DELAY);
         let near = self.runs.starting_at(first).take(NEAR_RUNS);
         let near = near.take_while(|run| run.started.nano <= latest);
         // A run that had already ended is a different run, however soon the next one started.
-        let had_ended = |run: &Begun| run.ended.is_some_and(|(ended, _)| ended.nano <= started.nano);
+        let had_ended = |run: &ReportedRun| run.ended.is_some_and(|(ended, _)| ended.nano <= started.nano);
         let same = near
             .into_iter()
             .find(|run| run.started.is_close_to(started) && !had_ended(run));
@@ -271,7 +271,7 @@ impl LifeEvents {
             Some(known) => known.started.correct(started),
             None => {
                 let at = self.runs.partition_point(|run| run.started.nano <= started.nano);
-                self.runs.insert(at, Begun { started, ended: None });
+                self.runs.insert(at, ReportedRun { started, ended: None });
                 self.open += 1;
             }
         }
@@ -309,12 +309,12 @@ impl LifeEvents {
         };
         match &mut run.ended {
             Some((known, _)) if known.is_exact => {}
-            told => *told = Some((ended, end)),
+            known_end => *known_end = Some((ended, end)),
         }
     }
 
     /// Returns the position of the run that started exactly at `nano`.
-    fn started_at(&self, nano: i64) -> Option<Place> {
+    fn started_at(&self, nano: i64) -> Option<ChunkPosition> {
         let (at, run) = self.runs.last_before(|run| run.started.nano <= nano)?;
         (run.started.nano == nano).then_some(at)
     }
@@ -333,10 +333,10 @@ impl LifeEvents {
         }
         self.gaps.push(Gap {
             time: Interval::new(since.unwrap_or(ended.nano).min(ended.nano), ended.nano),
-            why: Why::NotTold,
-            doubt: Doubt::Run,
+            why: Why::NotRecorded,
+            effect: GapEffect::Run,
         });
-        let run = Begun {
+        let run = ReportedRun {
             started: ended,
             ended: Some((ended, end)),
         };
@@ -345,16 +345,16 @@ impl LifeEvents {
 
     fn pause(&mut self, event: &Event) {
         self.pauses.push((event.time_nano, event.action == "pause"));
-        self.explain_gap(Doubt::Pause);
+        self.explain_gap(GapEffect::Pause);
     }
 
     /// Narrows the preceding gap to pauses or limits. The event right after a gap says what changed within
     /// it.
-    fn explain_gap(&mut self, doubt: Doubt) {
+    fn explain_gap(&mut self, effect: GapEffect) {
         if self.after_gap
             && let Some(gap) = self.gaps.last_mut()
         {
-            gap.doubt = doubt;
+            gap.effect = effect;
         }
     }
 
@@ -384,11 +384,11 @@ impl LifeEvents {
             .splice(..0, self.found_running.iter().map(|at| (*at, false)));
         self.pauses.sort_by_key(|(at, _)| *at);
         // A pause that began before the collector started has no event. Only an inventory shows it.
-        let untold = watch
+        let unrecorded = watch
             .paused(id, held.clone())
-            .filter(|at| !self.tells_pause_near(*at));
-        let untold: Vec<(i64, bool)> = untold.map(|at| (at, true)).collect();
-        self.pauses.extend(untold);
+            .filter(|at| !self.has_pause_event_near(*at));
+        let unrecorded: Vec<(i64, bool)> = unrecorded.map(|at| (at, true)).collect();
+        self.pauses.extend(unrecorded);
         self.pauses.sort_by_key(|(at, _)| *at);
         self.alive.extend(watch.alive(id, held));
         self.alive.sort_unstable();
@@ -409,15 +409,15 @@ impl LifeEvents {
         }
         self.settle_gaps(&mut life);
         if let Some(since) = watch.unconfirmed_since(id) {
-            life.doubt_open_run(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
+            life.mark_unconfirmed(self.last_sign.map_or(since, |(_, alive)| alive.max(since)));
         }
-        life.doubt_pauses(watch);
+        life.mark_uncertain_pauses(watch);
         life.set_limits(self.limits, watch);
         life
     }
 
     /// Computes [`Run::restarts`] for a run, given the previous run.
-    fn restarts(&self, run: &Begun, previous: Option<&Run>) -> u32 {
+    fn restarts(&self, run: &ReportedRun, previous: Option<&Run>) -> u32 {
         let count = |started: i64| self.restart_counts.get(&started).copied();
         match (
             count(run.started.nano),
@@ -433,31 +433,31 @@ impl LifeEvents {
 
     /// Returns whether a `pause` or `unpause` event lies within [`SAME_PAUSE`] of `at`. `self.pauses` must be
     /// sorted.
-    fn tells_pause_near(&self, at: i64) -> bool {
+    fn has_pause_event_near(&self, at: i64) -> bool {
         let first = self
             .pauses
-            .partition_point(|(told, _)| *told < at.saturating_sub(SAME_PAUSE));
+            .partition_point(|(time, _)| *time < at.saturating_sub(SAME_PAUSE));
         let next = self.pauses.get(first);
-        next.is_some_and(|(told, _)| *told <= at.saturating_add(SAME_PAUSE))
+        next.is_some_and(|(time, _)| *time <= at.saturating_add(SAME_PAUSE))
     }
 
     /// Resolves the end and the pauses of a run, and adds its uncertain intervals to `unknown`. `after` is
     /// the end of the previous run, and `next` the start of the next one.
     fn run(
         &self,
-        run: &Begun,
+        run: &ReportedRun,
         (after, next): (i64, Option<i64>),
         watch: &Watch,
         unknown: &mut Vec<Unknown>,
     ) -> Run {
-        let mut doubt = |from: i64, to: i64, why: Why| {
+        let mut uncertain = |from: i64, to: i64, why: Why| {
             let time = Interval::new(from, to);
             unknown.extend((time.length() > 0).then_some(Unknown { time, why }));
         };
         let started = run.started.nano;
         if !run.started.is_exact {
-            doubt(
-                started.saturating_sub(TOLD_WITHIN).max(after),
+            uncertain(
+                started.saturating_sub(REPORT_DELAY).max(after),
                 started,
                 Why::NotInspected,
             );
@@ -467,14 +467,14 @@ impl LifeEvents {
         let (ended, end) = match (run.ended, before) {
             // That `die` belongs to a later run, whose start was missed.
             (Some((ended, _)), Some(before))
-                if !ended.is_exact && ended.nano.saturating_sub(before) > TOLD_WITHIN =>
+                if !ended.is_exact && ended.nano.saturating_sub(before) > REPORT_DELAY =>
             {
                 (before, End::Unknown)
             }
             (Some((ended, end)), _) => {
                 if !ended.is_exact {
-                    doubt(
-                        ended.nano.saturating_sub(TOLD_WITHIN).max(started),
+                    uncertain(
+                        ended.nano.saturating_sub(REPORT_DELAY).max(started),
                         ended.nano,
                         Why::NotInspected,
                     );
@@ -483,7 +483,7 @@ impl LifeEvents {
             }
             (None, before) => match self.missed_end((started, before), watch) {
                 Some(Unknown { time, why }) => {
-                    doubt(time.from, time.to, why);
+                    uncertain(time.from, time.to, why);
                     (time.from, End::Unknown)
                 }
                 None => (self.open_until(started, watch), End::Open),
@@ -503,18 +503,21 @@ impl LifeEvents {
     /// Returns the interval within which a run without a `die` has ended; `None` if the run is still open.
     /// `before` is the next start or the removal, if there is one.
     fn missed_end(&self, (started, before): (i64, Option<i64>), watch: &Watch) -> Option<Unknown> {
-        let untold = |from, to| Unknown {
+        let unrecorded = |from, to| Unknown {
             time: Interval::new(from, to),
-            why: Why::NotTold,
+            why: Why::NotRecorded,
         };
         let of_run = started..=before.unwrap_or(i64::MAX);
         if let Some(ended) = self.lost_end.filter(|ended| of_run.contains(ended)) {
-            return Some(untold(ended.saturating_sub(TOLD_WITHIN).max(started), ended));
+            return Some(unrecorded(ended.saturating_sub(REPORT_DELAY).max(started), ended));
         }
         if let Some(before) = before {
             let alive = self.last_alive((started, before));
             let loss = watch.loss_within(Interval::new(alive, before));
-            return Some(loss.map_or_else(|| untold(alive, before), |loss| loss.end_of_run(alive..=before)));
+            return Some(loss.map_or_else(
+                || unrecorded(alive, before),
+                |loss| loss.end_of_run(alive..=before),
+            ));
         }
         // The inventories of an open run are not all read, so only the container's own events count.
         let (place, alive) = self.last_sign?;
@@ -577,21 +580,21 @@ impl LifeEvents {
         gaps.sort_by_key(|gap| gap.time);
         let mut covered = i64::MIN;
         for gap in gaps {
-            let doubt = |time: Interval| Unknown {
+            let uncertain = |time: Interval| Unknown {
                 time,
                 why: gap.why.clone(),
             };
-            match gap.doubt {
-                Doubt::Run => {}
-                Doubt::Pause => {
+            match gap.effect {
+                GapEffect::Run => {}
+                GapEffect::Pause => {
                     if gap.time.common_with(&all).next().is_some() {
-                        life.unknown_pauses.push(doubt(gap.time));
+                        life.unknown_pauses.push(uncertain(gap.time));
                     }
                     continue;
                 }
                 // Keep the whole gap: the limits after it may have applied at any time within it.
-                Doubt::Limits => {
-                    life.unknown_limits.push(doubt(gap.time));
+                GapEffect::Limits => {
+                    life.unknown_limits.push(uncertain(gap.time));
                     continue;
                 }
             }
@@ -604,7 +607,7 @@ impl LifeEvents {
             covered = covered.max(gap.time.to);
             let left = own.without(&certain);
             let left = left.iter().flat_map(|time| time.without(alive.as_slice()));
-            life.unknown.extend(left.map(doubt));
+            life.unknown.extend(left.map(uncertain));
         }
     }
 }
@@ -612,4 +615,28 @@ impl LifeEvents {
 /// Returns whether a container engine reports this action only for a container that has a process.
 pub(crate) fn is_sign_of_life(action: &str) -> bool {
     matches!(action, "start" | "pause" | "unpause") || is_probe(action)
+}
+
+impl Loss {
+    /// Returns the interval in which a run has ended that this loss has cut off. The run's certain part ends
+    /// within `bounds`.
+    fn end_of_run(&self, bounds: RangeInclusive<i64>) -> Unknown {
+        let certain = self.time.from.max(*bounds.start()).min(*bounds.end());
+        Unknown {
+            time: Interval::new(certain, self.time.to),
+            why: Why::Gap(GapKind::Reset),
+        }
+    }
+}
+
+impl Life {
+    /// Derives a container's life from its history, given in ledger order. `watch` has the reports of its
+    /// collector.
+    pub fn of<'a>(id: &str, history: impl IntoIterator<Item = &'a Event>, watch: &Watch) -> Self {
+        let mut events = LifeEvents::default();
+        for event in history {
+            events.note(event);
+        }
+        events.life(id, watch)
+    }
 }

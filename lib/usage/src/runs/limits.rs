@@ -1,7 +1,7 @@
 //! Derives a container's CPU and memory limits over time (docs/spec/billing.md, "CPU and memory limits").
 
-use super::interval::Interval;
-use super::measure::Share;
+use super::share::Share;
+use crate::interval::Interval;
 use e2l_ledger::event::{Event, Observation, Resources};
 use std::collections::BTreeSet;
 
@@ -10,11 +10,11 @@ use std::collections::BTreeSet;
 const INSPECTED_WITHIN: i64 = 2_000_000_000;
 
 /// A time, and the container's own limits from then on. `None` stands for unknown limits.
-pub type Held = (i64, Option<Share>);
+pub type LimitsSince = (i64, Option<Share>);
 
 /// The limits that one event reports.
 #[derive(Debug, Clone)]
-struct Told {
+struct LimitReading {
     since: i64,
     limits: Option<Resources>,
     /// When the collector received the event. It inspected the container after that, so the limits are those
@@ -26,7 +26,7 @@ struct Told {
     is_late: bool,
 }
 
-impl Told {
+impl LimitReading {
     fn unknown(since: i64) -> Self {
         Self {
             since,
@@ -38,75 +38,75 @@ impl Told {
     }
 
     /// Returns the interval between this reading and the next, if the limits changed in it without an event.
-    fn untold_change(&self, next: &Self) -> Option<Interval> {
-        let is_untold = !next.is_change && self.limits != next.limits;
-        is_untold.then(|| Interval::new(self.read.clamp(self.since, next.since), next.since))
+    fn unrecorded_change(&self, next: &Self) -> Option<Interval> {
+        let is_unrecorded = !next.is_change && self.limits != next.limits;
+        is_unrecorded.then(|| Interval::new(self.read.clamp(self.since, next.since), next.since))
     }
 }
 
 /// Accumulates the limits that a container's events report, in ledger order.
 #[derive(Debug, Clone, Default)]
-pub struct LimitsTold {
-    told: Vec<Told>,
+pub struct LimitHistory {
+    readings: Vec<LimitReading>,
     /// Copies of the readings of inferred starts, dated when they were read.
-    late: Vec<Told>,
+    late: Vec<LimitReading>,
     /// Time of the last `update` before which no limits had been read.
     unread_until: Option<i64>,
     /// Whether an `update` came without limits.
     pub has_unread_update: bool,
 }
 
-impl LimitsTold {
+impl LimitHistory {
     /// Adds the limits that an event reports, which apply from `since` on.
     pub fn note(&mut self, event: &Event, limits: &Resources, since: i64) {
         let is_update = event.action == "update";
         if is_update {
             self.forget_read_after(event.time_nano);
         }
-        let told = Told {
+        let reading = LimitReading {
             since,
             limits: Some(limits.clone()),
             read: event.received_nano,
-            is_change: is_update || self.told.is_empty(),
+            is_change: is_update || self.readings.is_empty(),
             is_late: event.action == "start" && event.observation == Observation::Inferred,
         };
-        self.late.extend(told.is_late.then(|| Told {
-            since: since.max(told.read),
+        self.late.extend(reading.is_late.then(|| LimitReading {
+            since: since.max(reading.read),
             is_change: false,
-            ..told.clone()
+            ..reading.clone()
         }));
-        self.told.push(told);
+        self.readings.push(reading);
     }
 
     /// Drops the readings that were taken after a change at `change`, but that would apply before it.
     fn forget_read_after(&mut self, change: i64) {
         let mut unknown = None;
         while let Some(last) = self
-            .told
+            .readings
             .pop_if(|last| last.read >= change && last.since < change)
         {
             unknown = last.is_change.then_some(last.since).or(unknown);
         }
-        self.told.extend(unknown.map(Told::unknown));
+        self.readings.extend(unknown.map(LimitReading::unknown));
     }
 
     /// Notes an `update` event. Call it before [`Self::note`] for the same event.
     pub fn note_update(&mut self, event: &Event) {
         self.has_unread_update |= event.facts.as_ref().is_none_or(|facts| facts.resources.is_none());
-        if self.told.is_empty() && event.observation == Observation::Observed {
+        if self.readings.is_empty() && event.observation == Observation::Observed {
             self.unread_until = Some(event.time_nano);
         }
     }
 
     /// Redates the limits that were read late, so that they do not count as certain for the time before the
     /// reading.
-    pub fn doubt_late_readings(&mut self) {
-        self.told.retain(|told| !told.is_late);
+    pub fn redate_late_readings(&mut self) {
+        self.readings.retain(|reading| !reading.is_late);
         let changes = self
-            .told
+            .readings
             .iter()
-            .filter(|told| told.is_change && told.limits.is_some());
-        let changes: BTreeSet<i64> = changes.map(|told| told.since).collect();
+            .filter(|reading| reading.is_change && reading.limits.is_some());
+        let changes: BTreeSet<i64> = changes.map(|reading| reading.since).collect();
         // Drop a reading if the limits changed just before it: the inspection may have preceded that change.
         self.late.retain(|late| {
             changes
@@ -114,24 +114,25 @@ impl LimitsTold {
                 .next()
                 .is_none()
         });
-        self.told.append(&mut self.late);
-        self.told.sort_by_key(|told| told.since);
-        if let (Some(update), Some(first)) = (self.unread_until, self.told.first_mut()) {
+        self.readings.append(&mut self.late);
+        self.readings.sort_by_key(|reading| reading.since);
+        if let (Some(update), Some(first)) = (self.unread_until, self.readings.first_mut()) {
             first.since = update;
-            self.told.insert(0, Told::unknown(0));
+            self.readings.insert(0, LimitReading::unknown(0));
         }
     }
 
     /// Returns the limits over time, ascending, and the intervals in which they changed without an event.
-    pub fn held(mut self) -> (Vec<Held>, Vec<Interval>) {
-        self.told.sort_by_key(|told| told.since);
-        let pairs = self.told.iter().zip(self.told.iter().skip(1));
-        let untold = pairs
-            .filter_map(|(told, next)| told.untold_change(next))
+    pub fn held(mut self) -> (Vec<LimitsSince>, Vec<Interval>) {
+        self.readings.sort_by_key(|reading| reading.since);
+        let pairs = self.readings.iter().zip(self.readings.iter().skip(1));
+        let unrecorded = pairs
+            .filter_map(|(reading, next)| reading.unrecorded_change(next))
             .collect();
-        self.told.dedup_by(|next, before| next.limits == before.limits);
+        self.readings
+            .dedup_by(|next, before| next.limits == before.limits);
         // A CPU set can be a long text, so it is parsed only after duplicates are removed.
-        let held = |told: &Told| (told.since, told.limits.as_ref().map(Share::own));
-        (self.told.iter().map(held).collect(), untold)
+        let held = |reading: &LimitReading| (reading.since, reading.limits.as_ref().map(Share::own));
+        (self.readings.iter().map(held).collect(), unrecorded)
     }
 }

@@ -1,13 +1,12 @@
 //! Summarises a history for the Swarm check: the managers' task reports, and a container's lifetime.
 
-use crate::gather::Excluded;
+use crate::recording::exclusions::Excluded;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Role;
 use e2l_ledger::event::{Event, EventKind, Glance};
 use e2l_ledger::proof::PageEntry;
 use e2l_ledger::swarm::{Life, ServiceTasks, SwarmTask, TASKS_ACTION, TaskStatement};
-use e2l_reader::ENTRY_BYTES;
-use e2l_reader::{LogRead, Shelf, Source, Summary, Unproven, Verifier};
+use e2l_reader::{ENTRY_BYTES, LogRead, Shelf, Source, Summary, Unproven, Verifier};
 use std::collections::BTreeSet;
 
 /// Estimated memory of a parsed and indexed task, in bytes, without its strings.
@@ -16,7 +15,7 @@ const TASK: u64 = 4 * ENTRY_BYTES;
 /// The parts of a history that the Swarm check needs: a service's task reports, or a container's lifetime.
 #[derive(Debug, Clone, Default, BorshSerialize, BorshDeserialize)]
 pub struct SwarmLog {
-    statements: Vec<Statement>,
+    reports: Vec<TaskReport>,
     /// The text of every task in the reports so far, to detect repetitions.
     tasks: BTreeSet<String>,
     /// The container's first event after `create`, and its first `die` or `destroy`. Each has the action, the
@@ -30,7 +29,7 @@ pub struct SwarmLog {
 /// A manager's task report, without the tasks that an earlier report has listed identically. Managers repeat
 /// them all the time.
 #[derive(Debug, Clone, BorshSerialize, BorshDeserialize)]
-struct Statement {
+struct TaskReport {
     actor: String,
     collector: String,
     /// The collector's time, and the time of the block.
@@ -40,8 +39,8 @@ struct Statement {
     tasks: Vec<String>,
 }
 
-impl From<Statement> for TaskStatement {
-    fn from(kept: Statement) -> Self {
+impl From<TaskReport> for TaskStatement {
+    fn from(kept: TaskReport) -> Self {
         Self {
             tasks: kept
                 .tasks
@@ -77,28 +76,28 @@ impl Summary for SwarmLog {
                 entry.provenance.block_time_nano,
             ));
         }
-        let is_statement = event.kind == EventKind::Collector && event.action == TASKS_ACTION;
-        if !is_statement || entry.provenance.sender.role != Role::Collector {
+        let is_report = event.kind == EventKind::Collector && event.action == TASKS_ACTION;
+        if !is_report || entry.provenance.sender.role != Role::Collector {
             return Ok(0);
         }
         let (sender, times) = (
             &entry.provenance.sender,
             (event.time_nano, entry.provenance.block_time_nano),
         );
-        let said = TaskStatement::read((&sender.actor, &sender.name), times, |name| {
+        let report = TaskStatement::read((&sender.actor, &sender.name), times, |name| {
             attribute(&event, name)
         });
-        let mut tasks: Vec<String> = said.tasks.iter().map(SwarmTask::to_string).collect();
+        let mut tasks: Vec<String> = report.tasks.iter().map(SwarmTask::to_string).collect();
         tasks.retain(|task| self.tasks.insert(task.clone()));
         tasks.shrink_to_fit();
         let size = 2 * ENTRY_BYTES + tasks.iter().map(|task| TASK + 4 * task.len() as u64).sum::<u64>();
         self.size += size;
-        self.statements.push(Statement {
-            actor: said.actor,
-            collector: said.collector,
+        self.reports.push(TaskReport {
+            actor: report.actor,
+            collector: report.collector,
             times,
-            is_whole: said.is_whole,
-            parts: said.parts,
+            is_whole: report.is_whole,
+            parts: report.parts,
             tasks,
         });
         Ok(size)
@@ -139,8 +138,8 @@ impl SwarmLog {
 
     /// Returns the service's tasks, according to the managers of `actor`.
     pub fn tasks(self, actor: &str) -> ServiceTasks {
-        let statements = self.statements.into_iter().map(TaskStatement::from);
-        ServiceTasks::of(actor, statements.collect())
+        let reports = self.reports.into_iter().map(TaskStatement::from);
+        ServiceTasks::of(actor, reports.collect())
     }
 }
 

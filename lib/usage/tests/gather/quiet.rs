@@ -26,9 +26,12 @@ fn sixth_day(events: &[Event]) -> (u128, usize) {
     let verifier = verifier(&ledger);
     let gathered =
         block_on(Gatherer::new(&verifier, "eventdb", None, &|_, _, _| {}).gather(question)).unwrap();
-    let doubtful = gathered.without_inventory.len();
+    let maybe_paused = gathered.without_inventory.len();
     let lines = gathered.usage(&Key::Service).lines();
-    (lines.iter().map(|line| line.measured.run.least).sum(), doubtful)
+    (
+        lines.iter().map(|line| line.measured.run.least).sum(),
+        maybe_paused,
+    )
 }
 
 #[test]

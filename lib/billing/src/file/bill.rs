@@ -1,0 +1,246 @@
+//! Writes a bill: one HTML file that is both an invoice and its proof (docs/spec/billing.md, "Files").
+//!
+//! The whole text is a function of the embedded statement file and of the tariff record that this file
+//! proves. A verifier therefore writes the bill again, and compares the bytes. Any change of the markup, the
+//! style or a sentence needs a new version of the file.
+
+use crate::statement::Statement;
+use crate::statement::text::Row;
+use crate::tariff::record::Record;
+use billing_terms::{Calendar, Party};
+use e2l_usage::DAY;
+
+const STYLE: &str = include_str!("bill.css");
+/// The markup before and after the JSON of the statement file.
+const DATA: (&str, &str) = ("<template id=\"e2l-proofs\">", "</template>");
+
+/// Extracts the JSON of the statement file from a bill; `None` if the text is not a bill.
+pub fn data_of(html: &str) -> Option<&str> {
+    let is_html = html.trim_start_matches('\u{feff}').trim_start().starts_with('<');
+    let (_, rest) = html.split_once(DATA.0).filter(|_| is_html)?;
+    Some(rest.split_once(DATA.1)?.0)
+}
+
+/// Writes the bill of a statement. `json` is the statement file to embed, and `record` the tariff record that
+/// it proves.
+pub fn write(statement: &Statement, json: &str, record: &Record) -> String {
+    // `<` and `&` occur only within JSON strings, where these escapes do not change the value.
+    let json = json.replace('<', "\\u003c").replace('&', "\\u0026");
+    format!("{}{}{json}{}\n</html>\n", page(statement, record), DATA.0, DATA.1)
+}
+
+/// Compares a bill with the correct one. Returns the text of the first differing line of each, or `None` if
+/// they are equal.
+///
+/// Line ends and a byte order mark are ignored: mail programs and editors change them, and browsers do not
+/// show them.
+pub fn difference(shown: &str, written: &str) -> Option<(String, String)> {
+    let shown = shown.strip_prefix('\u{feff}').unwrap_or(shown);
+    let mut pairs = shown
+        .lines()
+        .map(Some)
+        .chain([None])
+        .zip(written.lines().map(Some).chain([None]));
+    let (shown, written) = pairs.find(|(shown, written)| shown != written)?;
+    let text = |line: Option<&str>| {
+        let pieces = line
+            .unwrap_or_default()
+            .split('<')
+            .map(|piece| piece.split_once('>').map_or(piece, |(_, text)| text));
+        let words = Vec::from_iter(pieces.flat_map(str::split_whitespace).take(40)).join(" ");
+        words.chars().take(200).collect()
+    };
+    Some((text(shown), text(written)))
+}
+
+/// Writes the visible part of a bill. Each line of the HTML has at most one table row.
+fn page(statement: &Statement, record: &Record) -> String {
+    let issued = record.issued(statement.number).map(|(_, said)| said.time_nano);
+    let (kind, banner) = match (issued, record.cancelled(statement.number), &statement.invoice) {
+        (None, ..) => ("Draft", "This is a draft. It has not been issued."),
+        (_, Some(_), _) => (
+            "Cancelled statement",
+            "Its issuer has cancelled this statement. Do not pay it.",
+        ),
+        _ if statement.issuer == statement.customer => (
+            "Internal statement",
+            "Its issuer bills itself. No customer has agreed to these prices.",
+        ),
+        (_, _, Some(_)) => ("Invoice", ""),
+        (_, _, None) => ("Statement", ""),
+    };
+    let invoice = statement.invoice.as_ref();
+    let date = issued.map(|nano| format!("{:.10}", statement.calendar().show(nano)));
+    let due = date
+        .as_deref()
+        .zip(invoice)
+        .filter(|_| banner.is_empty())
+        .and_then(|(date, invoice)| days_later(date, invoice.due_days));
+    let facts = [
+        ("Number", Some(statement.name())),
+        ("Date", date),
+        ("Due date", due.clone()),
+        ("Period", Some(statement.period_in_words())),
+    ];
+    let facts = String::from_iter(
+        facts
+            .into_iter()
+            .filter_map(|(title, text)| Some(format!("<dt>{title}<dd>{}\n", escaped(&text?)))),
+    );
+    let payment = invoice
+        .and_then(|invoice| invoice.payment.as_deref())
+        .filter(|_| banner.is_empty());
+    let services = statement.services.iter().map(|one| {
+        format!(
+            "<tr><th>{}<td>{}\n",
+            escaped(&one.group.to_string()),
+            escaped(&one.amount)
+        )
+    });
+    let notes = statement
+        .notes()
+        .into_iter()
+        .map(|note| paragraph(if note.is_warning { "warning" } else { "remark" }, &note.text));
+    format!(
+        r#"<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>{kind} {name}</title>
+<style>
+{STYLE}</style>
+<h1>{kind}</h1>
+{banner}<dl>
+{facts}</dl>
+<div class="parties">
+{seller}{buyer}</div>
+{amount}{payment}<table class="lines">
+<thead><tr><th>#<th>Description<th>Quantity<th>Unit price<th>Amount
+<tbody>
+{rows}<tbody class="sums">
+{sums}</table>
+{services}{notes}<footer>
+<h2>Check this bill yourself</h2>
+<p>This file carries the signed events and the agreed tariff that its usage and fees are computed from. Open <code>verify.html</code> from a release of event2ledger, and drop on it this file and your own copy of the genesis, with which the parties founded their ledger. Take neither the page nor the genesis from the sender of this bill. <code>e2l verify</code> makes the same check.
+<p class="digest">Genesis {network}<br>Statement {digest}
+</footer>
+"#,
+        name = escaped(&statement.name()),
+        banner = paragraph("banner", banner),
+        seller = party("From", &statement.issuer, invoice.map(|invoice| &invoice.seller)),
+        buyer = party(
+            "Bill to",
+            &statement.customer,
+            invoice.map(|invoice| &invoice.buyer)
+        ),
+        amount = paragraph(
+            "amount",
+            &format!(
+                "{} {}{}",
+                statement.total,
+                statement.currency,
+                due.map(|day| format!(" due on {day}")).unwrap_or_default()
+            )
+        ),
+        payment = paragraph("payment", payment.unwrap_or_default()),
+        rows = String::from_iter(statement.rows().iter().map(row)),
+        sums = String::from_iter(
+            statement
+                .sums()
+                .into_iter()
+                .map(|sum| row(&Row { number: None, ..sum }))
+        ),
+        services = match statement.services.is_empty() {
+            true => String::new(),
+            false => format!(
+                "<table class=\"services\">\n<thead><tr><th>Usage and fees by service<th>Before tax\n<tbody>\n{}</table>\n",
+                String::from_iter(services)
+            ),
+        },
+        notes = String::from_iter(notes),
+        network = statement.network,
+        digest = statement.digest(),
+    )
+}
+
+/// Adds days to a date such as `2026-12-01`. It uses UTC, where all days are equally long.
+fn days_later(date: &str, days: u16) -> Option<String> {
+    let utc = Calendar::default();
+    Some(format!(
+        "{:.10}",
+        utc.show(utc.day(date)?.checked_add(i64::from(days) * DAY)?)
+    ))
+}
+
+/// Writes the address block of the seller or the buyer. The issuer chooses the legal details freely, so the
+/// actor's name on the ledger is always shown with them.
+fn party(title: &str, actor: &str, legal: Option<&Party>) -> String {
+    let name = legal.map_or(actor, |party| &party.name);
+    let details = legal.into_iter().flat_map(|party| {
+        let tax_number = party
+            .tax_number
+            .iter()
+            .map(|number| format!("Tax number {number}"));
+        party
+            .address
+            .iter()
+            .cloned()
+            .chain(tax_number)
+            .chain([format!("On the ledger: {actor}")])
+    });
+    let details = String::from_iter(details.map(|line| format!("<br>{}", escaped(&line))));
+    format!("<div><h2>{title}</h2><b>{}</b>{details}</div>\n", escaped(name))
+}
+
+fn row(row: &Row) -> String {
+    let number = row.number.map(|number| number.to_string()).unwrap_or_default();
+    let [text, quantity, price, amount] =
+        [&row.text, &row.quantity, &row.price, &row.amount].map(|text| escaped(text));
+    let plural = if row.per.is_empty() || quantity == "1" {
+        ""
+    } else {
+        "s"
+    };
+    format!(
+        "<tr><td>{number}<th>{text}<td>{quantity} <small>{}{plural}</small><td>{price}<td>{amount}\n",
+        row.per
+    )
+}
+
+/// Writes a paragraph with a CSS class, or nothing if the text is empty.
+fn paragraph(class: &str, text: &str) -> String {
+    match text {
+        "" => String::new(),
+        _ => format!("<p class=\"{class}\">{}</p>\n", escaped(text)),
+    }
+}
+
+/// Escapes text for HTML. Control characters could reverse or hide text, so they are replaced.
+fn escaped(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character {
+            '&' => escaped.push_str("&amp;"),
+            '<' => escaped.push_str("&lt;"),
+            '>' => escaped.push_str("&gt;"),
+            '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => {
+                escaped.push('\u{fffd}')
+            }
+            other if other.is_control() => escaped.push('\u{fffd}'),
+            other => escaped.push(other),
+        }
+    }
+    escaped
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_due_date_counts_calendar_days() {
+        assert_eq!(days_later("2028-02-15", 14).unwrap(), "2028-02-29");
+        assert_eq!(days_later("2026-12-31", 0).unwrap(), "2026-12-31");
+    }
+}

@@ -1,0 +1,95 @@
+//! Allocates the amounts of a statement's lines to services.
+//!
+//! Each service bears a line in proportion to its share of the line's quantity. So free units and tiers
+//! benefit all services alike.
+
+use super::book::{UsageBook, VersionScope};
+use super::lines::{billed, priced};
+use crate::money::{Exact, fixed, round, whole};
+use crate::statement::{CostGroup, ServiceAmount};
+use crate::tariff::measure::Quantity;
+use crate::tariff::terms::PricedLine;
+use billing_terms::{Rounding, Unit};
+use e2l_usage::Key;
+use std::collections::BTreeMap;
+
+/// Maximum number of cost groups in a statement.
+const MAX_GROUPS: usize = 20;
+
+/// Divides `amounts`, one for each tariff line, among the cost groups. The amounts and the resulting parts
+/// have `decimals` decimals, and both have the same sum.
+pub fn allocate(
+    scopes: &[VersionScope<'_>],
+    book: &UsageBook<'_>,
+    amounts: impl Iterator<Item = Exact>,
+    decimals: u8,
+) -> BTreeMap<CostGroup, Exact> {
+    let mut parts = BTreeMap::<CostGroup, Exact>::new();
+    for ((scope, priced), amount) in priced(scopes).zip(amounts) {
+        let weights = weights(scope, priced, book);
+        let all: Exact = weights.iter().map(|(_, weight)| weight).sum();
+        // Round the running sum rather than each part, so that no cent is lost.
+        let (mut weight_so_far, mut allocated) = (whole(0), whole(0));
+        for (group, weight) in weights {
+            weight_so_far += weight;
+            let so_far = round(&(&amount * &weight_so_far / &all), decimals, Rounding::HalfUp);
+            *parts.entry(group).or_default() += &so_far - allocated;
+            allocated = so_far;
+        }
+    }
+    parts
+}
+
+/// Returns the quantity that each cost group adds to a line. Groups that add nothing are omitted.
+fn weights(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> Vec<(CostGroup, Exact)> {
+    if priced.rate.per == Unit::Month {
+        return vec![(CostGroup::Fees, whole(1))];
+    }
+    let mut quantities = BTreeMap::<CostGroup, Quantity>::new();
+    for (usage, scope) in book.selected(scope, priced) {
+        let group = match usage.container.placement().service {
+            Some(_) => CostGroup::Service(Key::Service.of(usage.container, usage.watch)),
+            None => CostGroup::NoService,
+        };
+        let sum = quantities.entry(group).or_default();
+        for (_, quantity) in usage.quantities(&usage.life, scope, priced) {
+            *sum += quantity;
+        }
+    }
+    let each = quantities.into_iter();
+    each.map(|(group, quantity)| (group, billed(quantity.in_units(&priced.measure), scope)))
+        .filter(|(_, weight)| *weight > whole(0))
+        .collect()
+}
+
+/// Sorts the cost groups by descending amount, and merges the smallest ones so that at most [`MAX_GROUPS`]
+/// remain.
+pub fn largest(parts: BTreeMap<CostGroup, Exact>, decimals: u8) -> Vec<ServiceAmount> {
+    let mut parts = Vec::from_iter(parts);
+    parts.sort_by(|(_, one), (_, other)| other.cmp(one));
+    if parts.len() > MAX_GROUPS {
+        let rest = parts.drain(MAX_GROUPS - 1..).map(|(_, amount)| amount).sum();
+        parts.push((CostGroup::Others, rest));
+    }
+    let written = parts.into_iter().map(|(group, amount)| ServiceAmount {
+        group,
+        amount: fixed(&amount, decimals),
+    });
+    written.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_smallest_services_become_one_group() {
+        let parts = (1..=25).map(|number| (CostGroup::Service(number.to_string()), whole(number)));
+        let listed = largest(parts.collect(), 2);
+        assert_eq!((listed.len(), listed[0].amount.as_str()), (20, "25.00"));
+        assert_eq!(
+            (&listed[19].group, listed[19].amount.as_str()),
+            (&CostGroup::Others, "21.00")
+        );
+    }
+}

@@ -1,0 +1,303 @@
+//! The customer's containers, and the times in which each version of a tariff bills them.
+
+use crate::tariff::label_days::LabelDays;
+use crate::tariff::measure::Quantity;
+use crate::tariff::terms::{PricedLine, Terms};
+use billing_terms::Unit;
+use e2l_usage::{
+    Container, EventRef, Filter, Gathered, Interval, Key, Life, Recorder, Run, SHORT_ID, Watch,
+    continued_life,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Maximum difference between an event's time and the start or end that it reports, in nanoseconds.
+const REPORTED_WITHIN: i64 = 1_000_000_000;
+/// If more runs of a container than this start at the same time, each lists only this many events. That
+/// bounds the cost of forged events: no container engine reports such runs.
+const SHARED_EVENTS: usize = 8;
+
+/// A container's runs, according to the collectors that the tariff's `recorded_by` names.
+pub struct ContainerUsage<'a> {
+    pub container: &'a Container,
+    pub life: Life,
+    pub watch: &'a Watch,
+    /// The smallest interval that contains all runs, and all times in which the container may have run.
+    hull: Interval,
+    /// The event that first records each run; `None` if the container has no event that affects usage.
+    first_records: Vec<Option<&'a EventRef>>,
+}
+
+impl<'a> ContainerUsage<'a> {
+    /// Returns the events from the start of `run` up to the start of the next run.
+    pub fn events_of(&self, run: &Run) -> Vec<EventRef> {
+        events_of(run, &self.life.runs, |time| self.container.deciding_events(time))
+    }
+
+    /// Returns the quantity that each run adds to a line within a scope. The last item has no run: it is the
+    /// time in which the container may have run besides. `life` is `self.life`, or a modified copy.
+    pub fn quantities<'b>(
+        &'b self,
+        life: &'b Life,
+        scope: VersionScope<'b>,
+        priced: &'b PricedLine,
+    ) -> impl Iterator<Item = (Option<&'b Run>, Quantity)> {
+        let earliest = move |number: Option<usize>, from: i64| {
+            let event = number.map_or_else(
+                || next_event(self.container, from),
+                |number| self.first_record(number),
+            );
+            event.map_or(i64::MIN, |event| {
+                event.block_time_nano.saturating_sub(scope.terms.late())
+            })
+        };
+        priced
+            .measure
+            .of_runs(life, self.watch, (scope.since, scope.time), earliest)
+    }
+
+    /// Returns the event that first records the run with this index.
+    pub fn first_record(&self, number: usize) -> Option<&'a EventRef> {
+        *self.first_records.get(number)?
+    }
+
+    /// Returns whether the container may add to a line within a scope. The line's minimum duration extends
+    /// its last run.
+    fn is_near(&self, scope: VersionScope<'_>, priced: &PricedLine) -> bool {
+        let until = self.hull.to.saturating_add(priced.measure.minimum.max(1));
+        Interval::new(self.hull.from, until).common(scope.time).is_some()
+    }
+
+    fn of(recordings: &[(&'a Container, &'a Watch)]) -> Option<Self> {
+        let (container, watch) = recordings.first()?;
+        let life = continued_life(recordings);
+        let unknown = life.unknown.iter().map(|unknown| unknown.time);
+        let times = life.runs.iter().map(|run| run.time).chain(unknown);
+        let hull = times.reduce(|all, time| Interval::new(all.from.min(time.from), all.to.max(time.to)))?;
+        let nexts = life
+            .runs
+            .iter()
+            .skip(1)
+            .map(|next| next.time.from)
+            .chain([i64::MAX]);
+        let first_records = life.runs.iter().zip(nexts).map(|(run, next)| {
+            let each = recordings
+                .iter()
+                .filter_map(|(container, _)| first_record(container, run, next));
+            each.min_by_key(|event| event.height)
+                .or_else(|| next_event(container, run.time.from))
+        });
+        Some(Self {
+            first_records: first_records.collect(),
+            container,
+            life,
+            watch,
+            hull,
+        })
+    }
+}
+
+/// Returns the first event on the ledger that reports a run's start or end. `next` is the start of the next
+/// run.
+fn first_record<'a>(container: &'a Container, run: &Run, next: i64) -> Option<&'a EventRef> {
+    let from = run.time.from.saturating_sub(REPORTED_WITHIN);
+    let events = container.deciding_events(Interval::new(from, next.max(run.time.from.saturating_add(1))));
+    let reports = |event: &&EventRef| match event.action.as_str() {
+        "start" => true,
+        "die" | "inspect" => event.time_nano >= run.time.to.saturating_sub(REPORTED_WITHIN),
+        _ => false,
+    };
+    events.iter().filter(reports).min_by_key(|event| event.height)
+}
+
+/// Returns a container's first usage-relevant event at or after `from`, or else its last one.
+fn next_event(container: &Container, from: i64) -> Option<&EventRef> {
+    let [before, after] = [(i64::MIN, from), (from, i64::MAX)]
+        .map(|(from, to)| container.deciding_events(Interval::new(from, to)));
+    after.first().or(before.last())
+}
+
+/// Returns the events that belong to `run`, which is one of the ascending `runs`. `within` returns the
+/// container's events within an interval.
+fn events_of<'a>(run: &Run, runs: &[Run], within: impl Fn(Interval) -> &'a [EventRef]) -> Vec<EventRef> {
+    let first = runs.partition_point(|other| other.time.from < run.time.from);
+    let next = runs.partition_point(|other| other.time.from <= run.time.from);
+    let until = runs.get(next).map_or(i64::MAX, |next| next.time.from);
+    let most = if next.saturating_sub(first) > SHARED_EVENTS {
+        SHARED_EVENTS
+    } else {
+        usize::MAX
+    };
+    let events = within(Interval::new(run.time.from, until));
+    events.iter().take(most).cloned().collect()
+}
+
+/// The recordings of one container by collector, each with that collector's reports.
+type Recordings<'a> = BTreeMap<&'a Recorder, (&'a Container, &'a Watch)>;
+
+/// The customer's containers with their runs, for each `recorded_by` of the tariff's versions.
+pub struct UsageBook<'a> {
+    usage: BTreeMap<&'a str, Vec<ContainerUsage<'a>>>,
+    /// Pairs of recording actor and id, for Docker and Podman containers.
+    ids: BTreeSet<(&'a str, &'a str)>,
+    labels: LabelDays,
+}
+
+impl<'a> UsageBook<'a> {
+    /// Builds the book from the gathered recordings. The recordings that several collectors have of one
+    /// container are merged.
+    pub fn of(versions: &'a [Terms], read: &'a [Gathered], labels: LabelDays) -> Self {
+        let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
+        let mut ids = BTreeSet::new();
+        for (container, watch) in read.iter().flat_map(Gathered::recordings) {
+            // A containerd id is a name: another host, or a later container, may have the same id.
+            let holder = container
+                .id
+                .contains('/')
+                .then(|| (container.recorder.name.as_str(), container.begun()));
+            if holder.is_none() {
+                ids.insert((container.recorder.actor.as_str(), container.id.as_str()));
+            }
+            let recordings = all.entry((container.id.as_str(), holder)).or_default();
+            recordings
+                .entry(&container.recorder)
+                .or_insert((container, watch));
+        }
+        let mut books = BTreeMap::new();
+        for terms in versions {
+            let recorded_by = terms.tariff.recorded_by.as_str();
+            books.entry(recorded_by).or_insert_with(|| {
+                let each = all.values().filter_map(|recordings| {
+                    let counting = recordings.iter().filter(|(recorder, _)| recorder.is(recorded_by));
+                    let mut counting: Vec<_> = counting.map(|(_, recording)| *recording).collect();
+                    counting.sort_by_key(|(container, _)| container.begun());
+                    ContainerUsage::of(&counting)
+                });
+                each.collect()
+            });
+        }
+        Self {
+            usage: books,
+            ids,
+            labels,
+        }
+    }
+
+    /// Returns the containers that were recorded by the `recorded_by` of the scope's version.
+    pub fn recorded_for(&self, scope: VersionScope<'_>) -> &[ContainerUsage<'a>] {
+        let usage = self.usage.get(scope.terms.tariff.recorded_by.as_str());
+        usage.map_or(&[][..], Vec::as_slice)
+    }
+
+    /// Returns whether a `container=` selector is the id of a different container. Anybody could name a
+    /// container like that id, so such a name must not match.
+    fn is_id_of_another(&self, filter: &Filter, container: &Container) -> bool {
+        let (actor, value) = (container.recorder.actor.as_str(), filter.value.as_str());
+        if filter.key != Key::Container || value.len() < SHORT_ID {
+            return false;
+        }
+        let ids = self.ids.range((actor, value)..);
+        let mut meant = ids.take_while(|(by, id)| *by == actor && id.starts_with(value));
+        let is_meant = container.id.starts_with(value) && !container.id.contains('/');
+        !is_meant && meant.next().is_some()
+    }
+
+    /// Returns the parts of a scope's time in which a line bills a container, ascending.
+    pub fn billed(
+        &self,
+        usage: &ContainerUsage<'_>,
+        scope: VersionScope<'_>,
+        priced: &PricedLine,
+    ) -> Vec<Interval> {
+        if priced.rate.per == Unit::Month {
+            return Vec::new();
+        }
+        let holds = |filter: &Filter| {
+            filter.holds(usage.container, usage.watch) && !self.is_id_of_another(filter, usage.container)
+        };
+        self.labels.billed(scope.terms, priced, scope.time, holds)
+    }
+
+    /// Returns the containers that a line bills and that ran within the scope's time, or shortly before it. A
+    /// container occurs once for each interval in which it is billed, with the scope narrowed to that
+    /// interval.
+    pub fn selected<'b>(
+        &'b self,
+        scope: VersionScope<'b>,
+        priced: &'b PricedLine,
+    ) -> impl Iterator<Item = (&'b ContainerUsage<'a>, VersionScope<'b>)> {
+        let near = self
+            .recorded_for(scope)
+            .iter()
+            .filter(move |usage| usage.is_near(scope, priced));
+        near.flat_map(move |usage| {
+            let times = self.billed(usage, scope, priced).into_iter();
+            times.map(move |time| (usage, VersionScope { time, ..scope }))
+        })
+    }
+}
+
+/// A tariff version, and the part of a statement's period in which it applies.
+#[derive(Debug, Clone, Copy)]
+pub struct VersionScope<'a> {
+    pub terms: &'a Terms,
+    pub time: Interval,
+    /// Start of the tariff's first version, in nanoseconds since the Unix epoch.
+    pub since: i64,
+}
+
+/// Splits an interval among the tariff's versions. Each applies from its first day until the next version
+/// begins, or the tariff ends.
+pub fn scopes(versions: &[Terms], time: Interval) -> Vec<VersionScope<'_>> {
+    let nexts = versions.iter().skip(1).map(|terms| terms.from);
+    let held = versions.iter().zip(nexts.chain([i64::MAX]));
+    let since = versions.first().map_or(i64::MAX, |first| first.from);
+    let scopes = held.filter_map(|(terms, until)| {
+        let time = Interval::new(terms.from, until.min(terms.until)).common(time)?;
+        Some(VersionScope { terms, time, since })
+    });
+    scopes.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_ledger::Digest;
+    use e2l_usage::End;
+
+    /// How many events each run shows, if the runs begin at these moments. One event happens at each moment
+    /// before `until`.
+    fn shown(starts: &[i64], until: i64) -> Vec<usize> {
+        let run = |from: &i64| Run {
+            time: Interval::new(*from, *from),
+            end: End::Unknown,
+            is_exact: false,
+            pauses: Vec::new(),
+            restarts: 0,
+        };
+        let event = |time_nano| EventRef {
+            action: "pause".to_owned(),
+            time_nano,
+            height: 1,
+            block_time_nano: 0,
+            transaction: Digest::ZERO,
+        };
+        let runs: Vec<Run> = starts.iter().map(run).collect();
+        let events: Vec<EventRef> = (0..until).map(event).collect();
+        let within = |time: Interval| &events[time.from as usize..time.to.min(until) as usize];
+        runs.iter()
+            .map(|run| events_of(run, &runs, within).len())
+            .collect()
+    }
+
+    #[test]
+    fn only_more_than_eight_runs_of_one_moment_show_fewer_events() {
+        let starts = [vec![0; 8], vec![20; 9], vec![50]].concat();
+        assert_eq!(shown(&starts, 90), [vec![20; 8], vec![8; 9], vec![40]].concat());
+    }
+
+    /// Without the bound, 40,000 million events would be copied.
+    #[test]
+    fn many_runs_of_one_moment_and_many_events() {
+        assert!(shown(&vec![0; 200_000], 200_000).iter().all(|count| *count == 8));
+    }
+}

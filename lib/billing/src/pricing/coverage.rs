@@ -1,0 +1,95 @@
+//! Finds which of an issuer's tariffs bill a container, and when. Usage that no tariff covers is unpaid, and
+//! usage that two cover is paid twice.
+
+use super::book::scopes;
+use crate::tariff::label_days::LabelDays;
+use crate::tariff::record::{Record, TariffName};
+use crate::tariff::terms::Terms;
+use billing_terms::Unit;
+use e2l_ledger::proof::Anchor;
+use e2l_usage::{Container, Interval, Life, Watch, merged};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The agreed versions of several tariffs, for finding usage that is billed twice or not at all.
+pub struct Coverage(Vec<(TariffName, Vec<Terms>, LabelDays)>);
+
+impl Coverage {
+    /// Collects the agreed versions of these tariffs. A tariff that this release cannot compute covers
+    /// nothing.
+    pub fn of(records: &[Record], anchor: &Anchor) -> Self {
+        let tariffs = records.iter().map(|record| {
+            let versions = record.agreed(u32::MAX).unwrap_or_default();
+            let labels = LabelDays::of(&versions, anchor, u64::MAX);
+            (record.name.clone(), versions, labels)
+        });
+        Self(tariffs.collect())
+    }
+
+    /// Returns each tariff with the parts of `time` in which it bills a container, ascending.
+    pub(crate) fn billing<'a>(
+        &'a self,
+        container: &'a Container,
+        watch: &'a Watch,
+        time: Interval,
+    ) -> impl Iterator<Item = (&'a TariffName, Vec<Interval>)> {
+        self.0.iter().map(move |(name, versions, labels)| {
+            let mut billed = Vec::new();
+            for scope in scopes(versions, time) {
+                let lines = scope.terms.lines.iter().filter(|line| {
+                    line.rate.per != Unit::Month && container.recorder.is(&scope.terms.tariff.recorded_by)
+                });
+                let holds = |filter: &e2l_usage::Filter| filter.holds(container, watch);
+                billed.extend(lines.flat_map(|line| labels.billed(scope.terms, line, scope.time, holds)));
+            }
+            (name, merged(billed))
+        })
+    }
+
+    /// Splits a container's run time within a period by the set of tariffs that bill it. The values are
+    /// nanoseconds. The empty set has the time that no tariff bills.
+    pub fn run_time(
+        &self,
+        (container, watch): (&Container, &Watch),
+        life: &Life,
+        period: Interval,
+    ) -> BTreeMap<BTreeSet<TariffName>, u64> {
+        let billing = Vec::from_iter(self.billing(container, watch, period));
+        let bounds = billing
+            .iter()
+            .flat_map(|(_, times)| times)
+            .flat_map(|time| [time.from, time.to]);
+        let bounds = BTreeSet::from_iter(bounds.chain([period.from, period.to]));
+        let mut run_time = BTreeMap::new();
+        for (from, to) in bounds.iter().zip(bounds.iter().skip(1)) {
+            let runs = life
+                .runs
+                .iter()
+                .filter_map(|run| run.time.common(Interval::new(*from, *to)));
+            if let length @ 1.. = runs.map(Interval::length).sum::<u64>() {
+                let tariffs = billing
+                    .iter()
+                    .filter(|(_, times)| times.iter().any(|time| time.contains(*from)));
+                *run_time
+                    .entry(tariffs.map(|(name, _)| (*name).clone()).collect())
+                    .or_default() += length;
+            }
+        }
+        run_time
+    }
+
+    /// Returns the tariffs that share a selector with `terms` at some time after `terms` begins, each with
+    /// that selector.
+    pub fn with_same_selector<'a>(&'a self, terms: &'a Terms) -> BTreeSet<(&'a TariffName, String)> {
+        let mut same = BTreeSet::new();
+        for (name, versions, _) in &self.0 {
+            for scope in scopes(versions, Interval::new(terms.from, i64::MAX)) {
+                let both = terms
+                    .containers
+                    .iter()
+                    .filter(|filter| scope.terms.containers.contains(filter));
+                same.extend(both.map(|filter| (name, filter.to_string())));
+            }
+        }
+        same
+    }
+}

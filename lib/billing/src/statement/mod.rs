@@ -1,0 +1,302 @@
+//! The fields of a statement. Their JSON is hashed, so names and order are fixed (docs/spec/billing.md).
+//!
+//! [`text`] formats a statement for people, and [`focus`] for cost management tools.
+
+pub mod focus;
+pub mod text;
+
+use billing_terms::{Basis, Exclusion, Extra, Invoice, Issued, Unit};
+use e2l_ledger::{Digest, Domain};
+use e2l_reader::nano_of;
+use e2l_usage::{DAY, Interval};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// What a customer owes for one period. Numbers are exact, and written as text. The same ledger always yields
+/// the same bytes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Statement {
+    /// Hash of the network's genesis.
+    pub network: Digest,
+    /// The actor who issues the statement.
+    pub issuer: String,
+    /// The actor who pays.
+    pub customer: String,
+    /// The tariff's name.
+    pub tariff: String,
+    /// The newest tariff version on which both sides had agreed.
+    pub tariff_version: u32,
+    /// The statement's number within its tariff, from 1.
+    pub number: u32,
+    /// The legal details from the newest agreed tariff version; omitted if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invoice: Option<Invoice>,
+    /// Start of the billed period, in RFC 3339.
+    pub since: String,
+    /// End of the billed period, exclusive, in RFC 3339.
+    pub until: String,
+    /// The tariff's time zone, and its POSIX rule; omitted for UTC.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<(String, String)>,
+    /// The ledger height as of which the statement is computed.
+    pub height: u64,
+    /// The version of the computation rules: [`RULES`](e2l_usage::RULES).
+    pub rules: u32,
+    /// The currency code: three capital letters, such as `EUR`.
+    pub currency: String,
+    /// One line for each line of each tariff version that applied in the period.
+    pub lines: Vec<Line>,
+    /// The sum of the lines, divided among at most 20 services, largest first.
+    pub services: Vec<ServiceAmount>,
+    /// Adjustments of lines of earlier statements.
+    pub corrections: Vec<Correction>,
+    /// The sum of the lines' rounded amounts, minus the sum of their exact amounts.
+    pub rounding: String,
+    /// Credits, discounts and one-time fees that the issuer has added. They are not computed from the ledger.
+    pub extras: Vec<Extra>,
+    /// The sum of lines, corrections and extras.
+    pub net: String,
+    /// The tariff's taxes on `net`.
+    pub taxes: Vec<TaxAmount>,
+    /// The amount due with taxes, as a decimal in the currency of the tariff.
+    pub total: String,
+    /// The part of the lines' and corrections' amounts that is for unproven usage.
+    pub uncertain: String,
+    /// Run time that is not billed, because it was recorded too late.
+    pub late: Vec<LateRun>,
+    /// The billed containers that a witness of the tariff has recorded differently.
+    pub contradictions: Vec<Contradiction>,
+    /// The number of the customer's containers that were read.
+    pub containers_read: u64,
+    /// The number of events in the histories of the containers that were read.
+    pub events_read: u64,
+    /// The breakdown of `events_read` into billed and unbilled events.
+    pub events: EventCounts,
+    /// The exclusions that apply: events that both sides have agreed to leave out. No event count includes
+    /// them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub excluded: BTreeSet<Exclusion>,
+    /// The collectors whose recordings count, and how far they have reported.
+    pub reporting: Vec<Reporting>,
+}
+
+/// The breakdown of the events that were read for a statement into billed and unbilled ones.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EventCounts {
+    /// Events of the containers that the lines bill.
+    pub counted: u64,
+    /// Health checks and steps of an `exec`, which cost nothing.
+    pub routine: u64,
+    /// Events of the recordings that no line bills in this period.
+    pub not_billed: u64,
+}
+
+/// One line of a statement: quantity times price.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Line {
+    /// The line's number in the statement, from 1.
+    pub number: u32,
+    /// The line's name in the tariff.
+    pub name: String,
+    /// The tariff version that the line belongs to.
+    pub tariff_version: u32,
+    /// Start of the part of the period in which that tariff version applies, in RFC 3339.
+    pub since: String,
+    /// End of the part of the period that the line bills, exclusive, in RFC 3339.
+    pub until: String,
+    /// The unit of `quantity`.
+    pub per: Unit,
+    /// Whether CPU and memory are counted by limits or by requests; omitted for limits.
+    #[serde(default, skip_serializing_if = "Basis::is_limits")]
+    pub basis: Basis,
+    /// The billed quantity, as an exact decimal or fraction.
+    pub quantity: String,
+    /// Price of one unit.
+    pub price: String,
+    /// The quantity in each tier that is used; omitted if the line has a single price.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tiers: Vec<TierPart>,
+    /// Quantity times price, before rounding.
+    pub exact: String,
+    /// The amount to pay: `exact`, rounded as the tariff says.
+    pub amount: String,
+    /// The lowest amount that is consistent with the recorded events.
+    pub lowest: String,
+    /// The highest amount that is consistent with the recorded events.
+    pub highest: String,
+    /// The number of containers that the line bills.
+    pub containers: u64,
+    /// The number of runs that the line bills.
+    pub runs: u64,
+    /// The number of containers whose billed limit or request has changed during the period.
+    pub changed_limits: u64,
+    /// The codes of the reasons why `lowest` and `highest` differ.
+    pub reasons: Vec<String>,
+}
+
+/// The part of a line's quantity that has one price.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TierPart {
+    /// The monthly quantity above which this price applies.
+    pub above: String,
+    /// The number of units that are billed at this price.
+    pub quantity: String,
+    /// Price of one unit; 0 for free units.
+    pub price: String,
+}
+
+/// The share of one service, or another cost group, in the sum of a statement's lines.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ServiceAmount {
+    /// The service or other group that the amount is allocated to.
+    pub group: CostGroup,
+    /// The allocated amount before taxes, as a decimal number.
+    pub amount: String,
+}
+
+/// A group that costs are allocated to.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CostGroup {
+    /// The containers of a service, such as `shop/db`.
+    Service(String),
+    /// The containers that belong to no service.
+    NoService,
+    /// The monthly fees.
+    Fees,
+    /// All groups that are too small to be listed.
+    Others,
+}
+
+/// A tax on the net sum.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TaxAmount {
+    /// The tax's name in the tariff.
+    pub name: String,
+    /// The tax rate, in percent.
+    pub percent: String,
+    /// The tax amount, rounded half up.
+    pub amount: String,
+}
+
+/// A part of a run that is not billed because it was recorded too late. It lies more than `late_days` before
+/// the block that first records the run, or was reported after its period had closed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LateRun {
+    /// The container's id.
+    pub container: String,
+    /// The container's name.
+    pub name: String,
+    /// Start of the unbilled part, in RFC 3339.
+    pub since: String,
+    /// End of the unbilled part, in RFC 3339.
+    pub until: String,
+}
+
+/// A billed container that a witness has recorded differently, or has not recorded although it watched the
+/// same host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Contradiction {
+    /// The witness, as `ACTOR/COLLECTOR`.
+    pub witness: String,
+    /// Id of the container.
+    pub container: String,
+    /// The container's name.
+    pub name: String,
+    /// For how many seconds of the period the recordings differ, as a decimal number.
+    pub seconds: String,
+}
+
+/// An adjustment of an earlier statement's line, whose amount has changed since it was billed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Correction {
+    /// The number of the earlier statement.
+    pub statement: u32,
+    /// The number of the line in the earlier statement.
+    pub line: u32,
+    /// The line's name.
+    pub name: String,
+    /// The amount that was billed for the line so far.
+    pub before: String,
+    /// The line's recomputed amount.
+    pub now: String,
+    /// The amount of the correction: `now` minus `before`.
+    pub amount: String,
+}
+
+/// How far a collector has reported.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Reporting {
+    /// The collector, as `ACTOR/NAME`.
+    pub collector: String,
+    /// Time of the collector's last report, in RFC 3339; null if it has never reported.
+    pub until: Option<String>,
+    /// Whether the statement must still wait for this collector to report past the period's end.
+    pub is_awaited: bool,
+}
+
+impl Statement {
+    /// Returns the statement's name, which is also its invoice number: `ISSUER/TARIFF/NUMBER`.
+    pub fn name(&self) -> String {
+        format!("{}/{}/{}", self.issuer, self.tariff, self.number)
+    }
+
+    /// Returns the digest of the statement's JSON, which the issuer puts on the ledger.
+    pub fn digest(&self) -> Digest {
+        // Serialising strings, numbers and lists cannot fail.
+        let json = serde_json::to_vec(self).unwrap_or_default();
+        Domain::Value.hash(&json)
+    }
+
+    /// Returns the billed period; `None` if it is empty or malformed.
+    pub fn time(&self) -> Option<Interval> {
+        let (since, until) = (nano_of(&self.since)?, nano_of(&self.until)?);
+        (since < until).then(|| Interval::new(since, until))
+    }
+
+    /// Returns the summary that the issuer puts on the ledger to issue this statement; `None` if the period
+    /// is empty or malformed.
+    pub fn issued(&self) -> Option<Issued> {
+        let time = self.time()?;
+        Some(Issued {
+            number: self.number,
+            since_nano: time.from,
+            until_nano: time.to,
+            height: self.height,
+            rules: self.rules,
+            version: self.tariff_version,
+            lines: u32::try_from(
+                self.lines.len() + self.corrections.len() + self.extras.len() + self.taxes.len(),
+            )
+            .ok()?,
+            corrects: self.corrections.iter().map(|one| one.statement).collect(),
+            total: self.total.clone(),
+            extras: self.extras.clone(),
+            digest: self.digest().to_string(),
+        })
+    }
+
+    /// Returns the collectors that must still report before the statement can be issued at `now_nano`
+    /// (nanoseconds since the Unix epoch). From a day after the period's end none is awaited, because they
+    /// may all be gone for good.
+    pub fn awaited_at(&self, now_nano: i64) -> impl Iterator<Item = &str> {
+        let is_overdue = self
+            .time()
+            .is_some_and(|time| now_nano.saturating_sub(time.to) >= DAY);
+        let awaited = self
+            .reporting
+            .iter()
+            .filter(move |reporting| reporting.is_awaited && !is_overdue);
+        awaited.map(|reporting| reporting.collector.as_str())
+    }
+}

@@ -1,0 +1,378 @@
+//! Formats a statement for people. The terminal, the bill and the console all show these rows and notes.
+//!
+//! These texts are part of a bill's bytes: changing one needs a new version of the statement file.
+
+use super::{CostGroup, Line, Statement};
+use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
+use billing_terms::{Basis, Calendar, Deed, Unit};
+use e2l_reader::nano_of;
+use e2l_usage::Why;
+use serde::Serialize;
+use std::fmt;
+
+/// Maximum decimals of a displayed quantity.
+const DECIMALS: u8 = 6;
+/// Maximum number of late runs, and of contradictions, that the notes list. The statement's JSON has all.
+const MAX_LISTED: usize = 5;
+
+/// One row of a statement's table. A cell that does not apply is empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Row {
+    /// The number by which the row can be disputed; `None` for a tier, a subtotal or the total.
+    pub number: Option<u32>,
+    /// The description of the charge.
+    pub text: String,
+    /// The number of units, rounded to six decimals.
+    pub quantity: String,
+    /// The unit's name, such as `CPU-hour`.
+    pub per: String,
+    /// Price of one unit.
+    pub price: String,
+    /// The amount charged, as a decimal.
+    pub amount: String,
+}
+
+impl Row {
+    fn sum(number: Option<u32>, text: String, amount: &str) -> Self {
+        Self {
+            number,
+            text,
+            amount: amount.to_owned(),
+            ..Self::default()
+        }
+    }
+}
+
+/// A sentence below a statement's table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Note {
+    /// Whether the customer should read the note before paying.
+    pub is_warning: bool,
+    /// The sentence.
+    pub text: String,
+}
+
+impl fmt::Display for CostGroup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Service(name) => name,
+            Self::NoService => "Containers without a service",
+            Self::Fees => "Monthly fees",
+            Self::Others => "All others",
+        })
+    }
+}
+
+/// Describes a message as the rest of a sentence that begins with its sender: `accepted statement 2`.
+pub fn deed_in_words(deed: &Deed) -> String {
+    match deed {
+        Deed::Propose(tariff) => format!("proposed version {}", tariff.version),
+        Deed::Agree { version, .. } => format!("agreed to version {version}"),
+        Deed::Decline { version } => format!("declined version {version}"),
+        Deed::Retract { version } => format!("retracted version {version}"),
+        Deed::End { until_nano } => format!("ended it from {} UTC on", Calendar::default().show(*until_nano)),
+        Deed::Exclude(exclusion) => format!("asked to exclude the events of {exclusion}"),
+        Deed::Include(exclusion) => format!("took back the exclusion of the events of {exclusion}"),
+        Deed::Issue(issued) => format!("issued statement {}", issued.number),
+        Deed::Cancel { statement } => format!("cancelled statement {statement}"),
+        Deed::Accept { statement, .. } => format!("accepted statement {statement}"),
+        Deed::Dispute {
+            statement,
+            line,
+            reason,
+        } => format!("disputed line {line} of statement {statement}: {reason}"),
+        Deed::Answer {
+            statement,
+            line,
+            text,
+        } => format!("answered on line {line} of statement {statement}: {text}"),
+        Deed::Withdraw { statement, line } => {
+            format!("withdrew the dispute of line {line} of statement {statement}")
+        }
+    }
+}
+
+impl Statement {
+    /// Formats the period in the tariff's time zone. A period of whole days is shown as its first and last
+    /// day.
+    pub fn period_in_words(&self) -> String {
+        let (since, until, zone) = (self.local(&self.since), self.local(&self.until), self.zone());
+        let is_days = [&since, &until]
+            .iter()
+            .all(|moment| moment.ends_with(" 00:00:00"));
+        match self.time().filter(|_| is_days) {
+            Some(time) => format!(
+                "{since:.10} to {:.10} ({zone})",
+                self.calendar().show(time.to - 1)
+            ),
+            None => format!("{since} to {until} {zone}"),
+        }
+    }
+
+    fn zone(&self) -> &str {
+        self.time_zone.as_ref().map_or("UTC", |(name, _)| name)
+    }
+
+    /// Returns the tariff's calendar, or that of UTC if the time zone rule is malformed.
+    pub(crate) fn calendar(&self) -> Calendar {
+        Calendar::of(self.time_zone.as_ref().map(|(_, rule)| rule.as_str())).unwrap_or_default()
+    }
+
+    /// Converts an RFC 3339 time to the tariff's time zone, for display.
+    fn local(&self, moment: &str) -> String {
+        nano_of(moment).map_or_else(|| moment.to_owned(), |nano| self.calendar().show(nano))
+    }
+
+    /// Returns the table rows of the statement's lines, corrections and extras.
+    pub fn rows(&self) -> Vec<Row> {
+        let lines = self.lines.iter().flat_map(|line| self.rows_of(line));
+        let corrections = self.corrections.iter().map(|one| {
+            let text = format!(
+                "Correction of statement {}, line {}: {}",
+                one.statement, one.line, one.name
+            );
+            (text, one.amount.clone())
+        });
+        let extras = self.extras.iter().map(|extra| {
+            (
+                format!("{} (added by the issuer)", extra.text),
+                self.padded(&extra.amount),
+            )
+        });
+        let others = corrections.chain(extras).zip((1..).skip(self.lines.len()));
+        lines
+            .chain(others.map(|((text, amount), number)| Row::sum(Some(number), text, &amount)))
+            .collect()
+    }
+
+    /// Returns the closing rows of the table: the subtotal and the taxes if there are taxes, and then the
+    /// total.
+    pub fn sums(&self) -> Vec<Row> {
+        let subtotal = (!self.taxes.is_empty()).then(|| Row::sum(None, "Subtotal".to_owned(), &self.net));
+        let numbers = (1..).skip(self.lines.len() + self.corrections.len() + self.extras.len());
+        let taxes = self.taxes.iter().zip(numbers);
+        let taxes = taxes.map(|(tax, number)| {
+            Row::sum(
+                Some(number),
+                format!("{} ({}%)", tax.name, tax.percent),
+                &tax.amount,
+            )
+        });
+        let total = Row::sum(None, format!("Total, {}", self.currency), &self.total);
+        subtotal.into_iter().chain(taxes).chain([total]).collect()
+    }
+
+    fn rows_of(&self, line: &Line) -> Vec<Row> {
+        let mut text = line.name.clone();
+        if self
+            .lines
+            .iter()
+            .any(|other| other.tariff_version != line.tariff_version)
+        {
+            text += &format!(", from {:.10}", self.local(&line.since));
+        }
+        let whole_line = Row {
+            number: Some(line.number),
+            text,
+            quantity: shortened(&line.quantity, DECIMALS),
+            per: unit_name(line.per, line.basis),
+            price: if line.tiers.is_empty() {
+                line.price.clone()
+            } else {
+                String::new()
+            },
+            amount: line.amount.clone(),
+        };
+        let tiers = line.tiers.iter().map(|tier| Row {
+            text: match (tier.above.as_str(), tier.price.as_str()) {
+                ("0", "0") => "- free".to_owned(),
+                ("0", _) => "- first tier".to_owned(),
+                (above, _) => format!("- above {above}"),
+            },
+            quantity: shortened(&tier.quantity, DECIMALS),
+            price: tier.price.clone(),
+            ..Row::default()
+        });
+        std::iter::once(whole_line).chain(tiers).collect()
+    }
+
+    /// Returns the notes below the statement's table, warnings first.
+    pub fn notes(&self) -> Vec<Note> {
+        let note = |is_warning| move |text| Note { is_warning, text };
+        let warnings = self.warnings().into_iter().map(note(true));
+        warnings
+            .chain(self.remarks().into_iter().map(note(false)))
+            .collect()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let contradictions = self.contradictions.iter().map(|one| {
+            format!(
+                "CONTRADICTED: the witness {} has recorded {} s of {} otherwise",
+                one.witness,
+                shortened(&one.seconds, 3),
+                one.name
+            )
+        });
+        let mut warnings = first_few(contradictions, "contradictions");
+        if parse(&self.uncertain).is_some_and(|amount| amount != whole(0)) {
+            warnings.push(format!(
+                "{} {} of this bill are for usage that may have happened, but is not proven.",
+                self.uncertain, self.currency
+            ));
+        }
+        for line in self.lines.iter().filter(|line| line.changed_limits > 0) {
+            let (number, plural) = (line.number, if line.changed_limits == 1 { "" } else { "s" });
+            let amount = if line.basis.is_limits() {
+                "limit"
+            } else {
+                "request"
+            };
+            warnings.push(format!(
+                "Line {number}: the {amount} of {} container{plural} has changed. The line's runs show how.",
+                line.changed_limits
+            ));
+        }
+        warnings
+    }
+
+    fn remarks(&self) -> Vec<String> {
+        let mut remarks = self.ranges_in_words();
+        if self
+            .lines
+            .iter()
+            .any(|line| line.reasons.contains(&Why::Unconfirmed.code()))
+        {
+            remarks.push(
+                "A later statement corrects runs that are confirmed in time. `e2l status collectors` shows the trouble.".to_owned(),
+            );
+        }
+        for one in &self.corrections {
+            remarks.push(format!(
+                "Line {} of statement {} was billed at {}, and now comes to {}.",
+                one.line, one.statement, one.before, one.now
+            ));
+        }
+        let late = self.late.iter().map(|run| {
+            format!(
+                "Not billed, because it was recorded too late: {} from {} to {}.",
+                run.name,
+                self.local(&run.since),
+                self.local(&run.until)
+            )
+        });
+        remarks.extend(first_few(late, "late runs"));
+        remarks.extend(
+            self.excluded
+                .iter()
+                .map(|one| format!("Both sides have excluded the events of {one}.")),
+        );
+        for reporting in &self.reporting {
+            let collector = &reporting.collector;
+            match &reporting.until {
+                None => remarks.push(format!(
+                    "{collector} has sent no heartbeat, so it is not known how far it has reported."
+                )),
+                Some(until) if *until < self.until => {
+                    remarks.push(format!(
+                        "{collector} has reported only up to {} {}.",
+                        self.local(until),
+                        self.zone()
+                    ));
+                }
+                Some(_) => {}
+            }
+        }
+        remarks.push(format!(
+            "Computed from {} signed events, up to block {}.",
+            self.events.counted, self.height
+        ));
+        remarks
+    }
+
+    /// Explains the lines whose quantity is a range. Lines with the same reasons share a sentence.
+    fn ranges_in_words(&self) -> Vec<String> {
+        let mut groups: Vec<Vec<&Line>> = Vec::new();
+        let kind = |line: &Line| (line.reasons.clone(), line.amount == line.lowest);
+        for line in self.lines.iter().filter(|line| line.lowest != line.highest) {
+            match groups.iter_mut().find(|group| kind(group[0]) == kind(line)) {
+                Some(group) => group.push(line),
+                None => groups.push(vec![line]),
+            }
+        }
+        let sentence = |lines: Vec<&Line>| {
+            let (codes, is_lowest) = kind(lines[0]);
+            let reasons = codes
+                .into_iter()
+                .map(|code| Why::of_code(&code).map_or(code, |why| why.to_string()));
+            let numbers = Vec::from_iter(lines.iter().map(|line| line.number.to_string())).join(", ");
+            let spread: Exact = lines
+                .iter()
+                .map(|line| number(&line.highest) - number(&line.lowest))
+                .sum();
+            format!(
+                "{} {numbers}: usage is not known exactly, because {}. Up to {} {} of possible usage {}.",
+                if lines.len() == 1 { "Line" } else { "Lines" },
+                Vec::from_iter(reasons).join(", and "),
+                fixed(&spread, self.decimals()),
+                self.currency,
+                if is_lowest { "is not billed" } else { "is billed" }
+            )
+        };
+        groups.into_iter().map(sentence).collect()
+    }
+
+    /// Pads an amount with zeros to at least the decimals of the statement's total.
+    fn padded(&self, amount: &str) -> String {
+        fixed(&number(amount), self.decimals().max(decimals_of(amount)))
+    }
+
+    /// Returns the sum of the extra charges that the issuer has added, with the currency; `None` if there are
+    /// none. Credits do not count.
+    pub(crate) fn added_charges(&self) -> Option<String> {
+        let sum: Exact = self
+            .extras
+            .iter()
+            .map(|extra| number(&extra.amount).max(whole(0)))
+            .sum();
+        (sum > whole(0)).then(|| format!("{} {}", self.padded(&exact(&sum)), self.currency))
+    }
+
+    /// Returns the number of decimals in the statement's amounts.
+    fn decimals(&self) -> u8 {
+        decimals_of(&self.total)
+    }
+}
+
+fn decimals_of(amount: &str) -> u8 {
+    let fraction = amount.split_once('.').map_or("", |(_, fraction)| fraction);
+    u8::try_from(fraction.len()).unwrap_or(u8::MAX)
+}
+
+/// Returns the first [`MAX_LISTED`] sentences, followed by one that counts the omitted `what`.
+fn first_few(sentences: impl ExactSizeIterator<Item = String>, what: &str) -> Vec<String> {
+    let more = sentences.len().saturating_sub(MAX_LISTED);
+    let rest = (more > 0).then(|| format!("and {more} more {what}: the statement's JSON has all"));
+    sentences.take(MAX_LISTED).chain(rest).collect()
+}
+
+/// Returns a unit's name for people, such as `CPU-hour` or `requested CPU-hour`.
+pub fn unit_name(unit: Unit, basis: Basis) -> String {
+    let name = match unit {
+        Unit::Second => "second",
+        Unit::Hour => "hour",
+        Unit::CpuSecond => "CPU-second",
+        Unit::CpuHour => "CPU-hour",
+        Unit::GbSecond => "GB-second",
+        Unit::GbHour => "GB-hour",
+        Unit::GibSecond => "GiB-second",
+        Unit::GibHour => "GiB-hour",
+        Unit::Start => "start",
+        Unit::Container => "container",
+        Unit::Month => "month",
+    };
+    match basis {
+        Basis::Limits => name.to_owned(),
+        Basis::Requests => format!("requested {name}"),
+    }
+}

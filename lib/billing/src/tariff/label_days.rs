@@ -1,0 +1,74 @@
+//! When a tariff's selectors match a container. A label selects only on the days on which the actors had
+//! agreed on it.
+
+use super::terms::{PricedLine, Terms};
+use e2l_ledger::event::labels::is_always_recorded;
+use e2l_ledger::proof::Anchor;
+use e2l_usage::{Filter, Interval, Key, label_days, merged};
+use std::collections::BTreeMap;
+
+/// For each label that a tariff selects by, the days on which the actors had agreed on that label.
+pub struct LabelDays(BTreeMap<String, Vec<Interval>>);
+
+impl LabelDays {
+    /// Looks up the days of all labels that `versions` use, in the configurations up to `height`.
+    pub fn of(versions: &[Terms], anchor: &Anchor, height: u64) -> Self {
+        let mut days = BTreeMap::new();
+        for terms in versions {
+            for filter in terms
+                .containers
+                .iter()
+                .chain(terms.lines.iter().flat_map(|line| &line.of))
+            {
+                if let Key::Label(key) = &filter.key {
+                    days.entry(key.clone())
+                        .or_insert_with(|| label_days(anchor, key, height));
+                }
+            }
+        }
+        Self(days)
+    }
+
+    /// Returns the parts of `time` in which a line bills a container, ascending. `holds` says whether a
+    /// selector matches that container.
+    pub fn billed(
+        &self,
+        terms: &Terms,
+        line: &PricedLine,
+        time: Interval,
+        holds: impl Fn(&Filter) -> bool,
+    ) -> Vec<Interval> {
+        if line.of.as_ref().is_some_and(|filter| !holds(filter)) {
+            return Vec::new();
+        }
+        let matching = terms.containers.iter().filter(|filter| holds(filter));
+        let selected = merged(matching.flat_map(|filter| self.within(filter, time)).collect());
+        // A line's selector only narrows the selection and needs no index, so an always-recorded label needs
+        // no agreement.
+        let narrowing = line
+            .of
+            .as_ref()
+            .filter(|of| !matches!(&of.key, Key::Label(key) if is_always_recorded(key)));
+        match narrowing {
+            Some(of) => selected
+                .into_iter()
+                .flat_map(|part| self.within(of, part))
+                .collect(),
+            None => selected,
+        }
+    }
+
+    /// Returns the parts of `time` in which a selector is effective.
+    fn within(&self, filter: &Filter, time: Interval) -> Vec<Interval> {
+        match &filter.key {
+            Key::Label(key) => self
+                .0
+                .get(key)
+                .into_iter()
+                .flatten()
+                .filter_map(|days| days.common(time))
+                .collect(),
+            _ => vec![time],
+        }
+    }
+}

@@ -1,0 +1,301 @@
+//! Measures a container's runs in the unit of a tariff line.
+
+use crate::money::{Exact, whole};
+use billing_terms::{Basis, Unit};
+use e2l_usage::{End, Interval, Life, Meter, Range, Run, Share, Used, Watch, merged};
+use std::ops::AddAssign;
+
+/// Nanoseconds per second.
+const SECOND: u64 = 1_000_000_000;
+/// Seconds per hour.
+const HOUR: u64 = 3600;
+
+/// The rule by which a tariff line measures a container's runs.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Measure {
+    /// The unit that the line is priced in.
+    pub unit: Unit,
+    /// Whether the unit counts limits or requests.
+    pub basis: Basis,
+    /// The factor by which paused time is multiplied.
+    pub paused: Exact,
+    /// The minimum billed duration of a run, in nanoseconds.
+    pub minimum: i64,
+}
+
+/// A quantity split into running and paused time, in the unit's integer subunits (see [`subunits_of`]).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Subunits {
+    running: u128,
+    paused: u128,
+}
+
+impl AddAssign for Subunits {
+    fn add_assign(&mut self, other: Self) {
+        self.running = self.running.saturating_add(other.running);
+        self.paused = self.paused.saturating_add(other.paused);
+    }
+}
+
+/// The lowest and the highest possible quantity. They are equal unless the usage is uncertain.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Quantity {
+    least: Subunits,
+    most: Subunits,
+}
+
+impl AddAssign for Quantity {
+    fn add_assign(&mut self, other: Self) {
+        self.least += other.least;
+        self.most += other.most;
+    }
+}
+
+impl Quantity {
+    /// Returns whether both the lowest and the highest quantity are zero.
+    pub fn is_nothing(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Converts the lowest and the highest quantity to the measure's unit, with paused time weighted.
+    pub fn in_units(&self, measure: &Measure) -> (Exact, Exact) {
+        let of = |parts: Subunits| {
+            (whole(parts.running) + whole(parts.paused) * &measure.paused) / subunits_of(measure.unit)
+        };
+        (of(self.least), of(self.most))
+    }
+
+    fn one() -> Self {
+        let one = Subunits {
+            running: 1,
+            paused: 0,
+        };
+        Self {
+            least: one,
+            most: one,
+        }
+    }
+}
+
+/// Returns the number of integer subunits in one unit.
+fn subunits_of(unit: Unit) -> Exact {
+    let second = whole(SECOND);
+    match unit {
+        Unit::Second => second,
+        Unit::Hour => second * whole(HOUR),
+        // The subunit is a billionth of a CPU for one nanosecond.
+        Unit::CpuSecond => second * whole(SECOND),
+        Unit::CpuHour => second * whole(SECOND) * whole(HOUR),
+        // The subunit is one byte for one nanosecond.
+        Unit::GbSecond => second * whole(1_000_000_000_u64),
+        Unit::GbHour => second * whole(HOUR) * whole(1_000_000_000_u64),
+        Unit::GibSecond => second * whole(1_u64 << 30),
+        Unit::GibHour => second * whole(HOUR) * whole(1_u64 << 30),
+        Unit::Start | Unit::Container | Unit::Month => whole(1),
+    }
+}
+
+impl Measure {
+    /// Measures each run within `period`. The last item has no run: it is the time in which the container may
+    /// have run besides. Runs that ended before `since`, the start of the tariff, count as nothing.
+    ///
+    /// `earliest` returns the earliest billable time. It gets the run's index, or `None` for time outside any
+    /// run, and the start of the interval.
+    pub fn of_runs<'a>(
+        &'a self,
+        life: &'a Life,
+        watch: &'a Watch,
+        (since, period): (i64, Interval),
+        earliest: impl Fn(Option<usize>, i64) -> i64 + 'a,
+    ) -> impl Iterator<Item = (Option<&'a Run>, Quantity)> {
+        let unknown = merged(life.unknown.iter().map(|unknown| unknown.time).collect());
+        let meter = Meter::of(life, watch);
+        let times = merged(life.runs.iter().map(|run| self.time(run)).collect());
+        let besides = unknown.iter().flat_map(|time| time.without(&times));
+        let mut hidden = Quantity::default();
+        if !self.counts_runs() {
+            let in_time = |time: Interval| {
+                time.common(period)?
+                    .common(Interval::new(earliest(None, time.from), i64::MAX))
+            };
+            for time in besides.filter_map(in_time) {
+                hidden.most.running += self.amount(&meter.read(time).all).most;
+            }
+        }
+        let mut before = i64::MIN;
+        let runs = life.runs.iter().enumerate().map(move |(number, run)| {
+            // A container engine may report a start some milliseconds before the previous run's end.
+            let from = run.time.from.max(before);
+            before = before.max(run.time.to);
+            let period = Interval::new(
+                earliest(Some(number), from).clamp(period.from, period.to),
+                period.to,
+            );
+            let quantity = match self.unit {
+                Unit::Start if period.contains(run.time.from) => Quantity::one(),
+                Unit::Container if number == 0 && period.contains(run.time.from) => Quantity::one(),
+                Unit::Start | Unit::Container => Quantity::default(),
+                _ if run.time.to <= since && run.end != End::Open => Quantity::default(),
+                _ => {
+                    let time = self.time(run);
+                    Interval::new(from, time.to)
+                        .common(period)
+                        .map(|time| self.of_time(&meter, (run, time), &unknown))
+                        .unwrap_or_default()
+                }
+            };
+            (Some(run), quantity)
+        });
+        runs.chain(std::iter::once((None, hidden)))
+    }
+
+    /// Returns whether the unit counts runs or containers, rather than time.
+    pub fn counts_runs(&self) -> bool {
+        matches!(self.unit, Unit::Start | Unit::Container)
+    }
+
+    /// Returns the limit or request that the unit counts, in billionths of a CPU or in bytes. `Some(0)` means
+    /// that the container has none, and `None` that the unit counts neither.
+    pub fn limit(&self, share: &Share) -> Option<u64> {
+        let (cpus, memory) = match self.basis {
+            Basis::Limits => (share.nano_cpus, share.memory),
+            Basis::Requests => (share.requested_nano_cpus, share.requested_memory),
+        };
+        match self.unit {
+            Unit::CpuSecond | Unit::CpuHour => Some(cpus),
+            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => Some(memory),
+            Unit::Second | Unit::Hour | Unit::Start | Unit::Container | Unit::Month => None,
+        }
+    }
+
+    /// Returns the interval for which a run is billed, extended to the minimum duration.
+    fn time(&self, run: &Run) -> Interval {
+        let least = self.least_end(run).unwrap_or(run.time.to);
+        Interval::new(run.time.from, run.time.to.max(least))
+    }
+
+    /// Returns the end of a run's minimum duration; `None` while the run is open.
+    fn least_end(&self, run: &Run) -> Option<i64> {
+        (run.end != End::Open).then(|| run.time.from.saturating_add(self.minimum))
+    }
+
+    /// Measures the part `time` of a run. `unknown` are the ascending intervals in which it is uncertain
+    /// whether the container ran.
+    fn of_time(&self, meter: &Meter<'_>, (run, time): (&Run, Interval), unknown: &[Interval]) -> Quantity {
+        // The minimum duration is billed in any case, so uncertainty only matters after it.
+        let after_minimum = Interval::new(self.least_end(run).unwrap_or(time.from).max(time.from), time.to);
+        let unknown: Vec<Interval> = after_minimum.common_with(unknown).collect();
+        let mut quantity = Quantity::default();
+        for (piece, state) in time
+            .without(&unknown)
+            .into_iter()
+            .flat_map(|known| cut(known, &run.pauses))
+        {
+            let reading = meter.read(piece);
+            quantity += self.weigh(self.amount(&(reading.all - reading.maybe_paused)), state);
+            quantity += self.weigh(self.amount(&reading.maybe_paused), State::MaybePaused);
+        }
+        for piece in unknown {
+            quantity += self.weigh(
+                self.amount(&meter.read(piece).all.uncertain()),
+                State::MaybePaused,
+            );
+        }
+        quantity
+    }
+
+    fn amount(&self, used: &Used) -> Range {
+        let (cpu, memory) = match self.basis {
+            Basis::Limits => (used.cpu, used.memory),
+            Basis::Requests => (used.requested_cpu, used.requested_memory),
+        };
+        match self.unit {
+            Unit::Second | Unit::Hour => used.run,
+            Unit::CpuSecond | Unit::CpuHour => cpu,
+            Unit::GbSecond | Unit::GbHour | Unit::GibSecond | Unit::GibHour => memory,
+            Unit::Start | Unit::Container | Unit::Month => Range::default(),
+        }
+    }
+
+    fn weigh(&self, used: Range, state: State) -> Quantity {
+        let running = |amount: u128| Subunits {
+            running: amount,
+            paused: 0,
+        };
+        let paused = |amount: u128| Subunits {
+            running: 0,
+            paused: amount,
+        };
+        let is_cheaper = self.paused < whole(1);
+        let (least, most) = match state {
+            State::Running => (running(used.least), running(used.most)),
+            State::Paused => (paused(used.least), paused(used.most)),
+            State::MaybePaused if is_cheaper => (paused(used.least), running(used.most)),
+            State::MaybePaused => (running(used.least), paused(used.most)),
+        };
+        Quantity { least, most }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    Running,
+    Paused,
+    /// Either running or paused: it is not known which.
+    MaybePaused,
+}
+
+/// Splits an interval into its paused and its running pieces.
+fn cut(time: Interval, pauses: &[Interval]) -> impl Iterator<Item = (Interval, State)> {
+    let paused = time.common_with(pauses).map(|piece| (piece, State::Paused));
+    paused.chain(
+        time.without(pauses)
+            .into_iter()
+            .map(|piece| (piece, State::Running)),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use e2l_usage::{Unknown, Why};
+
+    /// Code that looks at every uncertain interval for every run needs hours.
+    #[test]
+    fn many_runs_within_one_minimum_and_many_doubts() {
+        const MANY: i64 = 200_000;
+        let moments = || (0..MANY).map(|number| Interval::new(2 * number, 2 * number + 1));
+        let run = |time| Run {
+            time,
+            end: End::Unknown,
+            is_exact: false,
+            pauses: Vec::new(),
+            restarts: 0,
+        };
+        let uncertain = |time| Unknown {
+            time,
+            why: Why::NotRecorded,
+        };
+        let life = Life {
+            runs: moments().map(run).collect(),
+            unknown: moments().map(uncertain).collect(),
+            unknown_pauses: moments().map(uncertain).collect(),
+            ..Life::default()
+        };
+        let measure = Measure {
+            unit: Unit::Second,
+            basis: Basis::Limits,
+            paused: whole(0),
+            minimum: 2 * MANY,
+        };
+        let (mut all, watch) = (Quantity::default(), Watch::default());
+        for (_, quantity) in measure.of_runs(&life, &watch, (0, Interval::new(0, i64::MAX)), |_, _| 0) {
+            all += quantity;
+        }
+        let many = u128::from(MANY.unsigned_abs());
+        assert_eq!(
+            (all.most.running, all.least.paused),
+            (2 * many * many, many * (many + 1) / 2)
+        );
+    }
+}

@@ -1,0 +1,344 @@
+//! The messages on the ledger about one tariff, and the state of its versions and statements.
+
+use super::terms::Terms;
+use crate::statement::Statement;
+use billing_terms::{Deed, Exchange, Exclusion, Issued, Message, Place, ROLES, StatementState};
+use e2l_ledger::{Digest, Domain, LogEntry, Member};
+use e2l_reader::actor_of;
+use e2l_usage::DAY;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+
+/// The full name of a tariff, written as `ISSUER/NAME`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TariffName {
+    /// The actor who issues the tariff.
+    pub issuer: String,
+    /// The tariff's name, unique for its issuer.
+    pub name: String,
+}
+
+impl fmt::Display for TariffName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.issuer, self.name)
+    }
+}
+
+impl FromStr for TariffName {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (issuer, name) = text
+            .split_once('/')
+            .filter(|(issuer, name)| !issuer.is_empty() && !name.is_empty() && !name.contains('/'))
+            .ok_or("a tariff is named ISSUER/NAME, such as provider/shop")?;
+        Ok(Self {
+            issuer: issuer.to_owned(),
+            name: name.to_owned(),
+        })
+    }
+}
+
+/// A valid message about a tariff, with its sender and its position on the ledger.
+#[derive(Debug, Clone)]
+pub struct Said {
+    /// The content of the message, such as an agreement or a dispute.
+    pub deed: Deed,
+    /// The member who sent the message.
+    pub by: Member,
+    /// Id of the transaction that carried the message.
+    pub transaction: Digest,
+    /// Height of the message's block.
+    pub height: u64,
+    /// Time of the message's block, in nanoseconds since the Unix epoch.
+    pub time_nano: i64,
+}
+
+/// All valid messages about one tariff, and the state that results from them.
+#[derive(Debug, Clone)]
+pub struct Record {
+    /// The tariff's name.
+    pub name: TariffName,
+    /// The valid messages, in ledger order.
+    pub said: Vec<Said>,
+    /// The state of the tariff's versions, statements and exclusions after these messages.
+    pub exchange: Exchange,
+    /// The height up to which the record is complete.
+    pub height: u64,
+    /// Each time an exclusion came into force or ended: the height, and the exclusion.
+    exclusion_changes: Vec<(u64, Exclusion)>,
+}
+
+/// Returns the number of the statement that a message is about; `None` if it is about the tariff itself.
+pub fn statement_of(deed: &Deed) -> Option<u32> {
+    match deed {
+        Deed::Issue(issued) => Some(issued.number),
+        Deed::Accept { statement, .. }
+        | Deed::Cancel { statement }
+        | Deed::Dispute { statement, .. }
+        | Deed::Answer { statement, .. }
+        | Deed::Withdraw { statement, .. } => Some(*statement),
+        _ => None,
+    }
+}
+
+/// Returns whether `wide` excludes every event that `narrow` excludes.
+fn covers(wide: &Exclusion, narrow: &Exclusion) -> bool {
+    let names = [narrow.recorded_by.as_str(), actor_of(&narrow.recorded_by)];
+    names.contains(&wide.recorded_by.as_str()) && wide.first <= narrow.first && narrow.last <= wide.last
+}
+
+impl Record {
+    /// Replays the entries of a tariff's log, which is complete up to `height`. Messages that break the rules
+    /// are ignored: another version of the contract may have accepted them.
+    pub fn of(name: TariffName, entries: &[LogEntry], height: u64) -> Self {
+        let mut record = Self {
+            name,
+            said: Vec::new(),
+            exchange: Exchange::default(),
+            height,
+            exclusion_changes: Vec::new(),
+        };
+        entries.iter().for_each(|entry| record.push(entry));
+        record
+    }
+
+    fn push(&mut self, entry: &LogEntry) {
+        let place = &entry.provenance;
+        let Ok(message) = serde_json::from_slice::<Message>(&entry.value) else {
+            return;
+        };
+        let block = Place {
+            digest: Domain::Value.hash(&entry.value).0,
+            height: place.height,
+            time_nano: place.block_time_nano,
+        };
+        let is_here = (&message.issuer, &message.tariff) == (&self.name.issuer, &self.name.name);
+        let may_speak = ROLES.contains(&place.sender.role.as_str());
+        let in_force = self.exchange.exclusions.in_force().count();
+        if is_here && may_speak && self.exchange.apply(&place.sender.actor, &message, block).is_ok() {
+            if let Deed::Exclude(exclusion) | Deed::Include(exclusion) = &message.deed
+                && self.exchange.exclusions.in_force().count() != in_force
+            {
+                self.exclusion_changes.push((place.height, exclusion.clone()));
+            }
+            self.said.push(Said {
+                deed: message.deed,
+                by: Member::clone(&place.sender),
+                transaction: place.transaction,
+                height: place.height,
+                time_nano: place.block_time_nano,
+            });
+        }
+    }
+
+    /// Returns the messages about statement `number`, in ledger order.
+    pub fn said_about(&self, number: u32) -> impl DoubleEndedIterator<Item = &Said> {
+        self.said
+            .iter()
+            .filter(move |said| statement_of(&said.deed) == Some(number))
+    }
+
+    /// Returns the exclusions that only one side has requested, each with the actor who has not agreed.
+    pub fn requested_exclusions(&self) -> impl Iterator<Item = (&Exclusion, &str)> {
+        let wanted = &self.exchange.exclusions;
+        let requested = wanted.of_issuer.symmetric_difference(&wanted.of_customer);
+        requested.map(|exclusion| match wanted.of_issuer.contains(exclusion) {
+            true => (exclusion, self.exchange.customer.as_str()),
+            false => (exclusion, self.name.issuer.as_str()),
+        })
+    }
+
+    /// Returns the exclusions that `actor` requests but a statement does not apply. The other side may have
+    /// withdrawn them just for this statement.
+    pub fn unapplied_exclusions<'a>(&'a self, actor: &str, statement: &'a Statement) -> Vec<&'a Exclusion> {
+        let wanted = &self.exchange.exclusions;
+        let wanted = match actor {
+            _ if actor == self.name.issuer => &wanted.of_issuer,
+            _ if actor == self.exchange.customer => &wanted.of_customer,
+            _ => return Vec::new(),
+        };
+        let unapplied = wanted
+            .iter()
+            .filter(|one| !statement.excluded.iter().any(|applied| covers(applied, one)));
+        unapplied.filter(|one| one.first <= statement.height).collect()
+    }
+
+    /// Returns the exclusions that were in force after the block at `height`.
+    pub(crate) fn exclusions_at(&self, height: u64) -> BTreeSet<Exclusion> {
+        let mut in_force = BTreeSet::new();
+        for (_, exclusion) in self.exclusion_changes.iter().take_while(|(at, _)| *at <= height) {
+            if !in_force.remove(exclusion) {
+                in_force.insert(exclusion);
+            }
+        }
+        in_force.into_iter().cloned().collect()
+    }
+
+    /// Returns whether the customer has accepted a statement. The issuer's choice of rules, height and time
+    /// is then no longer checked, because the statement cannot be cancelled.
+    pub(crate) fn is_accepted(&self, number: u32) -> bool {
+        self.state(number).is_some_and(|state| state.is_accepted)
+    }
+
+    /// Returns a collector that the issuer should have waited for before issuing a statement. `None` if there
+    /// is none, or if the statement is a draft or is accepted.
+    pub fn not_waited_for<'s>(&self, statement: &'s Statement) -> Option<&'s str> {
+        let (_, said) = self
+            .issued(statement.number)
+            .filter(|_| !self.is_accepted(statement.number))?;
+        // A leader can backdate the block by half a day, so allow for that.
+        statement
+            .awaited_at(said.time_nano.saturating_add(DAY / 2))
+            .next()
+    }
+
+    /// Returns the tariff versions that were agreed before statement `number` was issued, ascending. If it is
+    /// not issued, returns all agreed versions.
+    ///
+    /// # Errors
+    /// This release cannot compute one of the versions. The error says why.
+    pub fn agreed(&self, number: u32) -> Result<Vec<Terms>, String> {
+        let (mut proposed, mut agreed) = (Vec::new(), Vec::new());
+        for said in self.messages_before(number) {
+            match &said.deed {
+                Deed::Propose(tariff) => proposed.push(tariff),
+                Deed::Agree { version, .. } => {
+                    let tariff = proposed.iter().find(|tariff| tariff.version == *version);
+                    agreed.extend(tariff.map(|tariff| Terms::of(tariff.as_ref().clone())));
+                }
+                _ => {}
+            }
+        }
+        // A tariff's end is later than the block that sets it, so it cannot change a statement issued
+        // earlier.
+        let until = self.exchange.until_nano.unwrap_or(i64::MAX);
+        agreed
+            .into_iter()
+            .map(|terms| Ok(Terms { until, ..terms? }))
+            .collect()
+    }
+
+    /// Returns the numbers of the earlier statements that were not cancelled when statement `number` was
+    /// issued, ascending. If it is not issued, returns all that are not cancelled now.
+    pub fn valid_before(&self, number: u32) -> impl DoubleEndedIterator<Item = u32> {
+        let mut valid = BTreeSet::new();
+        for said in self.messages_before(number) {
+            match &said.deed {
+                Deed::Issue(issued) => drop(valid.insert(issued.number)),
+                Deed::Cancel { statement } => drop(valid.remove(statement)),
+                _ => {}
+            }
+        }
+        valid.into_iter()
+    }
+
+    /// Returns the number of the last valid statement that corrects statement `number`, according to the
+    /// issuer's messages.
+    pub fn corrected_by(&self, number: u32) -> Option<u32> {
+        let corrects = |later: &u32| {
+            self.issued(*later)
+                .is_some_and(|(issued, _)| issued.corrects.contains(&number))
+        };
+        self.valid_before(u32::MAX).rfind(corrects)
+    }
+
+    /// Returns the customer's agreements to the versions that statement `number` is based on.
+    pub fn agreements(&self, number: u32) -> impl Iterator<Item = &Said> {
+        self.messages_before(number)
+            .filter(|said| matches!(said.deed, Deed::Agree { .. }))
+    }
+
+    /// Returns the messages before statement `number` was issued, or all messages if it is not issued.
+    fn messages_before(&self, number: u32) -> impl Iterator<Item = &Said> {
+        let is_issue =
+            move |said: &&Said| matches!(&said.deed, Deed::Issue(issued) if issued.number == number);
+        self.said.iter().take_while(move |said| !is_issue(said))
+    }
+
+    /// Returns the last valid statement before statement `number`, as it was issued.
+    pub fn before(&self, number: u32) -> Option<&Issued> {
+        let before = self.valid_before(number).next_back()?;
+        self.issued(before).map(|(issued, _)| issued)
+    }
+
+    /// Returns the contract's state of a statement; `None` if it was not issued.
+    pub fn state(&self, number: u32) -> Option<&StatementState> {
+        let place = (number as usize).checked_sub(1)?;
+        self.exchange.statements.get(place)
+    }
+
+    /// Returns the message that cancelled a statement; `None` if it is not cancelled.
+    pub fn cancelled(&self, number: u32) -> Option<&Said> {
+        let is_cancel = |said: &&Said| matches!(said.deed, Deed::Cancel { statement } if statement == number);
+        self.said.iter().find(is_cancel)
+    }
+
+    /// Returns what the issuer put on the ledger for a statement, and the message that carried it. `None` if
+    /// it was not issued.
+    pub fn issued(&self, number: u32) -> Option<(&Issued, &Said)> {
+        self.said.iter().find_map(|said| match &said.deed {
+            Deed::Issue(issued) if issued.number == number => Some((issued, said)),
+            _ => None,
+        })
+    }
+}
+
+/// The state of an issued statement. Lines are numbered from 1.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum State {
+    /// The customer has neither accepted nor disputed the statement.
+    Issued,
+    /// The customer disputes these lines, and the issuer has not answered all of them.
+    Disputed(BTreeSet<u32>),
+    /// The issuer has answered all these disputed lines.
+    Answered(BTreeSet<u32>),
+    /// The customer has accepted the statement.
+    Accepted,
+    /// The issuer has cancelled the statement.
+    Cancelled,
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (word, lines) = match self {
+            Self::Issued => return f.write_str("issued"),
+            Self::Accepted => return f.write_str("accepted"),
+            Self::Cancelled => return f.write_str("cancelled"),
+            Self::Disputed(lines) => ("disputed", lines),
+            Self::Answered(lines) => ("answered", lines),
+        };
+        let noun = if lines.len() == 1 { "line" } else { "lines" };
+        write!(
+            f,
+            "{word}: {noun} {}",
+            Vec::from_iter(lines.iter().map(u32::to_string)).join(", ")
+        )
+    }
+}
+
+impl Record {
+    /// Returns the state of a statement; `None` if it was not issued.
+    pub fn state_of(&self, number: u32) -> Option<State> {
+        let state = self.state(number)?;
+        let lines = state.disputed.clone();
+        Some(match (state.is_cancelled, state.is_accepted) {
+            (true, _) => State::Cancelled,
+            (_, true) => State::Accepted,
+            _ if lines.is_empty() => State::Issued,
+            _ if lines.iter().all(|line| self.is_answered(number, *line)) => State::Answered(lines),
+            _ => State::Disputed(lines),
+        })
+    }
+
+    /// Returns whether the issuer has answered the last dispute of line `wanted` of statement `number`.
+    pub fn is_answered(&self, number: u32, wanted: u32) -> bool {
+        let last = self.said.iter().rev().find_map(|said| match said.deed {
+            Deed::Dispute { statement, line, .. } if (statement, line) == (number, wanted) => Some(false),
+            Deed::Answer { statement, line, .. } if (statement, line) == (number, wanted) => Some(true),
+            _ => None,
+        });
+        last == Some(true)
+    }
+}

@@ -1,0 +1,135 @@
+//! A tariff version with its numbers and selectors parsed.
+
+use super::measure::Measure;
+use crate::money::{Exact, parse, whole};
+use billing_terms::{Calendar, Rate, Tariff};
+use e2l_usage::{DAY, Filter, Interval, Key};
+
+/// Nanoseconds per second.
+const SECOND: i64 = 1_000_000_000;
+
+/// A validated tariff version, with its numbers and selectors parsed.
+#[derive(Debug, Clone)]
+pub struct Terms {
+    /// The version as it is stored on the ledger.
+    pub tariff: Tariff,
+    /// When the version begins to apply, in nanoseconds since the Unix epoch.
+    pub from: i64,
+    /// When the whole tariff ends, in nanoseconds since the Unix epoch; `i64::MAX` if it has no end.
+    pub until: i64,
+    /// The days and months of the version's time zone.
+    pub calendar: Calendar,
+    /// The selectors of the customer's containers.
+    pub containers: Vec<Filter>,
+    /// The parsed lines, in the tariff's order.
+    pub(crate) lines: Vec<PricedLine>,
+}
+
+/// A tariff line with its prices and its selector parsed.
+#[derive(Debug, Clone)]
+pub(crate) struct PricedLine {
+    pub rate: Rate,
+    pub of: Option<Filter>,
+    pub price: Exact,
+    /// The tiers, as pairs of a monthly quantity and the price above it, ascending from 0. A line without
+    /// `free` and `tiers` has a single tier.
+    pub tiers: Vec<(Exact, Exact)>,
+    pub measure: Measure,
+}
+
+impl Terms {
+    /// Validates and parses a tariff version.
+    ///
+    /// # Errors
+    /// A field is invalid, or a selector uses a key that the ledger does not index. The error says which.
+    pub fn of(tariff: Tariff) -> Result<Self, String> {
+        tariff.check()?;
+        let (calendar, from) = tariff.beginning()?;
+        let containers = tariff.containers.iter().map(|text| {
+            let filter = Filter::parse(text).map_err(|error| format!("`{}`: {error}", text.escape_debug()))?;
+            match filter.key {
+                // Only an index on the ledger can prove that no container is missing, and these keys have
+                // none.
+                Key::Image | Key::Host | Key::Node => Err(format!(
+                    "`{text}`: select the customer's containers by project, service, namespace, workload, pod, container \
+                     or label: the ledger indexes only these"
+                )),
+                Key::Workload | Key::Pod if !filter.value.contains('/') => Err(format!(
+                    "`{text}` would bill every namespace that has one of this name: write {}=NAMESPACE/{}",
+                    filter.key, filter.value
+                )),
+                _ => Ok(filter),
+            }
+        });
+        let lines = tariff
+            .lines
+            .iter()
+            .map(|rate| priced(rate).map_err(|error| format!("line `{}`: {error}", rate.name)));
+        Ok(Self {
+            from,
+            until: i64::MAX,
+            calendar,
+            containers: containers.collect::<Result<_, String>>()?,
+            lines: lines.collect::<Result<_, String>>()?,
+            tariff,
+        })
+    }
+
+    /// Returns the tariff's `late_days` in nanoseconds.
+    pub(crate) fn late(&self) -> i64 {
+        i64::from(self.tariff.late_days).saturating_mul(DAY)
+    }
+
+    /// Returns the calendar months that overlap `time`, each with the overlapping part.
+    pub(crate) fn months(&self, time: Interval) -> impl Iterator<Item = (Interval, Interval)> {
+        let month = |nano: i64| {
+            let month = self.calendar.month(nano);
+            Interval::new(month.start, month.end)
+        };
+        let months = std::iter::successors(Some(month(time.from)), move |last| {
+            (last.to < time.to).then(|| month(last.to))
+        });
+        months.filter_map(move |month| Some((month, month.common(time)?)))
+    }
+
+    /// Returns the earliest time whose usage can affect the cost of a period that starts at `from`. Tiers
+    /// count from the start of the month, and a minimum duration can extend an earlier run.
+    pub(crate) fn reaches_back_to(&self, from: i64) -> i64 {
+        let each = self.lines.iter().map(|line| {
+            let from = if line.tiers.len() > 1 {
+                self.calendar.month(from).start
+            } else {
+                from
+            };
+            from.saturating_sub(line.measure.minimum)
+        });
+        each.min().unwrap_or(from)
+    }
+}
+
+fn priced(rate: &Rate) -> Result<PricedLine, String> {
+    let number = |text: &str| parse(text).ok_or_else(|| format!("`{text}` is not a decimal number"));
+    let price = number(&rate.price)?;
+    let mut tiers = match &rate.free {
+        Some(free) => vec![(whole(0), whole(0)), (number(free)?, price.clone())],
+        None => vec![(whole(0), price.clone())],
+    };
+    for tier in &rate.tiers {
+        tiers.push((number(&tier.above)?, number(&tier.price)?));
+    }
+    if !tiers.is_sorted_by(|one, next| one.0 < next.0) {
+        return Err("`free` and the tiers' `above` must be above 0, and ascend".to_owned());
+    }
+    Ok(PricedLine {
+        of: rate.of.as_deref().map(Filter::parse).transpose()?,
+        price,
+        tiers,
+        measure: Measure {
+            unit: rate.per,
+            basis: rate.basis,
+            paused: number(&rate.paused)?,
+            minimum: i64::from(rate.minimum_seconds) * SECOND,
+        },
+        rate: rate.clone(),
+    })
+}

@@ -1,0 +1,160 @@
+//! Reads ranges of a log, and many short logs with few requests.
+//!
+//! Logs only grow, so an entry that is proven against one final block is the same in every later block.
+
+use super::log_pages::Page;
+use super::source::Source;
+use super::verifier::{LogRead, Verifier};
+use crate::read_limit::decoded_size;
+use crate::unproven::Unproven;
+use e2l_ledger::LogEntry;
+use std::collections::VecDeque;
+use std::ops::Range;
+
+/// Maximum memory of the decoded entries that `newest_of_log` returns, in bytes. That is about 8,000 typical
+/// events.
+const NEWEST_BYTES: u64 = 32 << 20;
+/// The number of entries per step when a log is read backwards. One step of the largest events takes about
+/// [`NEWEST_BYTES`].
+const STEP: u64 = 128;
+
+impl<S: Source> Verifier<S> {
+    /// Reads the first page of a log, with about `wanted` entries. The page also proves the log's length.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn first_of_log(&self, chaincode: &str, log: &[u8], wanted: u64) -> Result<Page, S::Error> {
+        let (proof, page) = self.log_page(chaincode, log, 0, wanted).await?;
+        let block = page.block;
+        self.may_be_newest(block.header.height)?;
+        self.is_of_chain(&block).await?;
+        Ok(Page { proof, block })
+    }
+
+    /// Reads the first entries of a range of positions: as many as one answer holds, and at least one. The
+    /// range must not be empty.
+    ///
+    /// # Errors
+    /// The source does not answer, its proof is invalid, or it returns no entry.
+    pub async fn start_of_range(
+        &self,
+        chaincode: &str,
+        log: &[u8],
+        range: Range<u64>,
+    ) -> Result<Vec<LogEntry>, S::Error> {
+        let left = range.end - range.start;
+        let (proof, page) = self.log_page(chaincode, log, range.start, left).await?;
+        if proof.entries.is_empty() {
+            return Err(Unproven::OtherSubject(format!("nothing, with {left} entries still to come")).into());
+        }
+        self.is_of_chain(&page.block).await?;
+        let entries = proof.log_entries().take_while(|entry| entry.position < range.end);
+        Ok(entries.collect())
+    }
+
+    /// Reads a range of positions, and keeps the last entries that fit into `room` bytes of memory. Returns
+    /// them with their size.
+    async fn end_of_range(
+        &self,
+        chaincode: &str,
+        log: &[u8],
+        mut range: Range<u64>,
+        room: u64,
+    ) -> Result<(VecDeque<LogEntry>, u64), S::Error> {
+        let (mut entries, mut size) = (VecDeque::new(), 0);
+        while !range.is_empty() {
+            for entry in self.start_of_range(chaincode, log, range.clone()).await? {
+                range.start += 1;
+                size += decoded_size(&entry.value);
+                entries.push_back(entry);
+            }
+            while size > room
+                && let Some(oldest) = entries.pop_front()
+            {
+                size -= decoded_size(&oldest.value);
+            }
+        }
+        Ok((entries, size))
+    }
+
+    /// Reads the newest `count` entries of a log, or all if it has fewer. Older entries are dropped once the
+    /// result takes 32 MiB. The result has no `proofs`.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn newest_of_log(&self, chaincode: &str, log: &[u8], count: u64) -> Result<LogRead, S::Error> {
+        let Page { proof, block } = self.first_of_log(chaincode, log, 1).await?;
+        let length = proof.head.length;
+        let (mut entries, mut room) = (VecDeque::new(), NEWEST_BYTES);
+        let (first, mut end) = (length.saturating_sub(count), length);
+        while end > first {
+            let start = end.saturating_sub(STEP).max(first);
+            let (step, size) = self.end_of_range(chaincode, log, start..end, room).await?;
+            let is_whole = step.len() as u64 == end - start;
+            step.into_iter().rev().for_each(|entry| entries.push_front(entry));
+            if !is_whole {
+                break;
+            }
+            (end, room) = (start, room - size);
+        }
+        Ok(LogRead {
+            entries: entries.into(),
+            block,
+            proofs: Vec::new(),
+        })
+    }
+}
+
+/// Maximum number of entries in a log that counts as short.
+const SHORT_LOG: u32 = 16;
+/// No further logs are requested once the answers have reached this many bytes.
+const MAX_SHORT_LOG_BYTES: usize = 8 << 20;
+/// Maximum number of logs in one request for short logs. A peer does not answer for more.
+pub const SHORT_LOGS_AT_ONCE: usize = 64;
+
+impl<S: Source> Verifier<S> {
+    /// Reads those of `logs` that have at most 16 entries, with few requests. The result has `None` for a
+    /// longer log, for a log that the source has omitted, and for all logs after the first 8 MiB. Read those
+    /// one by one.
+    ///
+    /// # Errors
+    /// The source does not answer, or its proof is invalid.
+    pub async fn short_logs(
+        &self,
+        chaincode: &str,
+        logs: &[Vec<u8>],
+    ) -> Result<Vec<Option<LogRead>>, S::Error> {
+        let (mut found, mut bytes) = (Vec::with_capacity(logs.len()), 0);
+        while let Some(rest) = logs
+            .get(found.len()..)
+            .filter(|rest| !rest.is_empty() && bytes < MAX_SHORT_LOG_BYTES)
+        {
+            let asked = &rest[..rest.len().min(SHORT_LOGS_AT_ONCE)];
+            let sent = self.source().first_pages(chaincode, asked, SHORT_LOG).await?;
+            if sent.is_empty() {
+                break;
+            }
+            for (log, page) in asked.iter().zip(sent) {
+                bytes += page.len();
+                found.push(self.whole_log(&page, chaincode, log).await?);
+            }
+        }
+        found.resize(logs.len(), None);
+        Ok(found)
+    }
+
+    /// Verifies the first page of a log. Returns the log if the page has all its entries.
+    async fn whole_log(&self, sent: &[u8], chaincode: &str, log: &[u8]) -> Result<Option<LogRead>, S::Error> {
+        let (proof, page) = self.check_page(sent, chaincode, log, 0).await?;
+        if page.digests.len() as u64 != page.length {
+            return Ok(None);
+        }
+        self.may_be_newest(page.block.header.height)?;
+        self.is_of_chain(&page.block).await?;
+        Ok(Some(LogRead {
+            entries: proof.log_entries().collect(),
+            block: page.block,
+            proofs: vec![proof],
+        }))
+    }
+}

@@ -1,0 +1,60 @@
+//! Finds the reports that a collector has dated by a clock that was ahead.
+//!
+//! A gap that ends in the future would make all pauses uncertain until then. A report counts as dated ahead
+//! only if two clocks say so: its block is dated earlier, and so is a later report of the same collector. The
+//! block alone is not enough, because a leader can backdate it. The later report alone is not enough, because
+//! its clock may be the wrong one.
+
+use e2l_ledger::event::Event;
+
+/// A collector's report whose time may need correcting.
+#[derive(Debug, Clone, Copy)]
+pub enum Report {
+    /// The collector's first event about itself that is not a gap.
+    First,
+    /// The gap with this index in the collector's list of gaps.
+    Gap(usize),
+}
+
+/// A report that is dated after its block. All times are nanoseconds since the Unix epoch.
+#[derive(Debug, Clone)]
+struct Suspect {
+    report: Report,
+    received_nano: i64,
+    block_time_nano: i64,
+    /// The earliest receive time of the `clock` and `engine` events between this report and the next suspect
+    /// one.
+    later_nano: i64,
+}
+
+/// Detects reports that were dated by a fast clock, from a collector's own events in ledger order.
+#[derive(Debug, Clone, Default)]
+pub struct FastClock(Vec<Suspect>);
+
+impl FastClock {
+    /// Adds the next event. `report` is set if the event is the collector's first report, or a gap.
+    pub fn note(&mut self, event: &Event, report: Option<Report>, block_time_nano: i64) {
+        // A collector records these events after a clock step, and after each start. Readers may skip
+        // heartbeats, so those must not count.
+        if let ("clock" | "engine", Some(last)) = (event.action.as_str(), self.0.last_mut()) {
+            last.later_nano = last.later_nano.min(event.received_nano);
+        }
+        let ahead = report.filter(|_| event.received_nano > block_time_nano);
+        self.0.extend(ahead.map(|report| Suspect {
+            report,
+            received_nano: event.received_nano,
+            block_time_nano,
+            later_nano: i64::MAX,
+        }));
+    }
+
+    /// Returns the reports that were dated ahead, each with the latest time at which it can have been made.
+    pub fn corrections(self) -> impl Iterator<Item = (Report, i64)> {
+        let mut later_nano = i64::MAX;
+        self.0.into_iter().rev().filter_map(move |suspect| {
+            later_nano = later_nano.min(suspect.later_nano);
+            (later_nano < suspect.received_nano)
+                .then_some((suspect.report, later_nano.max(suspect.block_time_nano)))
+        })
+    }
+}

@@ -1,0 +1,344 @@
+//! A collector's reports about itself: when it was recording, its inventories, its host, and its gaps.
+
+use super::fast_clock::{FastClock, Report};
+use super::gaps::{GapIndex, HostGap};
+use super::host::{Capacity, Host, elapsed};
+use crate::interval::{Interval, LedgerPlace, held_at};
+use crate::text::{beginning, shortened};
+use e2l_ledger::event::report::{
+    EngineReport, Gap, GapKind, Heartbeat, Inventory, RunningContainer, UnconfirmedRun,
+};
+use e2l_ledger::event::{Day, Event, EventKind, Observation};
+use e2l_reader::ENTRY_BYTES;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::OnceLock;
+
+/// The host of a collector that has not reported one.
+static UNKNOWN: Host = Host {
+    name: None,
+    swarm_node: None,
+    cpus: None,
+    memory: None,
+    is_kubernetes: false,
+};
+
+/// A collector's reports about itself: heartbeats, inventories, hosts and gaps. It is built from the
+/// collector's own history, in ledger order.
+#[derive(Debug, Clone, Default)]
+pub struct Watch {
+    first: Option<i64>,
+    last: Option<i64>,
+    /// The days on which the collector has reported.
+    days: BTreeSet<Day>,
+    alive: BTreeMap<String, BTreeSet<i64>>,
+    paused: BTreeMap<String, BTreeSet<i64>>,
+    gaps: Vec<HostGap>,
+    /// The losses of the collector's spool, in ledger order.
+    losses: Vec<Loss>,
+    fast_clock: FastClock,
+    /// Since when each container's run is unconfirmed, according to the last heartbeat or inventory.
+    unconfirmed: BTreeMap<String, i64>,
+    /// The time and the containers of the collector's first inventory.
+    opening: Option<(i64, Vec<RunningContainer>)>,
+    /// The selector that last restricted which containers the collector records.
+    selector: Option<String>,
+    /// Each reported host, keyed by the time from which it applies. The key's second part keeps the ledger
+    /// order for equal times.
+    hosts: BTreeMap<(i64, usize), Host>,
+    /// Estimated memory of the gaps, hosts and inventories, in bytes.
+    size: u64,
+    /// Built on first use, and dropped when an event is added.
+    index: OnceLock<WatchIndex>,
+}
+
+/// A collector's hosts and gaps, indexed once for all its containers.
+#[derive(Debug, Clone)]
+pub(crate) struct WatchIndex {
+    hosts: Vec<(i64, Host)>,
+    pub gaps: GapIndex,
+    /// The host's capacity, on the clock that counts all time.
+    pub always: Capacity,
+    /// The host's capacity, on the clock that runs only within gaps.
+    pub in_gaps: Capacity,
+}
+
+impl WatchIndex {
+    fn of(watch: &Watch) -> Self {
+        let hosts = watch
+            .hosts
+            .iter()
+            .map(|((since, _), host)| (*since, host.clone()));
+        let hosts: Vec<(i64, Host)> = hosts.collect();
+        let gaps = GapIndex::of(&watch.gaps);
+        Self {
+            always: Capacity::of(&hosts, elapsed),
+            in_gaps: Capacity::of(&hosts, |moment| gaps.length_before(moment)),
+            hosts,
+            gaps,
+        }
+    }
+}
+
+impl Watch {
+    /// Adds the collector's next event about itself. Inventory entries are kept only for the container ids
+    /// that `wanted` accepts.
+    pub fn note(&mut self, event: &Event, wanted: impl Fn(&str) -> bool) {
+        self.note_in_block(event, i64::MAX, wanted);
+    }
+
+    /// Like [`note`](Self::note), but the report counts no further than `block_time_nano`, the time of its
+    /// block. That guards against a fast clock.
+    pub(crate) fn note_in_block(
+        &mut self,
+        event: &Event,
+        block_time_nano: i64,
+        wanted: impl Fn(&str) -> bool,
+    ) {
+        if event.kind != EventKind::Collector {
+            return;
+        }
+        self.index.take();
+        if event.observation == Observation::Gap {
+            let gap = Gap::from_attributes(&event.attributes);
+            if let Some(time) = gap.lost_time() {
+                self.note_gap(event, &gap, Interval::new(time.start, time.end), block_time_nano);
+            }
+            return;
+        }
+        self.fast_clock.note(
+            event,
+            self.first.is_none().then_some(Report::First),
+            block_time_nano,
+        );
+        self.first.get_or_insert(event.time_nano);
+        self.last = self.last.max(Some(event.time_nano.min(block_time_nano)));
+        self.size += 32 * u64::from(self.days.insert(Day::of(event.time_nano)));
+        if let Some(heartbeat) = Heartbeat::of(event) {
+            self.note_unconfirmed(heartbeat.unconfirmed, wanted);
+        } else if let Some(inventory) = Inventory::of(event) {
+            self.note_inventory(inventory, event.time_nano, wanted);
+        } else if let Some(engine) = EngineReport::of(event) {
+            self.note_engine(engine, event.time_nano);
+        }
+    }
+
+    fn note_unconfirmed(&mut self, runs: Vec<UnconfirmedRun>, wanted: impl Fn(&str) -> bool) {
+        let runs = runs
+            .into_iter()
+            .filter(|run| run.id == UnconfirmedRun::OTHERS || wanted(&run.id));
+        self.unconfirmed = runs.map(|run| (run.id, run.since_nano)).collect();
+    }
+
+    fn note_inventory(&mut self, inventory: Inventory, time_nano: i64, wanted: impl Fn(&str) -> bool) {
+        self.note_unconfirmed(inventory.unconfirmed, &wanted);
+        let alive = inventory.containers.iter().map(|one| (&one.id, false));
+        for (id, is_paused) in alive.chain(inventory.paused.iter().map(|id| (id, true))) {
+            // An inventory also lists unconfirmed runs, so that readers find them. That is no sign of life.
+            if wanted(id) && self.unconfirmed_since(id).is_none() {
+                let moments = if is_paused {
+                    &mut self.paused
+                } else {
+                    &mut self.alive
+                };
+                moments.entry(id.clone()).or_default().insert(time_nano);
+                self.size += 16;
+            }
+        }
+        // The parts of one inventory have the same time.
+        let (opened_nano, opening) = self.opening.get_or_insert((time_nano, Vec::new()));
+        if *opened_nano == time_nano {
+            self.size += ENTRY_BYTES * inventory.containers.len() as u64;
+            opening.extend(inventory.containers);
+        }
+    }
+
+    fn note_engine(&mut self, engine: EngineReport, time_nano: i64) {
+        let short = |text: Option<String>| text.map(|text| shortened(&text).into_owned());
+        self.selector = short(engine.selector);
+        let host = Host {
+            name: short(engine.host),
+            swarm_node: short(engine.swarm_node),
+            cpus: engine.cpus,
+            memory: engine.memory,
+            is_kubernetes: engine.name.as_deref() == Some(EngineReport::KUBERNETES),
+        };
+        if self
+            .hosts
+            .last_key_value()
+            .is_none_or(|(_, before)| *before != host)
+        {
+            let texts = [&host.name, &host.swarm_node].into_iter().flatten();
+            self.size += 2 * (2 * ENTRY_BYTES + texts.map(String::len).sum::<usize>() as u64);
+            self.hosts.insert((time_nano, self.hosts.len()), host);
+        }
+    }
+
+    fn note_gap(&mut self, event: &Event, gap: &Gap, time: Interval, block_time_nano: i64) {
+        self.fast_clock
+            .note(event, Some(Report::Gap(self.gaps.len())), block_time_nano);
+        let reason = beginning(gap.reason.as_deref().unwrap_or(gap.kind().as_str())).into_owned();
+        // The index stores each gap a second time.
+        self.size += 2 * ENTRY_BYTES + reason.len() as u64;
+        self.gaps.push(HostGap {
+            time,
+            kind: gap.kind(),
+            reason,
+        });
+        self.index.take();
+    }
+
+    /// Adds the next event if it reports the loss of the collector's spool. Returns whether it does.
+    pub(crate) fn note_loss(&mut self, event: &Event, place: LedgerPlace, block_time_nano: i64) -> bool {
+        let Some(gap) = Gap::of(event) else { return false };
+        let Some(loss) = Loss::of(&gap, event.time_nano, place, self.last) else {
+            return false;
+        };
+        self.note_gap(event, &gap, loss.time, block_time_nano);
+        self.size += size_of::<Loss>() as u64;
+        self.losses.push(loss);
+        true
+    }
+
+    /// Returns since when a container's open run is unconfirmed, in nanoseconds since the Unix epoch; `None`
+    /// if it is confirmed.
+    pub(crate) fn unconfirmed_since(&self, id: &str) -> Option<i64> {
+        let since = self.unconfirmed.get(id);
+        since
+            .or_else(|| self.unconfirmed.get(UnconfirmedRun::OTHERS))
+            .copied()
+    }
+
+    /// Returns the time and the containers of the collector's first inventory.
+    pub(crate) fn opening_inventory(&self) -> Option<&(i64, Vec<RunningContainer>)> {
+        self.opening.as_ref()
+    }
+
+    /// Returns the selector that restricts which containers the collector records, such as `project=shop`;
+    /// `None` if it records all.
+    pub fn selector(&self) -> Option<&str> {
+        self.selector.as_deref()
+    }
+
+    /// Moves the first report and the ends of gaps back, where the collector's clock was ahead. Call it after
+    /// the last event.
+    pub(crate) fn correct_fast_clock(&mut self) {
+        self.index.take();
+        for (report, latest) in std::mem::take(&mut self.fast_clock).corrections() {
+            match report {
+                Report::First => self.first = self.first.min(Some(latest)),
+                Report::Gap(at) => {
+                    if let Some(HostGap { time, .. }) = self.gaps.get_mut(at) {
+                        *time = Interval::new(time.from, time.to.min(latest));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Returns the first loss of the spool that was recorded after this ledger position.
+    pub(crate) fn loss_after(&self, event: LedgerPlace) -> Option<&Loss> {
+        self.losses
+            .get(self.losses.partition_point(|loss| loss.place <= event))
+    }
+
+    /// Returns the first loss of the spool that was reported after the start of `time`, and no later than its
+    /// end.
+    pub(crate) fn loss_within(&self, time: Interval) -> Option<&Loss> {
+        let next = self.losses.partition_point(|loss| loss.time.to <= time.from);
+        self.losses.get(next).filter(|loss| loss.time.to <= time.to)
+    }
+
+    /// Returns the estimated memory, in bytes.
+    pub(crate) fn size(&self) -> u64 {
+        self.size
+    }
+
+    pub(crate) fn index(&self) -> &WatchIndex {
+        self.index.get_or_init(|| WatchIndex::of(self))
+    }
+
+    /// Returns the time of the collector's first report; `None` if it has never reported. It cannot know of
+    /// runs that ended earlier.
+    pub fn first_word(&self) -> Option<i64> {
+        self.first
+    }
+
+    /// Returns the time of the collector's last report; `None` if it has never reported.
+    pub fn last_word(&self) -> Option<i64> {
+        self.last
+    }
+
+    /// Returns the last day on which the collector reported, up to and including `until`.
+    pub fn last_day(&self, until: Day) -> Option<Day> {
+        self.days.range(..=until).next_back().copied()
+    }
+
+    /// Returns the collector's host, as it was last reported.
+    pub fn host(&self) -> &Host {
+        self.hosts.last_key_value().map_or(&UNKNOWN, |(_, host)| host)
+    }
+
+    /// Returns the collector's host at a time. The first reported host also applies before its report.
+    pub fn host_at(&self, nano: i64) -> &Host {
+        held_at(self.hosts(), nano).unwrap_or(&UNKNOWN)
+    }
+
+    /// Returns each reported host with the time from which it applies, ascending.
+    pub fn hosts(&self) -> &[(i64, Host)] {
+        &self.index().hosts
+    }
+
+    /// Returns the changes of the host within `time`, ascending.
+    pub(crate) fn hosts_within(&self, time: Interval) -> &[(i64, Host)] {
+        let at = |nano: i64| self.hosts().partition_point(|(since, _)| *since < nano);
+        self.hosts().get(at(time.from)..at(time.to)).unwrap_or_default()
+    }
+
+    /// Returns the gaps that overlap `time`, merged and ascending.
+    pub(crate) fn gaps_within(&self, time: Interval) -> &[Interval] {
+        self.index().gaps.overlapping(time)
+    }
+
+    /// Returns the collector's host-wide gaps, in ledger order.
+    pub fn gaps(&self) -> &[HostGap] {
+        &self.gaps
+    }
+
+    /// Returns the times of the inventories that list a container as paused, ascending.
+    pub fn paused(&self, id: &str, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
+        moments(self.paused.get(id), within)
+    }
+
+    /// Returns the times of the inventories that list a container as having a process, ascending.
+    pub fn alive(&self, id: &str, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
+        moments(self.alive.get(id), within)
+    }
+}
+
+fn moments(all: Option<&BTreeSet<i64>>, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
+    // `range` panics if the start lies after the end.
+    let all = all.filter(|_| !within.is_empty());
+    all.map(|all| all.range(within)).into_iter().flatten().copied()
+}
+
+/// The loss of a collector's spool. The collector forgets which containers ran. It records the running ones
+/// again, but never the end of the others.
+#[derive(Debug, Clone, Copy)]
+pub struct Loss {
+    /// The ledger position of the gap event that reports the loss.
+    pub place: LedgerPlace,
+    /// The interval in which events may be missing.
+    pub time: Interval,
+}
+
+impl Loss {
+    /// Returns the loss that a gap event at `now_nano` reports; `None` for other kinds of gaps. `last_word`
+    /// is the time of the collector's previous report.
+    pub fn of(gap: &Gap, now_nano: i64, place: LedgerPlace, last_word: Option<i64>) -> Option<Self> {
+        // A spool restored from a backup dates the gap from the backup, but the ledger is complete up to the
+        // last report.
+        let time = Interval::new(gap.from.max(last_word).unwrap_or(now_nano), now_nano);
+        (gap.kind() == GapKind::Reset).then_some(Self { place, time })
+    }
+}

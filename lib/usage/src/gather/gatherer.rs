@@ -1,0 +1,333 @@
+//! The [`Gatherer`] type, its [`Question`], and the result, [`Gathered`].
+
+use crate::collector::gaps::HostGap;
+use crate::collector::recorder::Recorder;
+use crate::collector::watch::Watch;
+use crate::interval::Interval;
+use crate::metering::usage::Usage;
+use crate::recording::combine;
+use crate::recording::combine::compared_life;
+use crate::recording::container::Container;
+use crate::recording::exclusions::Excluded;
+use crate::recording::key::{Filter, Key, label_days};
+use crate::runs::life::Life;
+use e2l_ledger::LogEntry;
+use e2l_ledger::proof::FinalHeader;
+use e2l_reader::{MemoryUse, Shelf, Source, Unproven, Verifier, actor_of, actors_of};
+use futures::lock::Mutex;
+use std::collections::BTreeMap;
+use std::sync::{Arc, PoisonError};
+
+/// Version of the rules that turn events into usage and bills (docs/spec/billing.md). Statements and exports
+/// name it, and a release refuses versions that it does not know. Raise it when the same ledger would yield
+/// other rows, or a statement that differs in any byte.
+pub const RULES: u32 = 1;
+/// The default name of the events contract.
+pub const EVENTS_CONTRACT: &str = "eventdb";
+
+/// Estimated memory of one run as a table row, in bytes.
+const ROW: u64 = 512;
+
+/// A request for the containers of a period.
+#[derive(Debug, Clone, Copy)]
+pub struct Question<'a> {
+    /// The period in which the containers ran.
+    pub period: Interval,
+    /// The filter on containers; `None` selects all.
+    pub of: Option<&'a Filter>,
+    /// The actor or collector whose recordings count, as `ACTOR` or `ACTOR/NAME`. With `None` all recordings
+    /// count, and are compared as in [`Gathered::add_to`].
+    pub recorded_by: Option<&'a str>,
+    /// The key to group by, if only totals are wanted. With `None` every container is returned separately.
+    pub sum_by: Option<&'a Key>,
+}
+
+impl Question<'_> {
+    /// Returns whether this collector's recordings count.
+    pub(super) fn counts(self, recorder: &Recorder) -> bool {
+        self.recorded_by.is_none_or(|wanted| recorder.is(wanted))
+    }
+}
+
+/// The containers that a [`Question`] selects, with their collectors' reports.
+#[derive(Debug)]
+pub struct Gathered {
+    /// The earliest recording of each container that is not included in `sum`.
+    pub containers: Vec<Container>,
+    /// The later recordings of `containers`, by container id.
+    others: BTreeMap<String, Vec<Container>>,
+    /// The totals of the containers that were already added up, day by day.
+    pub sum: Usage,
+    /// How many containers have several recordings.
+    pub doubled: u64,
+    /// The lowest height that any answer was proven against. The result is complete up to it.
+    pub height: u64,
+    /// Time of the block at `height`, in nanoseconds since the Unix epoch.
+    pub time_nano: i64,
+    /// Whether whole indexes were read. Then the result has all matching containers ever recorded, not only
+    /// those of the period.
+    pub is_listed: bool,
+    /// The collectors without an inventory near the period. Their containers may be missing if they have no
+    /// event in the period.
+    pub without_inventory: Vec<Recorder>,
+    watches: BTreeMap<Recorder, Arc<Watch>>,
+}
+
+impl Gathered {
+    /// Returns the reports of a container's collector. The container must be part of this result.
+    pub fn watch(&self, container: &Container) -> &Watch {
+        // `gather` reads the reports of every container's collector.
+        let watch = self.watches.get(&container.recorder);
+        watch.unwrap_or_else(|| unreachable!("the collector of every container is read"))
+    }
+
+    /// Returns the collectors that were read, each with its reports.
+    pub fn watches(&self) -> impl Iterator<Item = (&Recorder, &Watch)> {
+        self.watches.iter().map(|(recorder, watch)| (recorder, &**watch))
+    }
+
+    /// Returns whether there is at least one collector, and all collectors watch Kubernetes nodes.
+    pub fn is_kubernetes(&self) -> bool {
+        !self.watches.is_empty() && self.watches().all(|(_, watch)| watch.host().is_kubernetes)
+    }
+
+    /// Returns the gaps that overlap a period, sorted by collector. Whole containers may be missing within
+    /// them.
+    pub fn gaps(&self, period: Interval) -> impl Iterator<Item = (&Recorder, &HostGap)> {
+        let all = self
+            .watches()
+            .flat_map(|(recorder, watch)| watch.gaps().iter().map(move |gap| (recorder, gap)));
+        all.filter(move |(_, gap)| gap.time.common(period).is_some())
+    }
+
+    /// Returns every recording of the containers that were not added up, each with its collector's reports.
+    pub fn recordings(&self) -> impl Iterator<Item = (&Container, &Watch)> {
+        let all = self.containers.iter().chain(self.others.values().flatten());
+        all.map(|container| (container, self.watch(container)))
+    }
+
+    /// Adds a container to its group in `usage`. If several collectors have recorded it, the first recording
+    /// counts, and what the others contradict becomes a range.
+    pub fn add_to(&self, usage: &mut Usage, by: &Key, container: &Container) {
+        let others = self.others.get(&container.id).into_iter().flatten();
+        let recordings = std::iter::once(container).chain(others).map(|container| {
+            let watch = self.watch(container);
+            (container, container.life(watch), watch)
+        });
+        combine::add(usage, by, recordings.collect());
+    }
+
+    /// Derives a container's life from all its recordings. Times that other collectors contradict are marked
+    /// as unknown.
+    pub fn life(&self, container: &Container) -> Life {
+        let others = self.others.get(&container.id).into_iter().flatten();
+        let recordings = std::iter::once(container).chain(others);
+        compared_life(&recordings.map(|one| (one, self.watch(one))).collect::<Vec<_>>())
+    }
+
+    /// Returns the estimated memory of the recordings, in bytes.
+    pub fn size(&self) -> u64 {
+        self.recordings().map(|(container, _)| container.size).sum()
+    }
+
+    /// Returns whether no container was found.
+    pub fn is_empty(&self) -> bool {
+        self.containers.is_empty() && self.sum.is_empty()
+    }
+
+    /// Adds up the usage of all containers, grouped by `by`. Use the question's `sum_by` if it had one.
+    pub fn usage(mut self, by: &Key) -> Usage {
+        let mut usage = std::mem::replace(&mut self.sum, Usage::within(Interval::new(0, 0)));
+        for container in &self.containers {
+            self.add_to(&mut usage, by, container);
+        }
+        usage
+    }
+}
+
+/// Reads containers and collectors' reports from the events contract.
+///
+/// Its results are complete up to the oldest block that it has read. Create a new gatherer to see newer
+/// blocks.
+pub struct Gatherer<'a, S> {
+    pub(super) verifier: &'a Verifier<S>,
+    pub(super) chaincode: &'a str,
+    pub(super) shelf: Option<&'a dyn Shelf>,
+    /// Entries above this height are ignored, and answers as of a lower height are refused.
+    pub(super) up_to: Option<u64>,
+    /// Entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
+    closed_nano: i64,
+    pub(super) excluded: Vec<Excluded>,
+    /// The memory that the current question holds.
+    pub(super) memory: MemoryUse,
+    /// The progress callback. It gets the unit, the number done, and the total.
+    pub(super) progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
+    /// Height and time of the oldest block that an answer was proven against.
+    as_of: std::sync::Mutex<Option<(u64, i64)>>,
+    /// Caches of lists and of collectors' reports, which are read once for all questions.
+    pub(super) lists: Mutex<BTreeMap<Vec<u8>, Arc<[LogEntry]>>>,
+    pub(super) watches: Mutex<BTreeMap<Recorder, Arc<Watch>>>,
+}
+
+impl<'a, S: Source> Gatherer<'a, S> {
+    /// Creates a gatherer that reads the events contract named `chaincode`.
+    ///
+    /// `shelf` caches verified data, so pass none if the verifier skips proofs. `progress` is called with the
+    /// unit being read, the number done, and the total.
+    pub fn new(
+        verifier: &'a Verifier<S>,
+        chaincode: &'a str,
+        shelf: Option<&'a dyn Shelf>,
+        progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
+    ) -> Self {
+        Self {
+            verifier,
+            chaincode,
+            shelf,
+            up_to: None,
+            closed_nano: i64::MAX,
+            excluded: Vec::new(),
+            memory: verifier.memory(),
+            progress,
+            as_of: std::sync::Mutex::default(),
+            lists: Mutex::default(),
+            watches: Mutex::default(),
+        }
+    }
+
+    /// Reads the ledger as of `height`, so that a later reader gets the same result. This applies only to
+    /// filters that indexes answer.
+    pub fn up_to(self, height: u64) -> Self {
+        Self {
+            up_to: Some(height),
+            ..self
+        }
+    }
+
+    /// Ignores the blocks after `closed_nano` (nanoseconds since the Unix epoch). This applies only to
+    /// filters that indexes answer.
+    pub fn closed_at(self, closed_nano: i64) -> Self {
+        Self { closed_nano, ..self }
+    }
+
+    /// Returns whether an entry is within the limits set by `up_to` and `closed_at`.
+    pub(super) fn is_visible(&self, entry: &LogEntry) -> bool {
+        let origin = &entry.provenance;
+        self.up_to.is_none_or(|height| origin.height <= height) && origin.block_time_nano <= self.closed_nano
+    }
+
+    /// Leaves out these events. This applies only to filters that indexes answer.
+    pub fn excluding(self, excluded: Vec<Excluded>) -> Self {
+        Self { excluded, ..self }
+    }
+
+    /// Returns the verifier through which the ledger is read.
+    pub fn verifier(&self) -> &'a Verifier<S> {
+        self.verifier
+    }
+
+    /// Returns the actors whose logs are read: the actor in `recorded_by`, or else all current and former
+    /// actors.
+    pub(super) fn actors(&self, recorded_by: Option<&str>) -> Vec<String> {
+        let all = actors_of(self.verifier.anchor()).into_iter();
+        all.filter(|actor| recorded_by.is_none_or(|wanted| actor_of(wanted) == actor))
+            .collect()
+    }
+
+    /// Returns whether indexes may be used for a filter. A label's index is incomplete on days when the label
+    /// was not agreed, so the daily logs are read instead.
+    fn is_listed(&self, filter: &Filter, period: Interval) -> bool {
+        match &filter.key {
+            Key::Label(key) if self.up_to.is_none() => period
+                .without(&label_days(self.verifier.anchor(), key, u64::MAX))
+                .is_empty(),
+            _ => true,
+        }
+    }
+
+    /// Reads the containers that a question selects, with their collectors' reports.
+    ///
+    /// # Errors
+    /// The source does not answer, its proof is invalid, or the read limit is exceeded.
+    pub async fn gather(&self, question: Question<'_>) -> Result<Gathered, S::Error> {
+        self.memory.reset();
+        let lists = question
+            .of
+            .filter(|filter| self.is_listed(filter, question.period))
+            .and_then(Filter::lists);
+        let (mut without_inventory, mut is_listed) = (Vec::new(), false);
+        let mut found;
+        match &lists {
+            Some(lists) => (found, is_listed) = self.listed(lists, question).await?,
+            None => (found, without_inventory) = self.of_period(question).await?,
+        }
+        found.retain(|recorder| question.counts(recorder));
+        let (mut containers, others) = found.split(|one| one.is_whole() && !one.needs_history());
+        self.memory.charge(found.size())?;
+        // Indexes list only recorded containers, but inventories can name any id.
+        let others = match &lists {
+            Some(_) => others,
+            None => self.recorded(others).await?,
+        };
+        containers.extend(self.histories(others).await?);
+        let watches = self.watches(&found.recorders, &containers).await?;
+        if let Some(filter) = question.of {
+            containers.retain(|container| {
+                let watch = watches.get(&container.recorder);
+                watch.is_some_and(|watch| filter.holds(container, watch))
+            });
+        }
+        if question.sum_by.is_none() {
+            self.memory
+                .charge(containers.iter().map(|one| ROW * one.run_count()).sum())?;
+        }
+        let (containers, others) = combine::split(containers);
+        let as_of = self.as_of();
+        Ok(Gathered {
+            doubled: found.doubled + others.len() as u64,
+            containers,
+            others,
+            sum: found.sum,
+            height: as_of.0,
+            time_nano: as_of.1,
+            is_listed,
+            without_inventory,
+            watches,
+        })
+    }
+
+    /// Returns the height and time of the oldest block that an answer was proven against. All results are
+    /// complete up to it.
+    pub fn as_of(&self) -> (u64, i64) {
+        self.as_of
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .unwrap_or_default()
+    }
+
+    pub(super) fn note_block(&self, block: &FinalHeader) {
+        let mut as_of = self.as_of.lock().unwrap_or_else(PoisonError::into_inner);
+        let shown = (block.header.height, block.header.time_nano);
+        *as_of = Some(as_of.map_or(shown, |lowest| lowest.min(shown)));
+    }
+
+    /// Reads a whole log through the cache, without the entries that are not visible.
+    pub(super) async fn log(&self, log: &[u8]) -> Result<Vec<LogEntry>, S::Error> {
+        let mut read = self.verifier.cached_log(self.chaincode, log, self.shelf).await?;
+        self.check_age(&read.block)?;
+        read.entries.retain(|entry| self.is_visible(entry));
+        Ok(read.entries)
+    }
+
+    /// Notes the block that an answer was proven against, and fails if it is below `up_to`.
+    pub(super) fn check_age(&self, block: &FinalHeader) -> Result<(), Unproven> {
+        self.note_block(block);
+        match self.up_to {
+            Some(newest) if block.header.height < newest => Err(Unproven::Older {
+                shown: block.header.height,
+                newest,
+            }),
+            _ => Ok(()),
+        }
+    }
+}

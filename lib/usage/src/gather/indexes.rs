@@ -1,0 +1,99 @@
+//! Finds the containers of a period in the events contract's indexes. Only the end of each index is read, so
+//! the cost does not grow with the ledger's age.
+
+use super::gatherer::{Gatherer, Question};
+use crate::collector::recorder::Recorder;
+use crate::days::period::PeriodContainers;
+use crate::days::summary::is_container;
+use crate::interval::DAY;
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::labels::RELABEL_EVERY;
+use e2l_ledger::event::logs::Index;
+use e2l_reader::Source;
+use futures::future::try_join_all;
+
+/// Maximum age of a running container's last index entry, in nanoseconds. A collector checks its containers
+/// at least once a day, its clock may be a day ahead, and the contract indexes a container once a day.
+const FILED_WITHIN: i64 = RELABEL_EVERY + 3 * DAY;
+/// The number of entries in an index's first page. Most indexes are shorter.
+const FIRST_PAGE: u64 = 16;
+
+impl<S: Source> Gatherer<'_, S> {
+    /// Returns the containers in these indexes that may have run within the period or after it, and whether
+    /// the indexes were read from their start.
+    pub(super) async fn listed(
+        &self,
+        lists: &[Index<'_>],
+        question: Question<'_>,
+    ) -> Result<(PeriodContainers, bool), S::Error> {
+        let mut readings = Vec::new();
+        for list in lists {
+            // Read the whole index of ids: an old id must still win over another container that has it as its
+            // name.
+            let since = match list {
+                Index::Short(_) => 0,
+                _ => question.period.from.saturating_sub(FILED_WITHIN),
+            };
+            readings.extend(
+                self.actors(question.recorded_by)
+                    .iter()
+                    .map(|actor| self.filed_since(list.log(actor), since)),
+            );
+        }
+        let (mut found, mut is_whole) = (PeriodContainers::within(question.period), true);
+        for (first, entries) in try_join_all(readings).await? {
+            is_whole &= first == 0;
+            for entry in entries {
+                let id = String::from_utf8_lossy(&entry.value).into_owned();
+                if is_container(&id) {
+                    found.name(Recorder::from(&*entry.provenance.sender), id);
+                }
+            }
+        }
+        Ok((found, is_whole))
+    }
+
+    /// Reads a log's entries in the blocks from `since_nano` on, and returns them with the position of the
+    /// first. That position is found by binary search.
+    async fn filed_since(&self, log: Vec<u8>, since_nano: i64) -> Result<(u64, Vec<LogEntry>), S::Error> {
+        let is_older = |entry: &LogEntry| entry.provenance.block_time_nano < since_nano;
+        let page = self
+            .verifier
+            .first_of_log(self.chaincode, &log, FIRST_PAGE)
+            .await?;
+        self.check_age(&page.block)?;
+        let length = page.proof.head.length;
+        let mut entries = Vec::from_iter(
+            page.proof
+                .log_entries()
+                .take_while(|entry| entry.position < FIRST_PAGE),
+        );
+        let mut first = entries.drain(..entries.partition_point(is_older)).len() as u64;
+        let mut end = if entries.is_empty() { length } else { first };
+        while first < end {
+            let middle = first.midpoint(end);
+            match self
+                .verifier
+                .start_of_range(self.chaincode, &log, middle..middle + 1)
+                .await?
+                .iter()
+                .all(is_older)
+            {
+                true => first = middle + 1,
+                false => end = middle,
+            }
+        }
+        while let next = first + entries.len() as u64
+            && next < length
+            && entries.last().is_none_or(|last| self.is_visible(last))
+        {
+            entries.extend(
+                self.verifier
+                    .start_of_range(self.chaincode, &log, next..length)
+                    .await?,
+            );
+        }
+        entries.retain(|entry| self.is_visible(entry));
+        Ok((first, entries))
+    }
+}

@@ -1,0 +1,219 @@
+//! The lowest and the highest limits that a container may have had, over time.
+
+use super::used::Range;
+use crate::collector::step_function::{StepFunction, times};
+use crate::interval::{Interval, held_at};
+use crate::runs::life::{HostCap, Life};
+use crate::runs::share::Share;
+use std::collections::BTreeSet;
+
+/// The range of CPU limits, or of memory limits, that a container may have had at one time.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Bound {
+    /// The lowest and the highest of the container's own limits.
+    own: Option<(u64, u64)>,
+    /// Whether the container may have had no limit. Then the whole host's capacity counts.
+    pub may_be_unlimited: bool,
+}
+
+impl Bound {
+    /// Returns the bound of a limit that is known exactly. `None` means that the container had no limit.
+    fn of(limit: Option<u64>) -> Self {
+        Self {
+            own: limit.map(|limit| (limit, limit)),
+            may_be_unlimited: limit.is_none(),
+        }
+    }
+
+    fn or(self, other: Self) -> Self {
+        let both = self.own.into_iter().chain(other.own);
+        Self {
+            own: both.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1))),
+            may_be_unlimited: self.may_be_unlimited || other.may_be_unlimited,
+        }
+    }
+
+    /// Returns the lowest and the highest limit multiplied by nanoseconds, over `time`. `host` is the host's
+    /// capacity, and `time` is measured on its clock.
+    pub fn sum(self, host: &StepFunction, time: &std::ops::Range<u64>, cap: HostCap) -> Range {
+        let fixed = |limit: u64, is_capped: bool| match is_capped {
+            // A host size of 0 means that it is unknown, and caps nothing.
+            true => host.capped_sum(time, limit) + u128::from(limit) * host.time_at_zero(time),
+            false => times(limit, time.end - time.start),
+        };
+        let (least, most) = match self.own {
+            None => (host.sum(time), host.sum(time)),
+            Some((lowest, highest)) if self.may_be_unlimited => {
+                let above = host.sum(time) - host.capped_sum(time, highest);
+                (
+                    host.capped_sum(time, lowest),
+                    fixed(highest, cap == HostCap::Both) + above,
+                )
+            }
+            Some((lowest, highest)) if lowest == highest && cap == HostCap::Both => {
+                let sum = fixed(lowest, true);
+                (sum, sum)
+            }
+            Some((lowest, highest)) => (
+                fixed(lowest, cap >= HostCap::Lowest),
+                fixed(highest, cap == HostCap::Both),
+            ),
+        };
+        Range { least, most }
+    }
+}
+
+/// The ranges of limits and requests that a container may have had at one time.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Bounds {
+    /// The CPU limit, in billionths of a CPU.
+    pub cpu: Bound,
+    /// The memory limit, in bytes.
+    pub memory: Bound,
+    /// The CPU request, in billionths of a CPU.
+    pub requested_cpu: Bound,
+    /// The memory request, in bytes.
+    pub requested_memory: Bound,
+}
+
+impl Bounds {
+    fn of(share: Share) -> Self {
+        Self {
+            cpu: Bound::of((!share.all_cpus).then_some(share.nano_cpus)),
+            memory: Bound::of((!share.all_memory).then_some(share.memory)),
+            requested_cpu: Bound::of(Some(share.requested_nano_cpus)),
+            requested_memory: Bound::of(Some(share.requested_memory)),
+        }
+    }
+
+    /// Returns the bounds of unknown limits: anything from zero to the whole host.
+    fn unknown() -> Self {
+        let any = Bound::of(Some(0)).or(Bound::of(None));
+        Self {
+            cpu: any,
+            memory: any,
+            requested_cpu: any,
+            requested_memory: any,
+        }
+    }
+
+    fn or(self, other: Self) -> Self {
+        Self {
+            cpu: self.cpu.or(other.cpu),
+            memory: self.memory.or(other.memory),
+            requested_cpu: self.requested_cpu.or(other.requested_cpu),
+            requested_memory: self.requested_memory.or(other.requested_memory),
+        }
+    }
+}
+
+/// A sweep line over intervals with values. It holds the values whose intervals contain the current time.
+struct Sweep<T> {
+    /// The remaining changes, with the next one last: time, whether the interval begins, its value, and its
+    /// index.
+    changes: Vec<(i64, bool, T, usize)>,
+    present: BTreeSet<(T, usize)>,
+}
+
+impl<T: Ord + Copy> Sweep<T> {
+    fn of(values: impl Iterator<Item = (Interval, T)>) -> Self {
+        let values = values.filter(|(time, _)| time.length() > 0).enumerate();
+        let changes = values.flat_map(|(place, (time, value))| {
+            [(time.from, true, value, place), (time.to, false, value, place)]
+        });
+        let mut changes: Vec<_> = changes.collect();
+        changes.sort_unstable_by(|a, b| b.cmp(a));
+        Self {
+            changes,
+            present: BTreeSet::new(),
+        }
+    }
+
+    /// Advances to `moment`, and returns the lowest and the highest value there. The moments must ascend from
+    /// call to call.
+    fn range_at(&mut self, moment: i64) -> Option<(T, T)> {
+        while let Some((_, comes, value, place)) = self.changes.pop_if(|(at, ..)| *at <= moment) {
+            match comes {
+                true => self.present.insert((value, place)),
+                false => self.present.remove(&(value, place)),
+            };
+        }
+        Some((self.present.first()?.0, self.present.last()?.0))
+    }
+}
+
+/// The values that other collectors have recorded for one limit, over time.
+struct OthersLimit {
+    own: Sweep<u64>,
+    unlimited: Sweep<()>,
+}
+
+impl OthersLimit {
+    fn of(reported: &[(Interval, Bounds)], pick: fn(&Bounds) -> Bound) -> Self {
+        let reported = reported.iter().map(|(time, bounds)| (*time, pick(bounds).own));
+        let unlimited = reported.clone().filter(|(_, own)| own.is_none());
+        Self {
+            own: Sweep::of(reported.filter_map(|(time, own)| Some((time, own?.0)))),
+            unlimited: Sweep::of(unlimited.map(|(time, _)| (time, ()))),
+        }
+    }
+
+    fn at(&mut self, moment: i64) -> Bound {
+        Bound {
+            own: self.own.range_at(moment),
+            may_be_unlimited: self.unlimited.range_at(moment).is_some(),
+        }
+    }
+}
+
+impl Life {
+    /// Returns the times at which the container's [`Bounds`] may change, unsorted.
+    pub(crate) fn changes_of_bounds(&self) -> impl Iterator<Item = i64> {
+        let unknown = self.unknown_limits.iter().map(|unknown| unknown.time);
+        let times = unknown.chain(self.other_limits.iter().map(|other| other.time));
+        let recorded = self.resources.iter().map(|(since, _)| *since);
+        recorded.chain(times.flat_map(|time| [time.from, time.to]))
+    }
+
+    /// Returns the container's [`Bounds`] at each of the ascending `moments`. The earliest recorded limits
+    /// also apply before they were read.
+    pub(crate) fn bounds_at(&self, moments: &[i64]) -> Vec<Bounds> {
+        let held = self.held_bounds();
+        let unrecorded = match self.has_unread_limits() {
+            true => Bounds::unknown(),
+            false => Bounds::of(Share::unlimited()),
+        };
+        let recorded = |moment: i64| held_at(&held, moment).copied().unwrap_or(unrecorded);
+        let unknown = self.unknown_limits.iter().enumerate();
+        let mut unknown = Sweep::of(unknown.map(|(place, one)| (one.time, (place, one.time.to))));
+        let reported = self.other_limits.iter();
+        let reported: Vec<_> = reported
+            .map(|other| (other.time, Bounds::of(other.limits)))
+            .collect();
+        let (mut cpu, mut memory) = (
+            OthersLimit::of(&reported, |of| of.cpu),
+            OthersLimit::of(&reported, |of| of.memory),
+        );
+        let mut requested_cpu = OthersLimit::of(&reported, |of| of.requested_cpu);
+        let mut requested_memory = OthersLimit::of(&reported, |of| of.requested_memory);
+        let at = |moment: &i64| {
+            // If the limits changed at an unknown time within an interval, the later limits may have applied
+            // throughout it.
+            let after = unknown.range_at(*moment).map_or(*moment, |((_, end), _)| end);
+            let others = Bounds {
+                cpu: cpu.at(*moment),
+                memory: memory.at(*moment),
+                requested_cpu: requested_cpu.at(*moment),
+                requested_memory: requested_memory.at(*moment),
+            };
+            recorded(*moment).or(recorded(after)).or(others)
+        };
+        moments.iter().map(at).collect()
+    }
+
+    fn held_bounds(&self) -> Vec<(i64, Bounds)> {
+        let held = self.resources.iter();
+        held.map(|(since, limits)| (*since, limits.map_or_else(Bounds::unknown, Bounds::of)))
+            .collect()
+    }
+}

@@ -1,0 +1,11 @@
+//! Turns lives into quantities: run time, and CPU and memory limits multiplied by time.
+//!
+//! Every quantity is a [`Range`](used::Range) from its lowest to its highest possible value. A
+//! [`Meter`](meter::Meter) reads the usage of any interval of one life, [`Measured`](measure::Measured) is
+//! the total of a period, and [`Usage`](usage::Usage) adds up many containers by group.
+
+pub mod bounds;
+pub mod measure;
+pub mod meter;
+pub mod usage;
+pub mod used;

@@ -1,0 +1,167 @@
+//! Combines the recordings that several collectors have of one container.
+
+use super::container::Container;
+use super::key::Key;
+use crate::collector::watch::Watch;
+use crate::metering::usage::Usage;
+use crate::runs::life::{HostCap, Life};
+use std::collections::BTreeMap;
+
+/// Maximum number of recordings per actor that are compared with a container's first recording.
+///
+/// A comparison takes time proportional to the container's whole life, and an actor can create any number of
+/// collectors. The limit is per actor, so that no actor can crowd out another.
+const COMPARED_PER_ACTOR: usize = 16;
+
+/// Counts the recordings of one container per actor, to enforce [`COMPARED_PER_ACTOR`].
+#[derive(Default)]
+struct Quota<'a>(BTreeMap<&'a str, usize>);
+
+impl<'a> Quota<'a> {
+    /// Counts a recording, and returns whether its actor is still within the limit.
+    fn admits(&mut self, recording: &'a Container) -> bool {
+        let count = self.0.entry(&recording.recorder.actor).or_default();
+        *count += 1;
+        *count <= COMPARED_PER_ACTOR
+    }
+}
+
+/// One collector's recording of a container, with the life derived from it and the collector's reports.
+pub type RecordedLife<'a> = (&'a Container, Life, &'a Watch);
+
+/// Adds one container to `usage`. The first recording counts. Where the other recordings contradict it, the
+/// usage becomes a range.
+pub fn add(usage: &mut Usage, by: &Key, recordings: Vec<RecordedLife<'_>>) {
+    let mut recordings = recordings.into_iter();
+    let Some((first, mut life, watch)) = recordings.next() else {
+        return;
+    };
+    let mut quota = Quota::default();
+    for (other, mut others_life, others_watch) in recordings {
+        if !quota.admits(other) {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+            continue;
+        }
+        compare(&mut life, (first, watch), (other, &others_life, others_watch));
+        let groups = (by.fixed(first), by.fixed(other));
+        if let (Some(one), Some(another)) = groups
+            && one != another
+        {
+            // The recordings put the container into different groups. Either may be right, so it is uncertain
+            // in both.
+            life.mark_all_uncertain(&other.recorder.to_string());
+            others_life.mark_all_uncertain(&first.recorder.to_string());
+            usage.add(
+                &by.of(other, others_watch),
+                &other.recorder.actor,
+                &others_life,
+                others_watch,
+            );
+        }
+    }
+    usage.add(&by.of(first, watch), &first.recorder.actor, &life, watch);
+}
+
+/// Compares the first recording of a container with another one.
+fn compare(
+    life: &mut Life,
+    (first, watch): (&Container, &Watch),
+    (other, others_life, others_watch): (&Container, &Life, &Watch),
+) {
+    let (is_same_actor, recorder) = (
+        other.recorder.actor == first.recorder.actor,
+        other.recorder.to_string(),
+    );
+    if is_same_actor {
+        life.continue_with(watch, others_life);
+    }
+    lift_cap(life, watch, (others_life, others_watch), is_same_actor);
+    life.compare(watch, others_life, others_watch, &recorder);
+    if !is_same_actor {
+        life.may_have_run(others_life, &recorder);
+    }
+}
+
+/// Handles a recording beyond [`COMPARED_PER_ACTOR`]. Its collector may have replaced the first one, so its
+/// later runs still count as possible usage.
+fn note_surplus(
+    life: &mut Life,
+    (first, watch): (&Container, &Watch),
+    (other, others_life): (&Container, &Life),
+) {
+    if other.recorder.actor == first.recorder.actor {
+        life.may_continue_with(watch, others_life, &other.recorder.to_string());
+    }
+}
+
+/// Derives a container's life from several recordings. The first one counts, and what the others contradict
+/// becomes uncertain. Without recordings the life is empty.
+pub fn compared_life(recordings: &[(&Container, &Watch)]) -> Life {
+    let Some(((first, watch), others)) = recordings.split_first() else {
+        return Life::default();
+    };
+    let mut life = first.life(watch);
+    let mut quota = Quota::default();
+    for (other, others_watch) in others {
+        let others_life = other.life(others_watch);
+        if quota.admits(other) {
+            compare(&mut life, (first, watch), (other, &others_life, others_watch));
+        } else {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+        }
+    }
+    life
+}
+
+/// Derives a container's life from one actor's recordings, as statements do. A later recording only continues
+/// where the first one ends. It removes nothing, so no collector's key can cancel what another host has
+/// recorded.
+pub fn continued_life(recordings: &[(&Container, &Watch)]) -> Life {
+    let Some(((first, watch), others)) = recordings.split_first() else {
+        return Life::default();
+    };
+    let mut life = first.life(watch);
+    for (count, (other, others_watch)) in others.iter().enumerate() {
+        let others_life = other.life(others_watch);
+        if count < COMPARED_PER_ACTOR {
+            life.continue_with(watch, &others_life);
+            lift_cap(&mut life, watch, (&others_life, others_watch), true);
+        } else {
+            note_surplus(&mut life, (first, watch), (other, &others_life));
+        }
+    }
+    life
+}
+
+/// Stops capping the highest quantity at the host's size, if the other recording is another actor's or shows
+/// a larger host. A host that claims to be small must not shrink that usage.
+fn lift_cap(
+    life: &mut Life,
+    watch: &Watch,
+    (others_life, others_watch): (&Life, &Watch),
+    is_same_actor: bool,
+) {
+    if let Some(run) = others_life.runs.last() {
+        let (own, others) = (watch.host_at(run.time.to), others_watch.host_at(run.time.to));
+        if !is_same_actor || others.cpus > own.cpus || others.memory > own.memory {
+            life.cap = life.cap.min(HostCap::Lowest);
+        }
+    }
+}
+
+/// Separates the earliest recording of each container from the later ones. The later recordings are returned
+/// by container id.
+pub fn split(mut containers: Vec<Container>) -> (Vec<Container>, BTreeMap<String, Vec<Container>>) {
+    containers.sort_by(|a, b| (&a.id, a.begun()).cmp(&(&b.id, b.begun())));
+    let (mut firsts, mut others): (Vec<Container>, BTreeMap<String, Vec<Container>>) = Default::default();
+    for container in containers {
+        // A containerd id is a name: the same id on two hosts means two containers.
+        let is_same = |first: &&Container| first.id == container.id && !container.id.contains('/');
+        if firsts.last().filter(is_same).is_some() {
+            others.entry(container.id.clone()).or_default().push(container);
+        } else {
+            firsts.push(container);
+        }
+    }
+    (firsts, others)
+}

@@ -1,0 +1,271 @@
+//! One collector's recording of a container, built event by event.
+
+use super::attributes::Attributes;
+use super::duplicates::DuplicateDetector;
+use super::reused_ids::{ReuseDetector, can_be_reused};
+use crate::collector::recorder::Recorder;
+use crate::collector::watch::Watch;
+use crate::interval::Interval;
+use crate::runs::life::Life;
+use crate::runs::life_events::LifeEvents;
+use crate::text::shortened;
+use e2l_ledger::Digest;
+use e2l_ledger::attributes::{IMAGE_LABELS, LABELS_FROM, MISSING, REFUSED_AT};
+use e2l_ledger::event::labels::{Placement, RELABEL_ACTION, RESERVED, is_always_recorded};
+use e2l_ledger::event::logs::Recording;
+use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
+use e2l_reader::ENTRY_BYTES;
+
+/// Length of the short container ids that container engines print, in characters.
+pub const SHORT_ID: usize = 12;
+/// The event attributes that are not container labels.
+const NO_LABELS: [&str; 4] = ["name", "image", "exitCode", "execDuration"];
+
+/// Estimated memory of a [`Container`] without events, in bytes.
+const EMPTY: u64 = 1024;
+
+/// A reference to an event on the ledger.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EventRef {
+    /// What happened, such as `start`.
+    pub action: String,
+    /// The event's time by the container engine's clock, in nanoseconds since the Unix epoch.
+    pub time_nano: i64,
+    /// Id of the event's transaction, which `e2l history --transaction` proves.
+    pub transaction: Digest,
+    /// Height of the event's block.
+    pub height: u64,
+    /// Time of the event's block, in nanoseconds since the Unix epoch.
+    pub block_time_nano: i64,
+}
+
+/// One collector's recording of a container.
+#[derive(Debug, Clone)]
+pub struct Container {
+    /// The container's full id.
+    pub id: String,
+    /// The collector that made this recording.
+    pub recorder: Recorder,
+    pub(crate) life_events: LifeEvents,
+    /// The attributes of the first event that has the container's image, plus the labels that the actors
+    /// agreed on later.
+    described: Attributes,
+    /// The container's names, oldest first. Long names are shortened, because a statement repeats the name
+    /// for each run.
+    names: Vec<String>,
+    /// Height and index of the first event.
+    begun: (u64, u32),
+    /// Whether the first event is the container's `create`.
+    is_from_start: bool,
+    reuse: ReuseDetector,
+    /// Whether the events belong to several containers that had this id in turn.
+    has_reused_id: bool,
+    pub(crate) duplicates: DuplicateDetector,
+    /// Whether an event was refused at first and sent again, so that later events may have overtaken it.
+    pub(crate) has_refused_event: bool,
+    /// If set, it overrides [`Self::uncertain_times`]. When several containers share an id, the first has the
+    /// times of the whole history, and the others have none.
+    pub(crate) uncertain_times_override: Option<Vec<Interval>>,
+    /// The number of events that were read.
+    events: u64,
+    /// The number of probes (health checks and steps of an `exec`) among `events`.
+    probes: u64,
+    /// The number of further probes that were skipped.
+    pub(crate) skipped: u64,
+    /// The events that affect usage, sorted by time. Filled only if the container's own history was read, and
+    /// not the daily logs.
+    pub(crate) deciding: Vec<EventRef>,
+    /// Estimated memory, in bytes.
+    pub(crate) size: u64,
+}
+
+impl Container {
+    /// Creates an empty recording. `first` is its first event, which must still be passed to [`Self::note`].
+    /// `begun` is that event's height and index.
+    pub(crate) fn new(recorder: Recorder, id: String, first: &Event, begun: (u64, u32)) -> Self {
+        Self {
+            id,
+            recorder,
+            life_events: LifeEvents::default(),
+            described: Attributes::default(),
+            size: EMPTY,
+            names: Vec::new(),
+            begun,
+            reuse: ReuseDetector::default(),
+            has_reused_id: false,
+            duplicates: DuplicateDetector::default(),
+            has_refused_event: false,
+            uncertain_times_override: None,
+            events: 0,
+            probes: 0,
+            skipped: 0,
+            deciding: Vec::new(),
+            is_from_start: first.kind == EventKind::Container && first.action == "create",
+        }
+    }
+
+    /// Adds the container's next event.
+    pub(crate) fn note(&mut self, event: &Event) {
+        self.life_events.note(event);
+        self.has_reused_id |= self.reuse.begins_another(event) && can_be_reused(&self.id);
+        self.duplicates.note(event);
+        self.has_refused_event |= event.attributes.contains_key(REFUSED_AT);
+        self.events += 1;
+        self.size += kept_size(event);
+        if event.kind != EventKind::Container {
+            return;
+        }
+        if is_probe(&event.action) {
+            self.probes += 1;
+            // Readers may skip later probes, so those must not set the container's name or labels.
+            if self.events > 1 {
+                return;
+            }
+        }
+        let completes = event.action == RELABEL_ACTION && self.described.get(MISSING).is_some();
+        if (self.described.is_empty() || completes) && event.attributes.contains_key("image") {
+            self.described = Attributes::of(&event.attributes);
+            self.size += self.described.size();
+        } else if event.attributes.contains_key(LABELS_FROM) && !event.attributes.contains_key(IMAGE_LABELS) {
+            // A known label keeps its value, even after the actors have dropped it, because earlier days are
+            // billed by it.
+            let mut all = event.attributes.clone();
+            all.retain(|name, _| !is_always_recorded(name));
+            all.extend(
+                self.described
+                    .iter()
+                    .map(|(name, value)| (name.to_owned(), value.to_owned())),
+            );
+            let before = std::mem::replace(&mut self.described, Attributes::of(&all));
+            self.size += self.described.size() - before.size();
+        }
+        if let Some(name) = event.attributes.get("name").map(|name| shortened(name))
+            && self.names.last().is_none_or(|last| *last != name)
+        {
+            self.size += name.len() as u64;
+            self.names.push(name.into_owned());
+        }
+    }
+
+    /// Counts an event that only repeats an earlier one.
+    pub(crate) fn note_duplicate(&mut self) {
+        self.life_events.note_duplicate();
+        self.events += 1;
+        self.size += ENTRY_BYTES;
+    }
+
+    /// Returns whether the whole history must be read and preprocessed, because of a reused id, duplicates or
+    /// reordered events.
+    pub(crate) fn needs_history(&self) -> bool {
+        self.has_reused_id || self.duplicates.may_have_duplicates || self.has_refused_event
+    }
+
+    /// Returns whether the recording has all events since the container's creation, and later events cannot
+    /// change its runs.
+    pub(crate) fn is_whole(&self) -> bool {
+        let lacks_probes = self.skipped > 0 && !self.uncertain_times().is_empty();
+        self.is_from_start && self.life_events.is_closed() && !lacks_probes
+    }
+
+    /// Returns whether the recording is complete, and the container was removed.
+    pub(crate) fn is_over(&self) -> bool {
+        self.is_whole() && self.life_events.is_removed()
+    }
+
+    /// Returns the height and index of the recording's first event.
+    pub fn begun(&self) -> (u64, u32) {
+        self.begun
+    }
+
+    /// Returns the number of events in the recording, including skipped probes.
+    pub fn events(&self) -> u64 {
+        self.events + self.skipped
+    }
+
+    /// Returns the number of health checks and steps of an `exec` in the recording.
+    pub fn probes(&self) -> u64 {
+        self.probes + self.skipped
+    }
+
+    /// Returns the events within `time` that affect usage: starts, ends, pauses, changed limits and gaps. It
+    /// is empty unless the container's own history was read, as it is for indexed filters.
+    pub fn deciding_events(&self, time: Interval) -> &[EventRef] {
+        let at = |nano: i64| self.deciding.partition_point(|event| event.time_nano < nano);
+        self.deciding.get(at(time.from)..at(time.to)).unwrap_or_default()
+    }
+
+    /// Returns the number of recorded runs.
+    pub(crate) fn run_count(&self) -> u64 {
+        self.life_events.run_count()
+    }
+
+    /// Returns the intervals in which no probe may be skipped: see [`LifeEvents::uncertain_times`].
+    pub(crate) fn uncertain_times(&self) -> Vec<Interval> {
+        self.uncertain_times_override
+            .clone()
+            .unwrap_or_else(|| self.life_events.uncertain_times())
+    }
+
+    /// Returns an attribute of the container, such as `image` or a label, with its first recorded value.
+    pub fn attribute(&self, name: &str) -> Option<&str> {
+        self.described.get(name)
+    }
+
+    /// Returns the project and the service that the container belongs to.
+    pub fn placement(&self) -> Placement<'_> {
+        Placement::of(|key| self.attribute(key))
+    }
+
+    /// Identifies the log that holds this recording.
+    pub fn recording(&self) -> Recording<'_> {
+        self.recorder.recording(&self.id)
+    }
+
+    /// Returns the container's last name, or else its short id. A name of more than 512 bytes is shortened.
+    pub fn name(&self) -> &str {
+        let short = self.id.get(..SHORT_ID).filter(|_| !self.id.contains('/'));
+        self.names
+            .last()
+            .map_or_else(|| short.unwrap_or(&self.id), String::as_str)
+    }
+
+    /// Returns whether `text` is the container's id, an id prefix of at least 12 characters, or a current or
+    /// former name.
+    pub fn is_called(&self, text: &str) -> bool {
+        let is_id = self.id == text
+            || text.len() >= SHORT_ID && !can_be_reused(&self.id) && self.id.starts_with(text);
+        let name = shortened(text);
+        is_id || self.names.iter().any(|known| *known == name)
+    }
+
+    /// Returns the container's labels, as pairs of key and value.
+    pub fn labels(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.described
+            .iter()
+            .filter(|(key, _)| !NO_LABELS.contains(key) && !key.starts_with(RESERVED))
+    }
+
+    /// Derives the container's life like [`Self::life`], but consumes the stored events instead of cloning
+    /// them.
+    pub(crate) fn take_life(&mut self, watch: &Watch) -> Life {
+        std::mem::take(&mut self.life_events).life(&self.id, watch)
+    }
+
+    /// Derives the container's life from this recording alone. `watch` has the reports of its collector.
+    pub fn life(&self, watch: &Watch) -> Life {
+        self.life_events.clone().life(&self.id, watch)
+    }
+}
+
+/// Returns an upper bound of the memory that [`LifeEvents`] keeps for an event, in bytes.
+fn kept_size(event: &Event) -> u64 {
+    let resources = event.facts.as_ref().and_then(|facts| facts.resources.as_ref());
+    let cpus = resources.and_then(|resources| resources.cpuset_cpus.as_ref());
+    match event.observation {
+        Observation::Gap => 4 * ENTRY_BYTES,
+        _ if is_probe(&event.action) => 16,
+        // The limits of an inferred start are kept twice.
+        Observation::Inferred => 2 * (ENTRY_BYTES + cpus.map_or(0, String::len) as u64),
+        Observation::Observed => ENTRY_BYTES + cpus.map_or(0, String::len) as u64,
+    }
+}

@@ -1,0 +1,111 @@
+//! Finds duplicate events in a history. A collector whose spool was restored from a backup records old events
+//! again.
+
+use crate::runs::life_events::REPORT_DELAY;
+use e2l_ledger::LogEntry;
+use e2l_ledger::event::{Event, EventKind, Observation};
+use e2l_reader::Unproven;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The actions whose duplicates could change usage.
+const ACTIONS: [&str; 8] = [
+    "create", "start", "die", "inspect", "destroy", "pause", "unpause", "update",
+];
+
+/// Returns the index of a container event's action in [`ACTIONS`].
+fn action_of(event: &Event) -> Option<usize> {
+    let index = ACTIONS.iter().position(|known| *known == event.action);
+    index.filter(|_| event.kind == EventKind::Container)
+}
+
+/// Returns the log positions of the events that repeat earlier ones (docs/spec/billing.md, "Order and
+/// duplicates").
+///
+/// # Errors
+/// An entry is not an event.
+pub(crate) fn positions(entries: &[LogEntry]) -> Result<BTreeSet<u64>, Unproven> {
+    let mut search = DuplicateSearch::default();
+    for entry in entries {
+        search.note(entry.position, &Event::decode(&entry.value)?);
+    }
+    if !search.duplicates.is_empty() {
+        search.duplicates.extend(search.ends_of_earlier_runs);
+    }
+    Ok(search.duplicates)
+}
+
+#[derive(Default)]
+struct DuplicateSearch {
+    /// The events seen so far, keyed by action, time, and the time at which they were inferred. The value
+    /// says whether the event had facts.
+    seen: BTreeMap<(usize, i64, Option<i64>), bool>,
+    duplicates: BTreeSet<u64>,
+    /// Time of the latest `start` so far, in nanoseconds since the Unix epoch.
+    latest_start: i64,
+    /// Positions of `die` events that name no start and are dated before the latest start. They would close
+    /// the wrong run.
+    ends_of_earlier_runs: Vec<u64>,
+    /// Position of the last event, if it is a gap.
+    gap: Option<u64>,
+}
+
+impl DuplicateSearch {
+    fn note(&mut self, position: u64, event: &Event) {
+        let gap = std::mem::replace(
+            &mut self.gap,
+            (event.observation == Observation::Gap).then_some(position),
+        );
+        let Some(action) = action_of(event) else {
+            return;
+        };
+        // A start that is inferred again at another time is no duplicate: it shows that the container still
+        // runs.
+        let inferred_at = (event.observation == Observation::Inferred).then_some(event.received_nano);
+        let (key, has_facts) = ((action, event.time_nano, inferred_at), event.facts.is_some());
+        if self
+            .seen
+            .get(&key)
+            .is_some_and(|had_facts| *had_facts || !has_facts)
+        {
+            self.duplicates.insert(position);
+            self.duplicates.extend(gap.filter(|_| inferred_at.is_some()));
+            return;
+        }
+        self.seen.insert(key, has_facts);
+        let names_start = event
+            .facts
+            .as_ref()
+            .is_some_and(|facts| facts.started_nano.is_some());
+        // A container engine can report the end of a short run before its start. An inferred end would name
+        // that start.
+        let margin = if inferred_at.is_some() { 0 } else { REPORT_DELAY };
+        // Check the receive time too: if the clock was merely set back, the event was also received before
+        // the latest start.
+        let is_replayed = event.time_nano.saturating_add(margin) < self.latest_start
+            && self.latest_start < event.received_nano;
+        match event.action.as_str() {
+            "start" => self.latest_start = self.latest_start.max(event.time_nano),
+            "die" if !names_start && is_replayed => {
+                self.ends_of_earlier_runs.push(position);
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Detects in constant memory that a history may have duplicates: the times of one action fail to increase.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct DuplicateDetector {
+    /// The time of the last event of each of the [`ACTIONS`], in nanoseconds since the Unix epoch.
+    last_nano: [i64; ACTIONS.len()],
+    pub may_have_duplicates: bool,
+}
+
+impl DuplicateDetector {
+    /// Checks the history's next event.
+    pub fn note(&mut self, event: &Event) {
+        if let Some(last) = action_of(event).and_then(|action| self.last_nano.get_mut(action)) {
+            self.may_have_duplicates |= event.time_nano <= std::mem::replace(last, event.time_nano);
+        }
+    }
+}

@@ -1,0 +1,16 @@
+//! Recordings: one collector's events of one container, as a [`Container`](container::Container).
+//!
+//! Before a history counts, [`exclusions`] removes events, [`event_order`] sorts them, [`duplicates`] drops
+//! repeated ones, and [`reused_ids`] splits the history among the containers that had its id. [`key`] selects
+//! and groups recordings, and [`combine`] merges those that several collectors have of one container.
+
+pub mod attributes;
+pub mod combine;
+pub mod container;
+pub mod duplicates;
+pub mod event_order;
+pub mod exclusions;
+pub mod key;
+#[cfg(test)]
+mod long_name_tests;
+pub mod reused_ids;
