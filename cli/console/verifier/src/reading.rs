@@ -1,61 +1,39 @@
-//! Readings that are under way. Nothing runs by itself here: the page calls again when it has what a reading needs.
+//! A minimal executor. Each question is a future, called a *reading*, which is polled only when the page
+//! calls.
 
 use crate::page_source::{Failure, PageSource};
 use crate::question::Question;
+use crate::session::{MemoryCache, Session};
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Digest, GenesisFile};
-use e2l_reader::{Checkpoint, Shelf, Unproven, Verifier};
-use e2l_usage::{EVENTS_CONTRACT, Gatherer};
+use e2l_reader::{Checkpoint, Unproven, Verifier};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
-
-/// Most that is kept of what was verified, bytes.
-const MOST_KEPT: usize = 256 << 20;
 
 type Answer = Pin<Box<dyn Future<Output = Result<Value, Failure>>>>;
 
-/// One question.
+/// A question that is being answered.
 struct Reading {
     source: PageSource,
     answer: Answer,
 }
 
-/// All of them.
+/// All readings in progress, and the state that they share.
 #[derive(Default)]
 pub struct Readings {
     trusted: Option<Verifier<PageSource>>,
     recorded_by: Option<String>,
     viewer: String,
-    shelf: Arc<Memory>,
+    shelf: Arc<MemoryCache>,
     readings: BTreeMap<u32, Reading>,
     last: u32,
 }
 
-/// What every question is answered with.
-pub struct Desk {
-    /// Reads what the page fetches, and believes nothing.
-    pub verifier: Verifier<PageSource>,
-    /// What was verified before.
-    pub shelf: Arc<Memory>,
-    /// The actor or collector whose recordings count; all without.
-    pub recorded_by: Option<String>,
-    /// The actor whose console this is.
-    pub viewer: String,
-}
-
-impl Desk {
-    /// Reads containers.
-    pub fn gatherer(&self) -> Gatherer<'_, PageSource> {
-        Gatherer::new(&self.verifier, EVENTS_CONTRACT, Some(&*self.shelf), &|_, _, _| {})
-            
-    }
-}
-
-/// Notes that a future wants to be polled again.
+/// A waker that only records that it was woken.
 #[derive(Default)]
 struct Woken(AtomicBool);
 
@@ -66,10 +44,15 @@ impl Wake for Woken {
 }
 
 impl Readings {
-    /// Trusts a genesis file and a checkpoint: see the world's `trust`.
+    /// Sets the trusted genesis and checkpoint. `trust` in `wit/verifier.wit` describes the JSON.
     pub fn trust(&mut self, trusted: &str) -> Result<(), String> {
-        let (genesis, checkpoint, read_limit, recorded_by, viewer): (GenesisFile, Option<(u64, Digest)>, u64, _, _) =
-            serde_json::from_str(trusted).map_err(|error| error.to_string())?;
+        let (genesis, checkpoint, read_limit, recorded_by, viewer): (
+            GenesisFile,
+            Option<(u64, Digest)>,
+            u64,
+            _,
+            _,
+        ) = serde_json::from_str(trusted).map_err(|error| error.to_string())?;
         let anchor = Anchor::new(&genesis).map_err(|error| error.to_string())?;
         let verifier = Verifier::new(PageSource::default(), Arc::new(anchor)).within(read_limit);
         (self.recorded_by, self.viewer) = (recorded_by, viewer);
@@ -80,32 +63,34 @@ impl Readings {
         Ok(())
     }
 
-    /// Begins to answer a question.
+    /// Starts a reading for a question in JSON, and returns the reading's number.
     pub fn begin(&mut self, question: &str) -> u32 {
         let source = PageSource::default();
         let question = serde_json::from_str::<Question>(question)
             .map_err(|error| Failure::NoAnswer(format!("this is not a question: {error}")));
-        let desk = self.trusted.as_ref().map(|trusted| Desk {
+        let session = self.trusted.as_ref().map(|trusted| Session {
             verifier: trusted.of(source.clone()),
             shelf: Arc::clone(&self.shelf),
             recorded_by: self.recorded_by.clone(),
             viewer: self.viewer.clone(),
         });
         let answer: Answer = Box::pin(async move {
-            let desk = desk.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
-            question?.answer(&desk).await
+            let session = session.ok_or_else(|| Failure::NoAnswer("no genesis is trusted yet".to_owned()))?;
+            question?.answer(&session).await
         });
         self.last += 1;
         self.readings.insert(self.last, Reading { source, answer });
         self.last
     }
 
-    /// Goes on with one: see the world's `go-on`.
+    /// Polls a reading until it finishes or needs the page. `go-on` in `wit/verifier.wit` describes the
+    /// result.
     pub fn go_on(&mut self, number: u32) -> Value {
         let Some(reading) = self.readings.get_mut(&number) else {
             return json!({ "failed": "there is no such reading" });
         };
-        // A future that reads many things at once yields now and then, and wakes itself.
+        // A future that reads many things at once sometimes yields and wakes itself, so poll until it stays
+        // idle.
         let woken = Arc::new(Woken::default());
         let waker = Waker::from(Arc::clone(&woken));
         let polled = loop {
@@ -135,33 +120,10 @@ impl Readings {
         done
     }
 
-    /// Hands an answer to a reading.
+    /// Delivers the page's response to request `id` of a reading.
     pub fn answer(&mut self, number: u32, id: u32, answer: Result<Vec<u8>, String>) {
         if let Some(reading) = self.readings.get(&number) {
             reading.source.answer(id, answer);
         }
-    }
-}
-
-/// What was verified, as long as the page is open.
-#[derive(Default)]
-pub struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
-
-impl Shelf for Memory {
-    fn get(&self, name: &str) -> Option<Vec<u8>> {
-        let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.get(name).cloned()
-    }
-
-    fn put(&self, name: &str, content: &[u8]) {
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.remove(name);
-        if content.len() > MOST_KEPT {
-            return;
-        }
-        if kept.values().map(Vec::len).sum::<usize>() + content.len() > MOST_KEPT {
-            kept.clear();
-        }
-        kept.insert(name.to_owned(), content.to_vec());
     }
 }

@@ -1,16 +1,17 @@
-//! When containers ran, and what that comes to.
+//! Answers questions about runs and usage.
 
 use crate::page_source::Failure;
-use crate::question::{milliseconds, nanoseconds};
-use crate::reading::Desk;
-use e2l_usage::{Container, End, Filter, Gathered, HostGap, Interval, Key, NewestGaps, Question, Run, line_object};
+use crate::session::{Session, milliseconds, nanoseconds};
+use e2l_usage::{
+    Container, End, Filter, Gathered, HostGap, Interval, Key, NewestGaps, Question, Run, line_object,
+};
 use serde_json::{Value, json};
 
-/// Most lines of usage that the page gets.
-const MOST_LINES: usize = 500;
+/// Maximum number of usage lines in one answer.
+const MAX_LINES: usize = 500;
 
 async fn gather(
-    desk: &Desk,
+    session: &Session,
     period: Interval,
     of: Option<&str>,
     sum_by: Option<&Key>,
@@ -19,15 +20,15 @@ async fn gather(
     let question = Question {
         period,
         of: of.as_ref(),
-        recorded_by: desk.recorded_by.as_deref(),
+        recorded_by: session.recorded_by.as_deref(),
         sum_by,
     };
-    desk.gatherer().gather(question).await
+    session.gatherer().gather(question).await
 }
 
-/// The containers that ran within a period, each with its runs.
-pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Value, Failure> {
-    let gathered = gather(desk, period, of, None).await?;
+/// Returns the containers that ran within a period, each with its runs.
+pub async fn runs(session: &Session, period: Interval, of: Option<&str>) -> Result<Value, Failure> {
+    let gathered = gather(session, period, of, None).await?;
     let containers = gathered
         .containers
         .iter()
@@ -37,7 +38,8 @@ pub async fn runs(desk: &Desk, period: Interval, of: Option<&str>) -> Result<Val
     )
 }
 
-/// Times in which a collector may have missed whole containers: how many there are, and the latest of each actor.
+/// Describes the gaps in which a collector may have missed whole containers: their number, and each actor's
+/// latest ones.
 fn gaps(gathered: &Gathered, period: Interval) -> Value {
     let (mut latest, mut count) = (NewestGaps::default(), 0_u32);
     for (recorder, HostGap { time, reason, .. }) in gathered.gaps(period) {
@@ -51,11 +53,13 @@ fn gaps(gathered: &Gathered, period: Interval) -> Value {
     let latest = latest.into_vec().into_iter();
     let latest = latest.map(|(recorder, time, why)| json!({ "collector": recorder.to_string(), "time": between(time), "why": why }));
     let unlisted = Vec::from_iter(gathered.without_inventory.iter().map(ToString::to_string));
-    let limited = gathered.watches().filter_map(|(recorder, watch)| Some((recorder.to_string(), watch.selector()?)));
+    let limited = gathered
+        .watches()
+        .filter_map(|(recorder, watch)| Some((recorder.to_string(), watch.selector()?)));
     json!({ "count": count, "latest": Vec::from_iter(latest), "without_inventory": unlisted, "limited": Vec::from_iter(limited) })
 }
 
-/// The last collector to begin recording, if that was after the period's beginning.
+/// Returns the collector that began recording last, if it began after the start of the period.
 fn began(gathered: &Gathered, period: Interval) -> Option<Value> {
     let firsts = gathered
         .watches()
@@ -68,7 +72,7 @@ fn between(time: &Interval) -> [f64; 2] {
     [milliseconds(time.from), milliseconds(time.to)]
 }
 
-/// `None` if the container did not run within the period.
+/// Describes a container's runs within a period; `None` if it did not run then.
 fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<Value> {
     let life = gathered.life(container);
     let runs = life.runs.iter().filter(|run| run.is_within(period));
@@ -83,9 +87,16 @@ fn life(container: &Container, gathered: &Gathered, period: Interval) -> Option<
     }
     // A container without a service is shown with its project, or else with its image.
     let watch = gathered.watch(container);
-    let group = [Key::Workload, Key::Namespace, Key::Service, Key::Project, Key::Image, Key::Container]
-        .into_iter()
-        .find_map(|key| Some(format!("{key}={}", key.value(container, watch)?)));
+    let group = [
+        Key::Workload,
+        Key::Namespace,
+        Key::Service,
+        Key::Project,
+        Key::Image,
+        Key::Container,
+    ]
+    .into_iter()
+    .find_map(|key| Some(format!("{key}={}", key.value(container, watch)?)));
     Some(
         json!({ "container": container.id, "name": container.name(), "group": group, "runs": runs, "unknown": unknown }),
     )
@@ -105,15 +116,16 @@ fn run_object(run: &Run) -> Value {
     json!({ "from": from, "to": to, "end": end, "code": code, "oom": oom, "restart": run.restarts > 0, "pauses": pauses })
 }
 
-/// One line for each of the largest groups, with its run time between the `bounds` in milliseconds, and the totals of all groups.
+/// Returns the usage of the largest groups, and the totals of all groups. Each has its run time between
+/// consecutive `bounds`, in milliseconds.
 pub async fn lines(
-    desk: &Desk,
+    session: &Session,
     period: Interval,
     (by, of): (&str, Option<&str>),
     bounds: &[f64],
 ) -> Result<Value, Failure> {
     let by = Key::parse(by).map_err(Failure::NoAnswer)?;
-    let gathered = gather(desk, period, of, Some(&by)).await?;
+    let gathered = gather(session, period, of, Some(&by)).await?;
     let (gaps, began) = (gaps(&gathered, period), began(&gathered, period));
     let has_kubernetes = gathered.watches().any(|(_, watch)| watch.host().is_kubernetes);
     let is_kubernetes = gathered.is_kubernetes();
@@ -130,7 +142,7 @@ pub async fn lines(
             .zip(of_group)
             .for_each(|(sum, nano)| *sum += *nano as f64 / 1e6);
     }
-    let shown = lines.iter().take(MOST_LINES).map(|line| {
+    let shown = lines.iter().take(MAX_LINES).map(|line| {
         let mut object = line_object(line);
         let times = times.get(&line.group).into_iter().flatten();
         object["times"] = times.map(|nano| *nano as f64 / 1e6).collect();
@@ -142,9 +154,12 @@ pub async fn lines(
     }))
 }
 
-/// How many containers run now, and the `count` youngest of them.
-pub async fn running(desk: &Desk, count: usize) -> Result<Value, Failure> {
-    let now = desk.gatherer().running(count, desk.recorded_by.as_deref()).await?;
+/// Returns the number of running containers, and the `count` youngest of them.
+pub async fn running(session: &Session, count: usize) -> Result<Value, Failure> {
+    let now = session
+        .gatherer()
+        .running(count, session.recorded_by.as_deref())
+        .await?;
     let youngest = now.containers.iter().take(count).map(|one| {
         json!({ "container": one.id, "name": one.name, "collector": one.recorder.to_string(), "started": one.started.map(milliseconds) })
     });

@@ -1,27 +1,32 @@
 //! Reads the histories of single containers.
 
-use super::{Container, EventRef, Gatherer, Recorder, dating, duplicates, refused, reused_ids};
-use crate::runs::{Interval, is_sign_of_life, merged};
+use super::gatherer::Gatherer;
+use crate::collector::recorder::Recorder;
+use crate::interval::{Interval, limit_probe, merged};
+use crate::recording::container::{Container, EventRef};
+use crate::recording::{duplicates, event_order, reused_ids};
+use crate::runs::life_events::is_sign_of_life;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Index;
 use e2l_ledger::event::{Day, Event};
-use e2l_reader::decoded_size;
-use e2l_reader::{Source, Unproven};
+use e2l_reader::{Source, Unproven, decoded_size};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most container ids of one actor that are looked up without a check. Above this limit, the ids are first checked against their
-/// collectors' lists of containers. Otherwise each made-up id in an inventory would cost a request.
-const MOST_NAMED: usize = 500;
-/// Reading so many entries of a list costs about as much as looking up one id.
+/// Maximum number of container ids per actor that are looked up unchecked. Above it, the ids are first
+/// checked against their collectors' container indexes. Otherwise each invented id in an inventory would cost
+/// a request.
+const MAX_UNCHECKED_IDS: usize = 500;
+/// The number of index entries that cost about as much to read as one lookup of an id.
 const LISTED_PER_ID: u64 = 16;
-/// Collectors whose logs are asked for at the same time.
+/// The number of collectors whose logs are read concurrently.
 pub(super) const AT_ONCE: usize = 8;
-/// Actions that decide how much a container has used.
-const DECIDING: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
+/// The actions that affect a container's usage.
+const USAGE_ACTIONS: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Drops ids that their collector has never recorded. Only actors that name more than [`MOST_NAMED`] are checked.
+    /// Drops ids that their collector has never recorded. Only actors that name more than
+    /// [`MAX_UNCHECKED_IDS`] are checked.
     pub(super) async fn recorded(
         &self,
         others: BTreeSet<(Recorder, String)>,
@@ -33,7 +38,9 @@ impl<S: Source> Gatherer<'_, S> {
             named.entry(recorder).or_default().push(id);
         }
         let checked = futures::stream::iter(named).map(|(recorder, ids)| {
-            let is_checked = of_actor.get(&recorder.actor).is_some_and(|all| *all > MOST_NAMED);
+            let is_checked = of_actor
+                .get(&recorder.actor)
+                .is_some_and(|all| *all > MAX_UNCHECKED_IDS);
             async move {
                 let ids = if is_checked {
                     self.listed_of(&recorder, ids).await?
@@ -47,7 +54,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(recorded.into_iter().collect())
     }
 
-    /// Those of the ids that are in the collector's list. They are all kept if the list is so long that looking them up costs less.
+    /// Keeps the ids that are in the collector's container index. Keeps all ids if the index is so long that
+    /// looking each one up is cheaper.
     async fn listed_of(&self, recorder: &Recorder, ids: Vec<String>) -> Result<Vec<String>, S::Error> {
         let list = Index::Host(&recorder.name).log(&recorder.actor);
         let first = self.verifier.first_of_log(self.chaincode, &list, 1).await?;
@@ -80,7 +88,7 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(containers)
     }
 
-    /// The containers that one collector has recorded under an id.
+    /// Reads one collector's history of an id, and returns its containers: several if the id was reused.
     async fn containers(&self, recorder: Recorder, id: String) -> Result<Vec<Container>, S::Error> {
         let of = |entries: &[LogEntry], duplicates: &BTreeSet<u64>| {
             whole(recorder.clone(), id.clone(), entries, duplicates)
@@ -88,21 +96,23 @@ impl<S: Source> Gatherer<'_, S> {
         let charged = |container: Container| self.memory.charge(container.size).map(|()| container);
         let mut entries = self.entries(&recorder, &id, &[]).await?;
         let mut found = of(&entries, &BTreeSet::new())?;
-        // The whole history decides which routine events are read.
+        // Which routine events are needed is known only after a first pass over the whole history.
         let skipping = found.iter().filter(|one| one.skipped > 0);
-        let needed = merged(skipping.flat_map(Container::doubtful_times).collect());
+        let needed = merged(skipping.flat_map(Container::uncertain_times).collect());
         if !needed.is_empty() {
             drop(entries);
             entries = self.entries(&recorder, &id, &needed).await?;
             found = of(&entries, &BTreeSet::new())?;
         }
-        let mut doubts = found.as_ref().map(Container::doubtful_times);
+        let mut uncertainties = found.as_ref().map(Container::uncertain_times);
         let is_reordered = found.as_ref().is_some_and(|all| all.has_refused_event);
         if is_reordered {
-            refused::restore_order(&mut entries);
+            event_order::restore_order(&mut entries);
             found = of(&entries, &BTreeSet::new())?;
         }
-        let is_suspect = found.as_ref().is_some_and(|all| all.duplicates.is_raised);
+        let is_suspect = found
+            .as_ref()
+            .is_some_and(|all| all.duplicates.may_have_duplicates);
         let duplicates = match is_suspect {
             true => duplicates::positions(&entries)?,
             false => BTreeSet::new(),
@@ -120,15 +130,15 @@ impl<S: Source> Gatherer<'_, S> {
         let mut containers = Vec::new();
         for part in parts {
             if let Some(mut container) = of(part.entries, &duplicates)? {
-                container.told.held_id(part.held);
-                container.doubts_of_history = Some(doubts.take().unwrap_or_default());
+                container.life_events.held_id(part.held);
+                container.uncertain_times_override = Some(uncertainties.take().unwrap_or_default());
                 containers.push(charged(container)?);
             }
         }
         Ok(containers)
     }
 
-    /// Reads a history, with the routine events of the `needed` times.
+    /// Reads a history. Routine events are skipped, except within the `needed` intervals.
     async fn entries(
         &self,
         recorder: &Recorder,
@@ -149,8 +159,11 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
-/// A container as its whole history tells it, in the order in which the days have it; `None` if there is no history.
-/// The events at the positions in `duplicates` are left out. They can still show that a restored collector knows the run.
+/// Builds a container from its whole history; `None` if the history is empty. Events are applied day by day,
+/// as when the daily logs are read.
+///
+/// The events at the positions in `duplicates` are left out, but can still show that a restored collector
+/// knows the run.
 fn whole(
     recorder: Recorder,
     id: String,
@@ -161,14 +174,14 @@ fn whole(
         let event = Event::decode(&entry.value)?;
         Ok((
             Day::filed(event.time_nano, entry.provenance.block_time_nano),
-            dating::limit_probe(event, entry.provenance.block_time_nano),
+            limit_probe(event, entry.provenance.block_time_nano),
         ))
     });
     let events: Vec<(Day, Event)> = events.collect::<Result<_, Unproven>>()?;
     let deciding = events
         .iter()
         .zip(entries)
-        .filter(|((_, event), _)| DECIDING.contains(&event.action.as_str()));
+        .filter(|((_, event), _)| USAGE_ACTIONS.contains(&event.action.as_str()));
     let deciding = deciding.map(|((_, event), entry)| EventRef {
         action: event.action.clone(),
         time_nano: event.time_nano,
@@ -180,14 +193,15 @@ fn whole(
     deciding.sort_by_key(|event| event.time_nano);
     let mut placed = events.iter().map(|(_, event)| event).zip(entries);
     let last_sign = placed.rfind(|(event, _)| is_sign_of_life(&event.action));
-    let last_sign = last_sign.map(|(event, entry)| (refused::first_place(entry), event.time_nano));
+    let last_sign = last_sign.map(|(event, entry)| (event_order::first_place(entry), event.time_nano));
     let mut events = Vec::from_iter(events.iter().zip(entries));
     events.sort_by_key(|((day, _), _)| *day);
     let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
         return Ok(None);
     };
-    // This place ranks the recordings of different collectors, so it must not be one that a collector claims.
-    let begun = entries.iter().map(refused::place).min().unwrap_or_default();
+    // This position ranks the recordings of different collectors, so it must be the real one, not one that a
+    // collector claims.
+    let begun = entries.iter().map(event_order::place).min().unwrap_or_default();
     let mut container = Container::new(recorder, id, first, begun);
     for ((_, event), entry) in &events {
         match duplicates.contains(&entry.position) {
@@ -195,10 +209,12 @@ fn whole(
             false => container.note(event),
         }
     }
-    if let Some(last) = entries.iter().max_by_key(|entry| refused::place(entry)) {
-        container.told.recorded_until(last.provenance.block_time_nano);
+    if let Some(last) = entries.iter().max_by_key(|entry| event_order::place(entry)) {
+        container
+            .life_events
+            .recorded_until(last.provenance.block_time_nano);
     }
-    container.told.last_sign(last_sign);
+    container.life_events.last_sign(last_sign);
     container.deciding = deciding;
     container.skipped = entries
         .last()

@@ -1,30 +1,32 @@
-//! What a container might use, as its events tell it.
+//! Derives a container's CPU and memory limits over time (docs/spec/billing.md, "CPU and memory limits").
 
-use super::interval::Interval;
-use super::measure::Share;
+use super::share::Share;
+use crate::interval::Interval;
 use e2l_ledger::event::{Event, Observation, Resources};
 use std::collections::BTreeSet;
 
-/// How long before an inferred event its container was inspected, at most. In nanoseconds.
+/// The longest time between the inspection of a container and the event that is inferred from it, in
+/// nanoseconds.
 const INSPECTED_WITHIN: i64 = 2_000_000_000;
 
-/// The container's own share from a moment on; `None`: that is not known.
-pub type Held = (i64, Option<Share>);
+/// A time, and the container's own limits from then on. `None` stands for unknown limits.
+pub type LimitsSince = (i64, Option<Share>);
 
-/// What one event says.
+/// The limits that one event reports.
 #[derive(Debug, Clone)]
-struct Told {
+struct LimitReading {
     since: i64,
     limits: Option<Resources>,
-    /// When the collector received the event. It inspected the container after that, and found what held then.
+    /// When the collector received the event. It inspected the container after that, so the limits are those
+    /// of that later time.
     read: i64,
-    /// Whether the limits may have been others before this event. A start does not change them.
+    /// Whether the limits may have been different before this event. A start does not change them.
     is_change: bool,
-    /// Whether the event is an inferred start, which may be read long after it.
+    /// Whether the event is an inferred start, whose limits may have been read long after the start.
     is_late: bool,
 }
 
-impl Told {
+impl LimitReading {
     fn unknown(since: i64) -> Self {
         Self {
             since,
@@ -35,100 +37,102 @@ impl Told {
         }
     }
 
-    /// The time between this event and the next, if the limits changed in it and no event says so.
-    fn untold_change(&self, next: &Self) -> Option<Interval> {
-        let is_untold = !next.is_change && self.limits != next.limits;
-        is_untold.then(|| Interval::new(self.read.clamp(self.since, next.since), next.since))
+    /// Returns the interval between this reading and the next, if the limits changed in it without an event.
+    fn unrecorded_change(&self, next: &Self) -> Option<Interval> {
+        let is_unrecorded = !next.is_change && self.limits != next.limits;
+        is_unrecorded.then(|| Interval::new(self.read.clamp(self.since, next.since), next.since))
     }
 }
 
-/// See the module. Takes the events in the order of the ledger.
+/// Accumulates the limits that a container's events report, in ledger order.
 #[derive(Debug, Clone, Default)]
-pub struct LimitsTold {
-    told: Vec<Told>,
-    /// The late ones again, dated when they were read.
-    late: Vec<Told>,
+pub struct LimitHistory {
+    readings: Vec<LimitReading>,
+    /// Copies of the readings of inferred starts, dated when they were read.
+    late: Vec<LimitReading>,
     /// Time of the last `update` before which no limits had been read.
     unread_until: Option<i64>,
     /// Whether an `update` came without limits.
     pub has_unread_update: bool,
 }
 
-impl LimitsTold {
-    /// Takes what an event says; it holds since a moment.
+impl LimitHistory {
+    /// Adds the limits that an event reports, which apply from `since` on.
     pub fn note(&mut self, event: &Event, limits: &Resources, since: i64) {
         let is_update = event.action == "update";
         if is_update {
             self.forget_read_after(event.time_nano);
         }
-        let told = Told {
+        let reading = LimitReading {
             since,
             limits: Some(limits.clone()),
             read: event.received_nano,
-            is_change: is_update || self.told.is_empty(),
+            is_change: is_update || self.readings.is_empty(),
             is_late: event.action == "start" && event.observation == Observation::Inferred,
         };
-        self.late.extend(told.is_late.then(|| Told {
-            since: since.max(told.read),
+        self.late.extend(reading.is_late.then(|| LimitReading {
+            since: since.max(reading.read),
             is_change: false,
-            ..told.clone()
+            ..reading.clone()
         }));
-        self.told.push(told);
+        self.readings.push(reading);
     }
 
-    /// What was read after a change says nothing of the time before it.
+    /// Drops the readings that were taken after a change at `change`, but that would apply before it.
     fn forget_read_after(&mut self, change: i64) {
         let mut unknown = None;
         while let Some(last) = self
-            .told
+            .readings
             .pop_if(|last| last.read >= change && last.since < change)
         {
             unknown = last.is_change.then_some(last.since).or(unknown);
         }
-        self.told.extend(unknown.map(Told::unknown));
+        self.readings.extend(unknown.map(LimitReading::unknown));
     }
 
-    /// Takes an `update`, before its limits are noted.
+    /// Notes an `update` event. Call it before [`Self::note`] for the same event.
     pub fn note_update(&mut self, event: &Event) {
         self.has_unread_update |= event.facts.as_ref().is_none_or(|facts| facts.resources.is_none());
-        if self.told.is_empty() && event.observation == Observation::Observed {
+        if self.readings.is_empty() && event.observation == Observation::Observed {
             self.unread_until = Some(event.time_nano);
         }
     }
 
-    /// Keeps limits that were read late from counting as certain for the time before.
-    pub fn doubt_late_readings(&mut self) {
-        self.told.retain(|told| !told.is_late);
+    /// Redates the limits that were read late, so that they do not count as certain for the time before the
+    /// reading.
+    pub fn redate_late_readings(&mut self) {
+        self.readings.retain(|reading| !reading.is_late);
         let changes = self
-            .told
+            .readings
             .iter()
-            .filter(|told| told.is_change && told.limits.is_some());
-        let changes: BTreeSet<i64> = changes.map(|told| told.since).collect();
-        // A change just before it may have come after the inspection.
+            .filter(|reading| reading.is_change && reading.limits.is_some());
+        let changes: BTreeSet<i64> = changes.map(|reading| reading.since).collect();
+        // Drop a reading if the limits changed just before it: the inspection may have preceded that change.
         self.late.retain(|late| {
             changes
                 .range(late.since.saturating_sub(INSPECTED_WITHIN)..=late.since)
                 .next()
                 .is_none()
         });
-        self.told.append(&mut self.late);
-        self.told.sort_by_key(|told| told.since);
-        if let (Some(update), Some(first)) = (self.unread_until, self.told.first_mut()) {
+        self.readings.append(&mut self.late);
+        self.readings.sort_by_key(|reading| reading.since);
+        if let (Some(update), Some(first)) = (self.unread_until, self.readings.first_mut()) {
             first.since = update;
-            self.told.insert(0, Told::unknown(0));
+            self.readings.insert(0, LimitReading::unknown(0));
         }
     }
 
-    /// What held when, ascending; and within which times it was changed without an event that tells it.
-    pub fn held(mut self) -> (Vec<Held>, Vec<Interval>) {
-        self.told.sort_by_key(|told| told.since);
-        let pairs = self.told.iter().zip(self.told.iter().skip(1));
-        let untold = pairs
-            .filter_map(|(told, next)| told.untold_change(next))
+    /// Returns the limits over time, ascending, and the intervals in which they changed without an event.
+    pub fn held(mut self) -> (Vec<LimitsSince>, Vec<Interval>) {
+        self.readings.sort_by_key(|reading| reading.since);
+        let pairs = self.readings.iter().zip(self.readings.iter().skip(1));
+        let unrecorded = pairs
+            .filter_map(|(reading, next)| reading.unrecorded_change(next))
             .collect();
-        self.told.dedup_by(|next, before| next.limits == before.limits);
-        // A set of CPUs can be a long text. It is parsed only here.
-        let held = |told: &Told| (told.since, told.limits.as_ref().map(Share::own));
-        (self.told.iter().map(held).collect(), untold)
+        self.readings
+            .dedup_by(|next, before| next.limits == before.limits);
+        // A CPU set can be a long text, so it is parsed only after duplicates are removed.
+        let held = |reading: &LimitReading| (reading.since, reading.limits.as_ref().map(Share::own));
+        (self.readings.iter().map(held).collect(), unrecorded)
     }
 }
