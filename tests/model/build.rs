@@ -1,8 +1,9 @@
-//! Copies the source of `host/core` into one module, and plants bugs in the copy. Each is active only while a test selects it.
+//! Copies the source of `host/core` into one module, and plants bugs in the copy. Each is active only while a
+//! test selects it.
 
 use std::path::Path;
 
-/// The bug, the file, the correct expression, and the wrong one.
+/// The planted bugs: each with its name, its file, the correct expression, and the wrong one.
 const BUGS: [(&str, &str, &str, &str); 5] = [
     ("SmallQuorum", "configuration", "self.policy.required(self.voters.len())", "self.policy.required(self.voters.len()) - 1"),
     ("NoBarrier", "replica", "tip.next_group() != last_final.next_group()", "false"),
@@ -21,7 +22,7 @@ const BUGS: [(&str, &str, &str, &str); 5] = [
             false => return unsigned.next().map(Action::Sign),
         }",
     ),
-    // No known seal is above the last block that all signers have signed.
+    // Takes as the base the last block that all signers have signed, because no known seal is above it.
     (
         "BaseFromSeal",
         "resume",

@@ -1,4 +1,4 @@
-//! The rules that the model's networks are too small for.
+//! Example-based tests of the rules that the model's networks are too small to reach.
 
 use super::peer::{Peer, Trace};
 use super::rules::{
@@ -8,14 +8,14 @@ use super::rules::{
 use super::world::{Ledger, child, configuration, key, opening};
 use std::collections::BTreeMap;
 
-/// A ledger of A, B and C with so many blocks, numbered from `first`.
+/// Returns a ledger of the voters A, B and C with `blocks` blocks, numbered from `first`.
 fn ledger(first: usize, blocks: usize) -> Ledger {
     let mut ledger = Ledger(vec![opening(None, 0, configuration("ABC", 0))]);
     (first..first + blocks).for_each(|number| ledger.0.push(child(&ledger.tip(), number, None)));
     ledger
 }
 
-/// A's peer, after Raft has offered it these blocks.
+/// Returns A's peer after Raft has offered it the blocks of `ledger`.
 fn peer(ledger: &Ledger) -> Peer {
     let mut peer = Peer::new(key('A', 0), &ledger.0[0]);
     for header in &ledger.0[1..] {
@@ -177,7 +177,7 @@ fn a_group_runs_until_its_last_block_is_final_and_its_later_entries_are_void() {
     );
 }
 
-/// The base for reports of the actor, its highest signed block and its final block.
+/// Chooses a resume's base. Each report is an actor, its highest signed block and its final block.
 fn base(known: &[&Header], reports: &[(char, Option<&Header>, &Header)]) -> Result<BlockId, ResumeError> {
     let reports = BTreeMap::from_iter(reports.iter().map(|(actor, signed, last_final)| {
         (

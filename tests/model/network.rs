@@ -1,8 +1,9 @@
 //! The model: honest peers, a Raft that may order any block at any peer, a liar, one crash, and the promises.
 //!
-//! The liar signs every block, and may show its signature to anybody at any time. A message may be delayed for ever, or come again.
-//! Two things are simplified. The signatures of one block arrive together, and a peer forgets those that change nothing when they
-//! arrive: they can come again. And a crash takes the ledger back to any earlier block, but loses no synced file.
+//! The liar signs every block, and may show its signature to anybody at any time. A message may be delayed
+//! for ever, or come again. Two things are simplified. The signatures of one block arrive together, and a
+//! peer forgets those that change nothing when they arrive: they can come again. And a crash takes the ledger
+//! back to any earlier block, but loses no synced file.
 
 use super::peer::{Input, Peer};
 use super::resume::{Resumed, check_retirement, comes_into_force, resumes};
@@ -16,18 +17,18 @@ use std::sync::{Arc, Mutex, MutexGuard};
 /// Most honest peers.
 const PEERS: usize = 4;
 
-/// What the promises need to know of a peer.
+/// The part of a peer's state that the checked properties depend on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 struct View {
     tip: u8,
     last_final: u8,
     last_sealed: u8,
-    /// The block in its signer file, or the genesis.
+    /// The block in the peer's signer file, or the genesis.
     last_signed: u8,
     is_halted: bool,
 }
 
-/// One of the peers in [`Cache::peers`].
+/// A peer state, interned as an index into [`Cache::peers`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 struct Interned {
     index: u32,
@@ -52,14 +53,14 @@ struct Transition {
 /// Each peer's last signed and last final block, and the certified blocks.
 type Reports = ([(u8, u8); PEERS], Blocks);
 
-/// The core is deterministic, so it runs only once for each state of a peer and each input.
+/// Memoized results. The core is deterministic, so it runs only once for each peer state and input.
 #[derive(Default)]
 struct Cache {
     peers: Vec<Peer>,
     indexes: HashMap<Peer, u32>,
     transitions: HashMap<(u32, Input), Vec<Transition>>,
     resumes: HashMap<Reports, Arc<[Resumed]>>,
-    /// By signers, base and certified blocks.
+    /// Whether a resume comes into force, by signers, base and certified blocks.
     in_force: HashMap<(u8, Block, Blocks), bool>,
 }
 
@@ -78,7 +79,8 @@ impl Network {
         }
     }
 
-    /// Take it before the core runs: the checker has threads of its own, and each must know the planted bug.
+    /// Locks the cache, and selects the planted bug on this thread. Call it before running the core, because
+    /// the checker has threads of its own.
     fn cache(&self) -> MutexGuard<'_, Cache> {
         PLANTED.set(self.scenario.bug);
         self.cache.lock().unwrap()
@@ -129,7 +131,7 @@ impl Network {
             .map(|peer| peer.view)
     }
 
-    /// The actors that have signed one of these blocks. The liar has signed all.
+    /// Returns the actors that have signed one of `blocks`. The liar has signed every block.
     fn signers(&self, state: &State, blocks: Blocks) -> u8 {
         let honest = state
             .signed
@@ -139,7 +141,7 @@ impl Network {
         honest.fold(self.world.liar(), |all, (place, _)| all | 1 << place)
     }
 
-    /// The actors that have signed this block or a descendant.
+    /// Returns the actors that have signed `block` or a descendant.
     fn supporters(&self, state: &State, block: Block) -> u8 {
         let descendants = self
             .world
@@ -148,13 +150,14 @@ impl Network {
         self.signers(state, descendants.fold(0, |all, other| all | 1 << other))
     }
 
-    /// `q` and `n` of a block. They are not taken from the core, which may have a bug.
+    /// Returns a block's quorum size `q` and number of voters `n`. They are not taken from the core, which
+    /// may have a bug.
     fn quorum(&self, block: Block) -> (u32, u32) {
         let voters = self.world.voters(block).count_ones();
         ((2 * voters).div_ceil(3), voters)
     }
 
-    /// The genesis, and the blocks that a quorum has signed, whether anybody knows that or not.
+    /// Returns the genesis and the blocks that a quorum has signed, whether any peer knows that or not.
     fn certified(&self, state: &State) -> Blocks {
         let is_certified = |block: &Block| {
             (self.signers(state, 1 << block) & self.world.voters(*block)).count_ones()
@@ -166,7 +169,7 @@ impl Network {
             .fold(1, |all, block| all | 1 << block)
     }
 
-    /// The certified blocks, those that a peer calls final, and their ancestors.
+    /// Returns the certified blocks, those that a peer calls final, and their ancestors.
     fn finalized(&self, state: &State) -> Blocks {
         self.world.with_ancestors(
             self.views(state)
@@ -174,7 +177,7 @@ impl Network {
         )
     }
 
-    /// The certified blocks that every voter has signed, and their ancestors.
+    /// Returns the final blocks that every voter has signed, and their ancestors.
     fn sealed(&self, state: &State) -> Blocks {
         let is_sealed = |block: &Block| self.world.voters(*block) & !self.supporters(state, *block) == 0;
         self.world.with_ancestors(
@@ -185,7 +188,7 @@ impl Network {
         )
     }
 
-    /// The pairs of final blocks that have one parent.
+    /// Returns the pairs of final blocks that have the same parent.
     fn forks(&self, state: &State) -> impl Iterator<Item = (Block, Block)> {
         let finalized = self.world.members(self.finalized(state));
         let pairs = finalized
@@ -221,13 +224,13 @@ impl Network {
         found.clone()
     }
 
-    /// All honest actors, with one bit for each.
+    /// Returns the set of all honest actors, with one bit for each.
     fn honest(&self) -> u8 {
         (1 << self.world.honest.len()) - 1
     }
 }
 
-/// Promise 1.
+/// Safety: all blocks that an honest key signs lie on one chain.
 fn honest_keys_sign_one_chain(network: &Network, state: &State) -> bool {
     let world = &network.world;
     let is_one_chain = |signed: &Blocks| {
@@ -239,7 +242,7 @@ fn honest_keys_sign_one_chain(network: &Network, state: &State) -> bool {
     state.signed.iter().all(is_one_chain)
 }
 
-/// Promise 1.
+/// Safety: two conflicting blocks are final only if at least 2q - n keys have signed both chains.
 fn forks_need_double_signers(network: &Network, state: &State) -> bool {
     network.forks(state).all(|(one, other)| {
         let (quorum, voters) = network.quorum(one);
@@ -249,7 +252,7 @@ fn forks_need_double_signers(network: &Network, state: &State) -> bool {
     })
 }
 
-/// Promise 2. On each side of a fork, the first certificate is the evidence.
+/// Accountability: the first quorum certificates on the two sides of a fork name the liar and nobody else.
 fn forks_convict_the_liar_alone(network: &Network, state: &State) -> bool {
     let world = &network.world;
     let first_proof = |side: Block| {
@@ -290,7 +293,7 @@ fn peers_halt_only_for_a_conflicting_certificate(network: &Network, state: &Stat
     })
 }
 
-/// Promise 4.
+/// Recovery: the honest actors together can always resume.
 fn honest_actors_can_resume(network: &Network, state: &State) -> bool {
     network
         .resumes(state)
@@ -298,7 +301,7 @@ fn honest_actors_can_resume(network: &Network, state: &State) -> bool {
         .any(|resumed| resumed.signers == network.honest())
 }
 
-/// Promise 4.
+/// Recovery: without a liar, a resume drops no final block.
 fn resumes_keep_what_is_final(network: &Network, state: &State) -> bool {
     let finalized = network.finalized(state);
     network.world.has_liar
@@ -308,7 +311,7 @@ fn resumes_keep_what_is_final(network: &Network, state: &State) -> bool {
             .all(|resumed| finalized & !network.world.lineage(resumed.base) == 0)
 }
 
-/// Promise 4.
+/// Recovery: a resume drops no sealed block if only honest actors sign it, or all honest actors do.
 fn resumes_keep_what_is_sealed(network: &Network, state: &State) -> bool {
     let (sealed, honest) = (network.sealed(state), network.honest());
     let is_promised =
@@ -428,7 +431,7 @@ pub fn check(scenario: Scenario) {
     checker.assert_properties();
 }
 
-/// The shortest trace that breaks an `always` property, or that reaches a `sometimes` property.
+/// Returns the shortest trace that breaks an `always` property, or that reaches a `sometimes` property.
 pub fn shortest_trace(scenario: Scenario, property: &'static str) -> Option<String> {
     let found = HasDiscoveries::AnyOf([property].into());
     let checker = Network::new(scenario)

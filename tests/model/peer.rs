@@ -3,14 +3,15 @@
 use super::rules::{Action, BlockId, Chain, FinalityProof, Header, Key, Replica, SignerFile, Source, Stored};
 use super::world::{Block, Blocks, Ledger, World, number};
 
-/// What can reach a peer. A set of signers has one bit for each actor.
+/// An input to a peer. A set of signers has one bit for each actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Input {
     /// Raft says that this block is committed.
     Order(Block),
-    /// Signatures of a block.
+    /// These signers' signatures of a block arrive.
     Signatures(Block, u8),
-    /// Signatures that are said to be a quorum certificate. The block and its ancestors are offered too.
+    /// These signers' signatures arrive as a claimed quorum certificate. The block and its ancestors are
+    /// offered too.
     Proof(Block, u8),
 }
 
@@ -22,7 +23,7 @@ pub struct Peer {
     pub disk: Stored,
 }
 
-/// The core's steps during one input, for a crash to strike after any of them.
+/// The core's steps during one input, recorded so that a crash can be injected after any of them.
 #[derive(Default)]
 pub struct Trace {
     /// The signatures that have left the peer.
@@ -34,13 +35,13 @@ pub struct Trace {
 /// A state in which a peer can be after an input.
 pub struct Outcome {
     pub peer: Peer,
-    /// The blocks that it has signed meanwhile.
+    /// The blocks that the peer has signed during the input.
     pub signed: Blocks,
     pub has_crashed: bool,
 }
 
 impl Peer {
-    /// A new peer.
+    /// Creates a peer that has only the genesis.
     pub fn new(key: Key, genesis: &Header) -> Self {
         let disk = Stored {
             signer_file: SignerFile::default(),
@@ -62,7 +63,7 @@ impl Peer {
         peer
     }
 
-    /// Performs all that the core asks for.
+    /// Performs every action that the core requests.
     pub fn act(&mut self, trace: &mut Trace) {
         while let Some(action) = self.replica.next_action(&self.ledger) {
             match &action {
@@ -76,7 +77,7 @@ impl Peer {
         }
     }
 
-    /// Executes a block if it follows the tip, and the core allows it. Returns whether it has.
+    /// Executes a block if it follows the tip and the core allows it. Returns whether it was executed.
     pub fn execute(&mut self, header: &Header, source: Source, trace: &mut Trace) -> bool {
         if header.parent() != Some(self.ledger.tip().id)
             || self.replica.may_execute(&self.ledger, source).is_err()
@@ -123,7 +124,8 @@ impl Peer {
         }
     }
 
-    /// Starts again after a crash. The signer file and the Raft groups are intact. The ledger is an older copy that ends at `height`.
+    /// Starts again after a crash. The signer file and the Raft groups are intact. The ledger is an older
+    /// copy that ends at `height`.
     fn restart(&self, height: usize, trace: &mut Trace) -> Self {
         let (ledger, mut disk) = (Ledger(self.ledger.0[..=height].to_vec()), self.disk.clone());
         if !ledger.contains(disk.last_final.id) {
@@ -132,7 +134,7 @@ impl Peer {
         Self::start(self.key, ledger, disk, trace)
     }
 
-    /// What an input can lead to: without a crash, and with one after any step.
+    /// Returns every possible outcome of `input`: without a crash, and with a crash after any step.
     pub fn outcomes(&self, world: &World, input: Input) -> Vec<Outcome> {
         let set = |signed: &[BlockId]| signed.iter().fold(0, |set, block| set | 1 << number(*block));
         let (mut peer, mut trace) = (self.clone(), Trace::default());

@@ -1,7 +1,8 @@
 //! Every resume that the actors could sign in a state.
 //!
-//! A resume is not a step of the model. A retired peer signs nothing more, which is the same as a peer that gets no more input. So
-//! trying every set of signers in every state covers every moment at which each of them signs.
+//! A resume is not a step of the model. A retired peer signs nothing more, which is the same as a peer that
+//! gets no more input. So trying every set of signers in every state covers every moment at which each of
+//! them signs.
 
 use super::peer::{Input, Peer, Trace};
 use super::rules::{BlockId, Chain, Header, Report, Source, choose_base};
@@ -10,12 +11,13 @@ use std::collections::BTreeMap;
 
 /// A resume that has come into force.
 pub struct Resumed {
-    /// The actors that have signed it, with one bit for each.
+    /// The actors that have signed the resume, with one bit for each.
     pub signers: u8,
     pub base: Block,
 }
 
-/// Asserts that a peer signs nothing after its administrator has signed a resume, whatever it is sent, and also after a crash.
+/// Asserts that a peer signs nothing after its administrator has signed a resume, whatever it is sent, and
+/// also after a crash.
 pub fn check_retirement(world: &World, peer: &Peer) {
     let mut retired = peer.clone();
     let other = BlockId {
@@ -39,7 +41,8 @@ pub fn check_retirement(world: &World, peer: &Peer) {
     }
 }
 
-/// The resumes that succeed with the honest actors' `reports`. The liar reports any block, and any certificate among `certified`.
+/// Returns the resumes that succeed with the honest actors' `reports`. The liar may report any block, and any
+/// quorum certificate among `certified`.
 pub fn resumes(world: &World, reports: &[Report], certified: Blocks) -> Vec<Resumed> {
     let id = |block: Block| world.blocks[block].id;
     let lies = (0..world.blocks.len()).flat_map(|signed| {
@@ -69,7 +72,8 @@ pub fn resumes(world: &World, reports: &[Report], certified: Blocks) -> Vec<Resu
     resumed
 }
 
-/// Whether a resume comes into force: the honest signers' new peers replay the chain up to its base, execute it, and certify it.
+/// Returns whether a resume comes into force: the honest signers' new peers replay the chain up to its base,
+/// execute it, and certify it.
 pub fn comes_into_force(world: &World, resumed: &Resumed, certified: Blocks) -> bool {
     let actors = String::from_iter(world.names(resumed.signers & !world.liar()));
     let resume = opening(
@@ -95,7 +99,8 @@ pub fn comes_into_force(world: &World, resumed: &Resumed, certified: Blocks) -> 
     })
 }
 
-/// An actor's new peer after it has executed a resume. `None` if the core refuses one of the blocks below.
+/// Returns an actor's new peer after it has executed `resume`, or `None` if the core refuses a block on the
+/// way.
 fn replay(world: &World, actor: char, resume: &Header, certified: Blocks) -> Option<(Peer, Trace)> {
     let (mut peer, mut trace) = (Peer::new(key(actor, 1), &world.blocks[0]), Trace::default());
     for block in world.members(world.lineage(number(resume.parent()?))).skip(1) {

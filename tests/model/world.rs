@@ -17,7 +17,7 @@ pub type Block = usize;
 /// A set of blocks, with one bit for each.
 pub type Blocks = u8;
 
-/// The key of an actor's peer in an epoch.
+/// Returns the signing key of an actor's peer in an epoch.
 pub fn key(actor: char, epoch: u8) -> Key {
     let mut bytes = [epoch; 32];
     bytes[0] = actor as u8;
@@ -35,7 +35,7 @@ pub fn configuration(actors: &str, epoch: u8) -> Arc<Configuration> {
     })
 }
 
-/// The genesis if there is no parent, and otherwise a resume.
+/// Builds a header that opens an epoch: the genesis if there is no parent, and otherwise a resume.
 pub fn opening(parent: Option<&Header>, number: Block, configuration: Arc<Configuration>) -> Header {
     let id = BlockId {
         height: parent.map_or(0, |parent| parent.id.height + 1),
@@ -53,7 +53,7 @@ pub fn opening(parent: Option<&Header>, number: Block, configuration: Arc<Config
     }
 }
 
-/// A block that Raft orders.
+/// Builds the header of an ordinary block, which Raft orders.
 pub fn child(parent: &Header, number: Block, opens: Option<Arc<Configuration>>) -> Header {
     Header {
         id: BlockId {
@@ -86,7 +86,7 @@ impl Chain for Ledger {
 }
 
 impl Ledger {
-    /// These signatures of the tip, with all headers above the genesis.
+    /// Builds a proof from `signers`' signatures of the tip, with all headers above the genesis.
     pub fn proof(&self, signers: BTreeSet<Key>) -> FinalityProof {
         let ancestors = self.0[1..self.0.len() - 1].to_vec();
         FinalityProof {
@@ -104,14 +104,15 @@ pub struct World {
     /// The honest actors, in order. Each runs the core.
     pub honest: Vec<char>,
     pub has_liar: bool,
-    /// For each block, itself and its ancestors.
+    /// For each block, the set of itself and its ancestors.
     lineages: Vec<Blocks>,
     /// For each block, its voters: bit `i` for the honest actor `i`, and the next bit for the liar.
     voters: Vec<u8>,
 }
 
 impl World {
-    /// A block with `*` changes the voters. An honest Raft offers one chain, and a lying one forks before and after the change.
+    /// A block with `*` changes the voters. An honest Raft offers one chain, and a lying one forks before and
+    /// after the change.
     ///
     /// ```text
     /// honest:  0 ── 1* ── 2        with a liar:  0 ─┬─ 1* ─┬─ 2
@@ -145,12 +146,12 @@ impl World {
         }
     }
 
-    /// All blocks but the genesis.
+    /// Returns all blocks but the genesis.
     pub fn orderable(&self) -> std::ops::Range<Block> {
         1..self.blocks.len()
     }
 
-    /// A block and its ancestors.
+    /// Returns the set of `block` and its ancestors.
     pub fn lineage(&self, block: Block) -> Blocks {
         self.lineages[block]
     }
@@ -159,7 +160,7 @@ impl World {
         (0..self.blocks.len()).filter(move |block| blocks & 1 << block != 0)
     }
 
-    /// These blocks and their ancestors.
+    /// Returns `blocks` together with their ancestors.
     pub fn with_ancestors(&self, blocks: Blocks) -> Blocks {
         self.members(blocks)
             .fold(0, |all, block| all | self.lineage(block))
@@ -177,17 +178,17 @@ impl World {
         )
     }
 
-    /// The voters of a block, with one bit for each actor.
+    /// Returns the voters of `block`, with one bit for each actor.
     pub fn voters(&self, block: Block) -> u8 {
         self.voters[block]
     }
 
-    /// The liar's bit in a set of actors.
+    /// Returns the liar's bit in a set of actors.
     pub fn liar(&self) -> u8 {
         u8::from(self.has_liar) << self.honest.len()
     }
 
-    /// The names of a set of actors.
+    /// Returns the names of a set of actors.
     pub fn names(&self, actors: u8) -> impl Iterator<Item = char> {
         let names = self.honest.iter().copied().chain([LIAR]).enumerate();
         names
@@ -195,7 +196,7 @@ impl World {
             .map(|(_, name)| name)
     }
 
-    /// The keys of a set of actors.
+    /// Returns the signing keys of a set of actors.
     pub fn keys(&self, actors: u8) -> BTreeSet<Key> {
         self.names(actors).map(|actor| key(actor, 0)).collect()
     }

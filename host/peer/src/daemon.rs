@@ -1,7 +1,7 @@
-//! The peer as a process: its threads, its identity, its ports and its end.
+//! Runs the peer as a process: threads, identity, ports and shutdown.
 //!
-//! This is part of the library and not of the program, because what is `async` is compiled where it is polled: a program that
-//! polled it would compile the whole peer a second time.
+//! This is in the library and not in `main.rs`, because async code is compiled in the crate that polls it.
+//! The program would compile the whole peer a second time.
 
 use crate::base::{PeerOptions, read_genesis};
 use crate::peer::Peer;
@@ -21,21 +21,22 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::net::TcpListener;
 
-/// How long work under way may take when the peer stops, and after that the databases to close.
+/// How long a stopping peer waits for running work, and then again for the databases to close.
 pub const GRACE: Duration = Duration::from_secs(5);
 
-/// How long calls under way may take when the peer stops.
+/// How long a stopping peer waits for running calls.
 const CALL_GRACE: Duration = Duration::from_secs(2);
 
-/// How a peer has ended.
+/// The outcome of running a peer.
 pub(crate) struct Ended {
-    /// An error if the peer could not start, or had to stop because going on could lose or falsify something.
+    /// An error if the peer could not start, or had to stop to avoid losing or corrupting data.
     pub result: Result<()>,
     /// Whether the process was told to end, possibly while the peer was stopping for another reason.
     pub was_asked: bool,
 }
 
-/// Runs a peer until it fails, or the process is told to end: by a signal, or, with `exit_with_parent`, when standard input closes.
+/// Runs a peer until it fails or gets a termination signal. With `exit_with_parent`, it also stops when
+/// standard input closes.
 ///
 /// # Errors
 /// The threads or the signal handlers cannot be set up.
@@ -57,7 +58,8 @@ pub fn serve(options: &PeerOptions, exit_with_parent: bool) -> Result<Ended> {
     ended
 }
 
-/// Names of the runtime's threads, by which their CPU can be told apart. The workers, one per core, are started first.
+/// Names the runtime's threads, so that their CPU use can be told apart. Tokio starts the workers first, one
+/// per core.
 fn thread_names() -> impl Fn() -> String + Send + Sync + 'static {
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
     let started = AtomicUsize::new(0);
@@ -106,7 +108,7 @@ async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
     if let Some(why) = peer.restoring() {
         tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
     }
-    // A restore or a join can outlast the certificate.
+    // Start certificate rotation now, because a restore or a join can outlast the certificate.
     peer.chain.process.spawn(rotate(peer.peers.clone(), source));
     peer.connect().await?;
     peer.start().await?;

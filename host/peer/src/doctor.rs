@@ -1,4 +1,5 @@
-//! `e2l-peer doctor`. It changes nothing, and may run beside the peer.
+//! The command `e2l-peer doctor`, which checks a peer's setup. It changes nothing, and may run while the peer
+//! does.
 
 use crate::base::PeerOptions;
 use crate::enrolment::load_authority;
@@ -10,7 +11,7 @@ use e2l_ledger::Signer;
 use e2l_store::{SignerStore, is_in_use};
 use std::path::Path;
 
-/// Reports on standard output.
+/// Runs all checks, and prints their results on standard output.
 ///
 /// # Errors
 /// A check has failed.
@@ -25,7 +26,7 @@ pub fn doctor(config: Option<&Path>) -> Result<()> {
     Ok(())
 }
 
-/// `None` if it cannot go on after a failure.
+/// Runs the checks in order. Returns `None` if a failure prevents the remaining ones.
 async fn examine(checkup: &mut Checkup, config: Option<&Path>) -> Option<()> {
     let options = checkup.require("settings", PeerOptions::load(config))?;
     checkup.pass("settings", "all are valid");

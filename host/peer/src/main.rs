@@ -1,6 +1,7 @@
 //! `e2l-peer`: the daemon that an actor runs.
 
-/// Many small objects are made on one thread and dropped on another, which the system's allocator is slow at.
+/// jemalloc is used because the system allocator is slow at freeing small objects on another thread than the
+/// one that allocated them.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -1,4 +1,4 @@
-//! Puts the rooms together.
+//! Assembles the rooms into a [`Peer`], and starts their tasks.
 
 use crate::api::{AdministrationApi, LedgerApi, PeeringApi};
 use crate::base::{ComponentDirectory, PeerOptions, Platform, ScrubOptions, read_genesis};
@@ -26,8 +26,10 @@ use std::sync::Arc;
 use tokio::sync::mpsc;
 use tonic::service::Routes;
 
-/// A peer without its ports. It comes up in three steps: [`open`](Self::open), [`connect`](Self::connect) and [`start`](Self::start).
-/// Its tasks end with their runtime.
+/// A peer without its listening ports.
+///
+/// It starts in three steps: [`open`](Self::open), [`connect`](Self::connect) and [`start`](Self::start). Its
+/// tasks end with their tokio runtime.
 pub struct Peer {
     options: PeerOptions,
     pub(crate) chain: Arc<Chain>,
@@ -39,21 +41,21 @@ pub struct Peer {
     pub(crate) monitor: Arc<Monitor>,
     pub(crate) enrolment: Arc<Enrolment>,
     log: RaftLog,
-    /// For the repairer, until that runs.
+    /// The queue of damage reports, until the repairer takes it.
     damage_reports: Option<mpsc::Receiver<Damage>>,
     /// An installed resume that is still to be executed.
     resume: Option<Pending>,
-    /// Whether a resume has brought the signing key. Such a key is in no earlier configuration.
+    /// Whether the signing key comes from a resume. Such a key is in no earlier configuration.
     is_resumed: bool,
     restoring: Option<String>,
 }
 
 impl Peer {
-    /// Opens the files. A damaged ledger is set aside, and a new one is begun.
+    /// Opens the peer's files. A damaged ledger is set aside, and an empty one is created.
     ///
     /// # Errors
-    /// Anything that would make serving wrong: a genesis that not every actor approved, another signing key, a damaged Raft log or
-    /// signer file, a missing component, another engine.
+    /// The genesis lacks an approval, the signing key is not the configured one, the Raft log or signer file
+    /// is damaged, a component is missing, or the network requires another execution engine.
     pub fn open(
         options: &PeerOptions,
         identity: Arc<CurrentIdentity>,
@@ -93,7 +95,7 @@ impl Peer {
         let moved = resume.iter().flat_map(Pending::peers);
         let moved = Vec::from_iter(moved.chain(options.moved.iter().cloned()));
         let resume = resume.filter(|resume| !resume.is_done(&chain));
-        // Another release may take over here. A resume is executed on its base, final or not.
+        // If this check fails, another release may take over. A resume is executed on its base, final or not.
         chain.engine.check(&*match resume {
             Some(_) => chain.agreement.executed_config(),
             None => chain.config(),
@@ -137,15 +139,16 @@ impl Peer {
         })
     }
 
-    /// Why [`start`](Self::start) must restore the ledger from the other peers, if it must.
+    /// Returns the reason if [`start`](Self::start) must restore the ledger from the other peers.
     pub fn restoring(&self) -> Option<&str> {
         self.restoring.as_deref()
     }
 
-    /// Executes an installed resume. From then on this peer hears the others' votes, and repairs damage from them.
+    /// Executes an installed resume, if any, and links to the other peers. From then on this peer exchanges
+    /// votes with them, and repairs damage from them.
     ///
     /// # Errors
-    /// The resume does not fit the ledger. The store or the engine fails.
+    /// The resume does not fit the ledger, or the store or the execution engine fails.
     pub async fn connect(&mut self) -> Result<()> {
         let (process, peers, identity) = (&self.chain.process, &self.peers, &self.chain.me.identity);
         let introduction = introduction_config(identity, identity.network())?;
@@ -167,10 +170,11 @@ impl Peer {
         Ok(())
     }
 
-    /// Restores the ledger if that is needed, waits until the configuration has this peer, and begins to order and sign.
+    /// Restores the ledger if needed, waits until the configuration includes this peer, and starts ordering
+    /// and signing.
     ///
     /// # Errors
-    /// This peer was removed, or has halted. The store or the engine fails.
+    /// This peer was removed or has halted, or the store or the execution engine fails.
     pub async fn start(&mut self) -> Result<()> {
         self.chain.process.spawn(check_own_files(self.peers.clone()));
         let restoring = self.restoring.take();
@@ -214,7 +218,7 @@ impl Peer {
         Ok(())
     }
 
-    /// Returns this peer's Raft id.
+    /// Restores the ledger if needed, and fetches blocks until this peer is admitted. Returns its Raft id.
     async fn catch_up(&self, restoring: Option<String>) -> Result<u64> {
         if let Some(why) = restoring {
             restore(&self.peers, &self.log, why).await?;
@@ -226,7 +230,8 @@ impl Peer {
         join(&self.peers, check_key).await
     }
 
-    /// The services `Ledger`, `Peering` and `Administration`. Each request must have its caller's verified `Certificate` among its extensions.
+    /// Returns the gRPC services `Ledger`, `Peering` and `Administration`. Each request must carry its
+    /// caller's verified `Certificate` in its extensions.
     pub fn routes(&self) -> Routes {
         let (peers, intake, integrity) = (self.peers.clone(), self.intake.clone(), self.integrity.clone());
         let peering = PeeringApi::new(
@@ -253,13 +258,13 @@ impl Peer {
             .add_service(AdministrationServer::new(administration))
     }
 
-    /// Begins to check the whole ledger in the background, again and again.
+    /// Starts the scrubber, which checks the whole ledger repeatedly in the background.
     pub fn start_scrubber(&self, options: ScrubOptions) {
         let scrubbing = scrub(self.integrity.clone(), options);
         self.chain.process.spawn(scrubbing);
     }
 
-    /// Why this peer must stop, if it must: going on could lose or falsify something.
+    /// Returns the reason if this peer must stop to avoid losing or corrupting data.
     pub fn failure(&self) -> Option<String> {
         self.chain.process.shutdown.reason().borrow().clone()
     }
@@ -288,10 +293,10 @@ impl Peer {
     }
 }
 
-/// Checks that the genesis is of this peer's network, before a ledger is created from it.
+/// Checks that the genesis belongs to this peer's network, before a ledger is created from it.
 ///
 /// # Errors
-/// It has another name, or a new ledger would begin with another signing key for this peer.
+/// The genesis names another network than the certificate, or has another signing key for this peer.
 pub fn check_genesis(
     options: &PeerOptions,
     genesis: &Genesis,
@@ -315,7 +320,7 @@ pub fn check_genesis(
     check_key_in(&genesis.config, own.member(), key, options)
 }
 
-/// Checks that the configuration has this peer's signing key, if it has this peer.
+/// Checks that the configuration has this peer's signing key, if it includes this peer.
 fn check_signing_key(chain: &Chain, options: &PeerOptions) -> Result<()> {
     check_key_in(
         &chain.config(),
@@ -338,7 +343,8 @@ fn check_key_in(config: &NetworkConfig, me: &Member, key: PublicKey, options: &P
     }
 }
 
-/// The others decide whether they trust this peer: it may not know yet of the configuration that does.
+/// Logs an error if this peer's certificate is not trusted. That is not fatal: a newer configuration that
+/// this peer lacks may trust it.
 fn warn_if_not_trusted(chain: &Chain) {
     let signer = chain.me.signer();
     if let Err(error) = signer
@@ -347,7 +353,7 @@ fn warn_if_not_trusted(chain: &Chain) {
     {
         tracing::error!(
             alarm = true, %error,
-            "this peer's certificate is not trusted as far as it knows: if the others say the same, renew it"
+            "this peer's certificate is not trusted by the configuration that it knows: if the other peers refuse it too, renew it"
         );
     }
 }

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-/// Stack of a tool's thread, bytes: what contracts need at least.
+/// Stack size of a subcommand's thread, in bytes: the least that contracts need.
 const TOOL_STACK: usize = e2l_runtime::REQUIRED_STACK_BYTES;
 
 /// Orders, executes, endorses and serves the ledger for one actor.
@@ -33,14 +33,14 @@ struct Arguments {
     /// Stop when standard input closes, so that no peer outlives the program that started it.
     #[arg(long)]
     exit_with_parent: bool,
-    /// Accept blocks that are dated up to this time, such as 2027-01-31T12:00:00Z. For when another peer's clock was ahead, or a block
-    /// looks backdated, and nothing becomes final: see docs/how-to/alarms.md.
+    /// Accept blocks that are dated up to this time, such as 2027-01-31T12:00:00Z. For when another peer's
+    /// clock was ahead, or a block looks backdated, and nothing becomes final: see docs/how-to/alarms.md.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     accept_time: Option<i64>,
 }
 
 impl Arguments {
-    /// The options that also hold for a release that takes over.
+    /// Returns the command-line options to pass on to a release that takes over.
     fn lasting(&self) -> Vec<OsString> {
         let config = self.config.iter();
         let mut options = Vec::from_iter(config.flat_map(|file| ["--config".into(), file.into()]));
@@ -55,14 +55,14 @@ impl Arguments {
     }
 }
 
-/// Reads a time of RFC 3339 as nanoseconds since the Unix epoch.
+/// Parses an RFC 3339 time into nanoseconds since the Unix epoch.
 fn parse_time(text: &str) -> Result<i64, &'static str> {
     let time = OffsetDateTime::parse(text, &Rfc3339).ok();
     time.and_then(|time| i64::try_from(time.unix_timestamp_nanos()).ok())
         .ok_or("write a time before the year 2262, such as 2027-01-31T12:00:00Z")
 }
 
-/// What it does besides.
+/// The subcommands, which do not run the daemon.
 #[derive(clap::Subcommand)]
 enum Tool {
     /// Ask the running peer whether it is healthy; needs `metrics.listen`
@@ -121,8 +121,9 @@ impl Tool {
     }
 }
 
-/// Runs `e2l-peer` with an engine, as its command line says. It fails if the peer cannot start, or had to stop because going on could
-/// lose or falsify something.
+/// Runs `e2l-peer` with the process's command line and the execution engine `engine`.
+///
+/// Returns a failure code if the peer cannot start, or had to stop to avoid losing or corrupting data.
 pub fn program(engine: Engine) -> ExitCode {
     exit_code(run(engine))
 }

@@ -1,5 +1,7 @@
-//! Other releases of this program that are installed beside it. The actors may agree on an engine that only another release has: that one
-//! takes over at the height from which on it executes, in the same process and with the same files.
+//! Hands over to another installed release of this program when the network changes its execution engine.
+//!
+//! The release with the new engine takes over at the height of the change, in the same process and with the
+//! same files.
 
 use crate::base::Cause;
 use crate::chain::{Chain, own_request};
@@ -15,14 +17,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Pause before the programs are asked again: another one may be installed.
+/// Pause before the installed releases are checked again.
 const PAUSE: Duration = Duration::from_secs(30);
-/// Longest wait for the other voters before an installed release takes over, counted from the change. A voter that is down or lies delays the ledger by that much.
+/// Longest wait for the other voters before an installed release takes over, counted from the change. A voter
+/// that is down or lies delays the ledger by that much.
 const HANDING_ON: Duration = Duration::from_secs(30);
-/// Pause between two looks at the other voters' endorsements.
+/// Pause between two checks of the other voters' endorsements.
 const LOOK: Duration = Duration::from_millis(100);
 
-/// Says on the ledger which engines the other releases have, whenever that has changed. Runs until the process ends.
+/// Records the installed releases' engine profiles on the ledger whenever they change. Runs until the process
+/// ends.
 pub async fn tell_engines(intake: Arc<Intake>, releases: Vec<PathBuf>) {
     loop {
         if intake.chain.me.votes_under(&intake.chain.config()) {
@@ -31,7 +35,7 @@ pub async fn tell_engines(intake: Arc<Intake>, releases: Vec<PathBuf>) {
             if let Ok(Err(why)) = told {
                 tracing::warn!(
                     why,
-                    "the others cannot be told now which engines are installed here"
+                    "cannot record the installed execution engines on the ledger now"
                 );
             }
         }
@@ -52,7 +56,8 @@ fn tell(intake: &Intake, releases: &[PathBuf]) -> Result<(), String> {
         }
     });
     let engines = known.next(engines);
-    // A leader can keep requests back. More of them would take the room of this actor's administrators.
+    // Keep at most one request waiting: a leader can withhold requests, and more would crowd out this actor's
+    // administrators.
     let waiting = intake
         .pool
         .waiting(|pooled| pooled.envelope.sender() == chain.me.member());
@@ -66,10 +71,12 @@ fn tell(intake: &Intake, releases: &[PathBuf]) -> Result<(), String> {
     taken.map(|_| ()).map_err(|refused| refused.message)
 }
 
-/// Waits until this peer may stop for another engine. Returns at once if the network demands no other one.
+/// Waits until this peer may stop for another execution engine. Returns at once if the network requires no
+/// other.
 ///
-/// A leader can give the block that changes the engine to this peer alone. If this peer stopped then, the leader could give the others a
-/// rival block. So it waits until all other voters or two of them have the block. A single holder could be the liar.
+/// A leader can give the block that changes the engine to this peer alone. If this peer stopped then, the
+/// leader could give the others a conflicting block. So it waits until all other voters or two of them have
+/// the block. A single holder could be the liar.
 pub async fn until_change_is_handed_on(chain: &Chain, releases: Vec<PathBuf>) {
     let Some((demanded, replaced_at)) = chain.engine.demanded().cloned().zip(chain.engine.replaced_at())
     else {
@@ -104,8 +111,8 @@ fn release_with<'a>(releases: &'a [PathBuf], engine: &EngineProfile) -> Option<&
     releases.iter().find(has_it)
 }
 
-/// Starts the release that has an engine in the place of this program, with these arguments. Returns only if that fails, or `None` if there is
-/// no such release.
+/// Replaces this process with the release that has `engine`, passing `arguments`. Returns only on failure:
+/// the error, or `None` if no release has that engine.
 pub fn take_over(
     releases: &[PathBuf],
     engine: &EngineProfile,

@@ -1,4 +1,4 @@
-//! Judges a run by what clients were told. It shares no code with the peer.
+//! Checks a run's safety from the replies that clients have received. It shares no code with the peer.
 
 use anyhow::{Result, ensure};
 use e2l_ledger::{Block, Digest, Envelope, Member};
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 /// A batch: its collector, and its sequence number.
 pub type BatchId = (Member, u64);
 
-/// Everything that any peer has called final.
+/// Every header and batch that any peer has reported as final.
 #[derive(Default)]
 pub struct Checker {
     /// Header digests, by height.
@@ -17,7 +17,7 @@ pub struct Checker {
 }
 
 impl Checker {
-    /// A peer has proven that a header is final.
+    /// Records that a peer has proven `header` final. Fails if another header is final at `height`.
     pub fn on_final(&mut self, height: u64, header: Digest) -> Result<()> {
         ensure!(
             *self.headers.entry(height).or_insert(header) == header,
@@ -26,7 +26,8 @@ impl Checker {
         Ok(())
     }
 
-    /// A peer has told a collector that its batch is final at this height.
+    /// Records that a peer has acknowledged `batch` as final at `height`. Fails if it was acknowledged at
+    /// another height.
     pub fn on_acknowledged(&mut self, batch: BatchId, height: u64) -> Result<()> {
         let first = *self.acknowledged.entry(batch.clone()).or_insert(height);
         ensure!(
@@ -36,7 +37,7 @@ impl Checker {
         Ok(())
     }
 
-    /// The highest height that was called final.
+    /// Returns the highest height that was reported as final.
     pub fn final_height(&self) -> u64 {
         self.headers
             .keys()
@@ -46,7 +47,8 @@ impl Checker {
             .unwrap_or(0)
     }
 
-    /// Checks the whole ledger at the end, when every batch is acknowledged: it has everything that was final, and each batch once.
+    /// Checks the whole ledger once every batch is acknowledged: it must have every final block, and each
+    /// batch exactly once.
     pub fn check_ledger(&mut self, genesis: Digest, blocks: &[Block]) -> Result<()> {
         ensure!(
             blocks.len() as u64 >= self.final_height(),

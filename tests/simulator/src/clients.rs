@@ -1,4 +1,5 @@
-//! Collectors, administrators and an auditor. They use only the peers' public service, and tell the checker what they hear.
+//! Simulated collectors, administrators and an auditor. They use only the peers' public service, and pass the
+//! replies to the checker.
 
 use crate::checker::Checker;
 use crate::members::{self, START_NANO};
@@ -26,22 +27,22 @@ use tonic::Status;
 
 /// How long a client waits for a peer before it tries another.
 const TIMEOUT: Duration = Duration::from_secs(4);
-/// Pause before a client tries again, or looks again.
+/// Pause before a client retries or polls again.
 const PAUSE: Duration = Duration::from_millis(250);
-/// Most batches of a collector that are under way.
+/// Most batches that a collector has in flight.
 const WINDOW: usize = 100;
 /// The height at which requests expire. No run gets there.
 const EXPIRY: u64 = 1000;
 
-/// What the clients share.
+/// The state that all simulated clients share.
 pub struct Clients {
-    /// Carries their calls.
+    /// The simulated network.
     pub network: Network,
     /// The configurations that peers have proven.
     pub anchor: Anchor,
-    /// What peers have called final.
+    /// The record of what peers have reported as final.
     pub checker: Mutex<Checker>,
-    /// Each peer's last answer to the auditor.
+    /// Each peer's last status reply to the auditor.
     pub statuses: Mutex<Vec<StatusReply>>,
 }
 
@@ -57,12 +58,13 @@ impl Clients {
         self.connect(random.usize(..self.statuses.lock().len()), member)
     }
 
-    /// An actor's collector signs a batch at each of these times. It ends when all of them are acknowledged.
+    /// Runs `actor`'s collector, which submits a batch at each of `times`. Returns when all batches are
+    /// acknowledged.
     pub async fn collect(self: Arc<Self>, actor: usize, times: Vec<Duration>, mut random: Rng) -> Result<()> {
         let collector = members::identity(actor, Role::Collector, "collector")?;
         let (batches, mut acknowledged) = (self.sign_batches(&collector, &times), 0_usize);
         while acknowledged < batches.len() {
-            // Sometimes it repeats what is final, as after a restart.
+            // Sometimes resend batches that are already final, as after a restart.
             let first = acknowledged.saturating_sub(if random.u8(..4) == 0 { 2 } else { 0 });
             let (network, unsent) = (
                 self.network.clone(),
@@ -86,7 +88,7 @@ impl Clients {
                             self.checker.lock().on_acknowledged(batch, settled.height)?;
                             acknowledged += usize::from(reply.tag == acknowledged as u64 + 1);
                         }
-                        // A peer that lags lacks the batch before.
+                        // A peer that lags may lack the previous batch.
                         Outcome::Refusal(refused)
                             if matches!(
                                 refused.reason(),
@@ -106,7 +108,7 @@ impl Clients {
         Ok(())
     }
 
-    /// One chain of batches, each tagged with its sequence number.
+    /// Signs one chain of batches, each tagged with its sequence number.
     fn sign_batches(&self, collector: &Identity, times: &[Duration]) -> Vec<(Duration, SubmitRequest)> {
         let mut previous = Digest::ZERO;
         let sign = |(sequence, time): (u64, &Duration)| {
@@ -139,7 +141,8 @@ impl Clients {
         (1..).zip(times).map(sign).collect()
     }
 
-    /// An actor's administrator proposes a change of the voters, and waits until it is in force and no peer waits for its vote.
+    /// Proposes a change of the voters as `actor`'s administrator. Waits until it is in force and no peer is
+    /// waiting for its vote.
     pub async fn administer(self: Arc<Self>, actor: usize, change: Change, mut random: Rng) -> Result<()> {
         let (admin, before) = (
             members::identity(actor, Role::Admin, "admin")?,
@@ -149,7 +152,7 @@ impl Clients {
         let proposal = GovernanceProposal {
             changes: vec![ProposedChange::of(&before, change)],
             expires_at: EXPIRY,
-            // A change that is made a second time is another proposal.
+            // The nonce makes a repeated change a distinct governance proposal.
             note: format!("{nonce:?}"),
         };
         let argument = Proposing {
@@ -196,7 +199,7 @@ impl Clients {
         Ok(())
     }
 
-    /// Asks one peer again and again for its newest final block, and verifies it.
+    /// Polls one peer for its newest final block, and verifies that block.
     pub async fn audit(self: Arc<Self>, peer: usize) -> Result<()> {
         let client = self.connect(peer, &members::identity(0, Role::Auditor, "auditor")?);
         loop {
@@ -257,7 +260,7 @@ impl Clients {
         Ok(block)
     }
 
-    /// Reads one peer's whole ledger, and has it checked.
+    /// Reads one peer's whole ledger, and passes it to the checker.
     pub async fn check_ledger(self: Arc<Self>, peer: usize, genesis: Digest) -> Result<()> {
         let client = self.connect(peer, &members::identity(0, Role::Auditor, "auditor")?);
         let heights = 1..=self.statuses.lock()[peer].final_height;
@@ -275,7 +278,7 @@ fn submission(tag: u64, envelope: Envelope) -> SubmitRequest {
     }
 }
 
-/// Whether a call has failed as it may when its peer has just crashed or started, or cannot be reached.
+/// Returns whether an error is expected from a peer that has just crashed or started, or is unreachable.
 fn is_unanswered(error: &anyhow::Error) -> bool {
     let code = error.downcast_ref::<Status>().map(Status::code);
     matches!(code, Some(tonic::Code::Unavailable | tonic::Code::NotFound))

@@ -1,7 +1,8 @@
-//! What a power cut does to a RocksDB database: it loses some of the writes that were not synced.
+//! Simulates a power cut of a RocksDB database, which loses some of the writes that were not synced.
 //!
-//! The store notes the sequence number of its last synced write in a file. The writes after it are at the end of the newest write-ahead
-//! log, whose format is at <https://github.com/facebook/rocksdb/wiki/Write-Ahead-Log-File-Format>.
+//! The store records the sequence number of its last synced write in a file. The writes after it are at the
+//! end of the newest write-ahead log, whose format is at
+//! <https://github.com/facebook/rocksdb/wiki/Write-Ahead-Log-File-Format>.
 
 use anyhow::{Context, Result};
 use fastrand::Rng;
@@ -9,13 +10,14 @@ use std::fs::{self, File};
 use std::path::Path;
 
 const BLOCK_BYTES: usize = 32 << 10;
-/// Checksum, length and type of a record.
+/// Size of a record's header: checksum, length and type.
 const HEADER_BYTES: usize = 7;
 /// Types of the records that begin a write batch.
 const FULL: u8 = 1;
 const FIRST: u8 = 2;
 
-/// Cuts the log of the closed database in `dir` anywhere after its last synced write. Returns whether a write is lost.
+/// Truncates the write-ahead log of the closed database in `dir` at a random point after its last synced
+/// write. Returns whether a write is lost.
 pub fn lose_unsynced_writes(dir: &Path, random: &mut Rng) -> Result<bool> {
     let Ok(watermark) = fs::read(dir.join("synced-1")) else {
         return Ok(false);
@@ -39,7 +41,7 @@ pub fn lose_unsynced_writes(dir: &Path, random: &mut Rng) -> Result<bool> {
     Ok(true)
 }
 
-/// The offset of the first write batch that begins above a sequence number.
+/// Returns the offset of the first write batch whose sequence number is above `synced`.
 fn first_batch_after(log: &[u8], synced: u64) -> Option<usize> {
     let mut offset = 0;
     loop {

@@ -1,4 +1,5 @@
-//! Chooses the next fault. None of them is a reason for a resume: at most one key is lost at a time, and a quorum remains.
+//! Chooses and injects faults. None of them needs a resume: at most one key is lost at a time, and a quorum
+//! remains.
 
 use crate::members;
 use crate::network::Conditions;
@@ -8,11 +9,11 @@ use e2l_ledger::governance::Change;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Fewest voters.
+/// The fewest voters that a simulated network has.
 pub const MIN_VOTERS: usize = 3;
 
 impl Simulation {
-    /// Injects one fault, or ends some.
+    /// Injects one random fault, or repairs the network.
     pub(crate) fn inject_fault(&mut self) -> Result<()> {
         let random = &mut self.random;
         let (machines, victim) = (0..self.machines.len(), random.usize(..self.machines.len()));
@@ -102,7 +103,8 @@ impl Simulation {
             .collect()
     }
 
-    /// Whether each voter knows that the last change is final. Until then, one of them may have the only quorum certificate of it.
+    /// Returns whether every voter knows that the last configuration change is final. Until then, one of them
+    /// may hold its only quorum certificate.
     fn is_change_known(&self) -> bool {
         let (statuses, from) = (self.clients.statuses.lock(), self.clients.anchor.newest_from());
         self.voters()
@@ -110,7 +112,8 @@ impl Simulation {
             .all(|voter| statuses[*voter].final_height + 1 >= from)
     }
 
-    /// Keeps as many voters down as the finality policy allows, unless a change is under way. The rest must be enough.
+    /// Keeps as many voters down as the finality policy allows, unless a configuration change is in progress.
+    /// The remaining quorum must make progress.
     pub(crate) fn leave_only_a_quorum(&mut self) -> Result<()> {
         if self.administrator.is_done()? && self.is_change_known() {
             let mut voters = self.voters();
@@ -124,7 +127,8 @@ impl Simulation {
         Ok(())
     }
 
-    /// Gives an actor a vote, takes it, or destroys its disk and replaces its peer. Returns `None` if none of that is possible now.
+    /// Gives `victim` a vote, takes its vote, or destroys its disk and replaces its peer. Returns the fault's
+    /// name, or `None` if none of these is possible now.
     fn change_voters(&mut self, victim: usize) -> Result<Option<&'static str>> {
         if !self.administrator.is_done()? {
             return Ok(None);

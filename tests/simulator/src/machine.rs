@@ -1,6 +1,7 @@
 //! One actor's machine: a peer's files, and the process that runs on them.
 //!
-//! A process is a tokio runtime with a paused clock. It runs only when it is stepped, and dropping it is a crash.
+//! A process is a tokio runtime with a paused clock. It runs only when it is stepped, and dropping it is a
+//! crash.
 
 use crate::disk::lose_unsynced_writes;
 use crate::members::{self, START_NANO};
@@ -23,17 +24,17 @@ use tokio::runtime::{Builder, RngSeed, Runtime, UnhandledPanic};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Most that a machine's wall clock is wrong, in nanoseconds.
+/// Largest error of a machine's wall clock, in nanoseconds.
 const MAX_SKEW_NANO: i64 = 200_000_000;
 
-/// Tasks on a clock of their own.
+/// A simulated process: a tokio runtime with its own paused clock.
 pub struct Process {
     runtime: Runtime,
     now: Instant,
 }
 
 impl Process {
-    /// Has no task yet.
+    /// Creates a process without tasks.
     pub fn new(random: &mut Rng) -> Result<Self> {
         let runtime = Builder::new_current_thread()
             .enable_time()
@@ -47,24 +48,24 @@ impl Process {
         })
     }
 
-    /// Adds a task. It runs with the next step.
+    /// Spawns a task, which starts at the next step.
     pub fn spawn(&self, task: impl Future<Output = Result<()>> + Send + 'static) -> Task {
         Task(Some(self.runtime.spawn(task)))
     }
 
-    /// Runs the tasks for this long. It panics if one of them does.
+    /// Runs the tasks for the simulated `time`. Panics if one of them does.
     pub fn step(&mut self, time: Duration) {
         self.now += time;
         self.runtime.block_on(async { sleep_until(self.now).await });
     }
 }
 
-/// A task that may fail the run.
+/// A task whose error fails the run.
 #[derive(Default)]
 pub struct Task(Option<JoinHandle<Result<()>>>);
 
 impl Task {
-    /// Whether it has ended. Its error is returned once.
+    /// Returns whether the task has ended. Its error is returned only once.
     pub fn is_done(&mut self) -> Result<bool> {
         if let Some(ended) = self
             .0
@@ -77,23 +78,23 @@ impl Task {
     }
 }
 
-/// See the module.
+/// One actor's machine: its peer's files, and the process if it is running.
 pub struct Machine {
     number: usize,
-    /// How often its peer was replaced.
+    /// How often the machine's peer was replaced.
     pub generation: usize,
-    /// When it starts again after a crash.
+    /// The time at which the peer restarts after a crash.
     pub down_until: Duration,
-    /// Has the genesis, and a directory for each peer.
+    /// The directory that has the genesis, and a subdirectory for each peer.
     root: PathBuf,
-    /// Lines of `peer.toml`.
+    /// Extra lines for `peer.toml`.
     settings: String,
     network: Network,
     running: Option<(Process, Task)>,
 }
 
 impl Machine {
-    /// The machine of the actor with this number. It starts with the first step.
+    /// Creates the machine of the actor `number`. Its peer starts at the first step.
     pub fn new(number: usize, root: &Path, settings: &str, network: &Network) -> Result<Self> {
         let machine = Self {
             number,
@@ -131,7 +132,8 @@ impl Machine {
         )?)
     }
 
-    /// Lets time pass. It fails if the peer has stopped by itself: no fault here is a reason for that.
+    /// Runs the peer for the simulated `time`, booting it first if due. Fails if the peer stops by itself,
+    /// which no injected fault justifies.
     pub fn step(&mut self, time: Duration, random: &mut Rng) -> Result<()> {
         if self.running.is_none() && self.down_until <= self.network.now() {
             self.running = Some(self.boot(random)?);
@@ -155,7 +157,7 @@ impl Machine {
             skew_nano: random.i64(-MAX_SKEW_NANO..=MAX_SKEW_NANO),
             random: Arc::new(Mutex::new(random.fork())),
         };
-        // It takes long, so only some starts have it look for damage.
+        // The scrubber is slow, so it runs only after some starts.
         let scrubs = random.u8(..8) == 0;
         let run = async move {
             let mut peer = Peer::open(&options, CurrentIdentity::new(identity), Arc::new(platform))?;
@@ -177,13 +179,13 @@ impl Machine {
         Ok((process, task))
     }
 
-    /// Ends the process at once.
+    /// Kills the process. Written data survives, synced or not.
     pub fn kill(&mut self) {
         self.network.unplug(self.number, true);
         self.running = None;
     }
 
-    /// Ends the process, and loses unsynced writes. Returns whether there were any.
+    /// Kills the process, and loses unsynced writes. Returns whether any were lost.
     pub fn cut_power(&mut self, random: &mut Rng) -> Result<bool> {
         self.network.unplug(self.number, false);
         self.running = None;
@@ -201,13 +203,13 @@ impl Machine {
 }
 
 impl Drop for Machine {
-    /// The network holds the peer's services, and the peer holds the network.
+    /// Breaks a reference cycle: the network holds the peer's services, and the peer holds the network.
     fn drop(&mut self) {
         self.kill();
     }
 }
 
-/// What one process runs on.
+/// The simulated [`Platform`] of one process.
 #[derive(Clone)]
 struct Simulated {
     number: usize,
@@ -224,7 +226,7 @@ impl std::fmt::Debug for Simulated {
 }
 
 impl Simulated {
-    /// The job has its effects at the end of the time that it takes.
+    /// Runs `job` after a random delay, which stands for the time that it takes.
     async fn run(self, job: Job) {
         let longest_ms = 4 + self.network.conditions(|conditions| conditions.disk_delay_ms);
         let takes = Duration::from_millis(self.random.lock().u64(1..=longest_ms));

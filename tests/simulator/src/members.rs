@@ -1,4 +1,5 @@
-//! The members' keys and the genesis. Each key follows from its owner's name, so that runs repeat byte for byte.
+//! The members' keys and the genesis. Each key is derived from its owner's name, so that runs repeat byte for
+//! byte.
 
 use anyhow::{Result, anyhow};
 use e2l_identity::{Authority, Identity, Validity};
@@ -14,12 +15,12 @@ use time::OffsetDateTime;
 pub const START_NANO: i64 = 1_800_000_000_000_000_000;
 const NETWORK: &str = "simulated";
 
-/// The name of the actor with this number.
+/// Returns the name of the actor `number`.
 pub fn actor(number: usize) -> String {
     format!("actor-{number}")
 }
 
-/// The number of the actor whose peer has this address.
+/// Returns the number of the actor whose peer has `address`.
 pub fn actor_at(address: &str) -> Option<usize> {
     address
         .strip_prefix("actor-")?
@@ -28,7 +29,7 @@ pub fn actor_at(address: &str) -> Option<usize> {
         .ok()
 }
 
-/// An actor's peer. `generation` counts its replacements.
+/// Returns the name, address and signing key of an actor's peer. `generation` counts its replacements.
 pub fn peer(number: usize, generation: usize) -> PeerPlace {
     PeerPlace {
         name: format!("peer-{generation}"),
@@ -37,7 +38,7 @@ pub fn peer(number: usize, generation: usize) -> PeerPlace {
     }
 }
 
-/// The key with which that peer signs blocks.
+/// Returns the key with which an actor's peer of this `generation` signs blocks.
 pub fn signing_key(number: usize, generation: usize) -> KeypairBytes {
     key(&format!("signing key {number} {generation}"))
 }
@@ -49,7 +50,7 @@ fn key(name: &str) -> KeypairBytes {
     }
 }
 
-/// A key as its file has it.
+/// Encodes a key as PKCS #8 PEM.
 pub fn pem(key: &KeypairBytes) -> Result<String> {
     let pem = key
         .to_pkcs8_pem(Default::default())
@@ -72,7 +73,7 @@ fn authority(number: usize) -> Result<Authority> {
     )?)
 }
 
-/// A member of the actor with this number.
+/// Issues the identity of a member of the actor `number`.
 pub fn identity(number: usize, role: Role, name: &str) -> Result<Identity> {
     let member = Member {
         actor: actor(number),
@@ -88,7 +89,8 @@ pub fn identity(number: usize, role: Role, name: &str) -> Result<Identity> {
     )?)
 }
 
-/// A network of actors that each run a peer. The first `voters` of them vote, and any one of these can change the configuration.
+/// Builds the genesis of `actors` actors that each run a peer. The first `voters` of them vote, and any one
+/// voter can change the configuration.
 pub fn genesis(actors: usize, voters: usize, finality: Policy) -> Result<GenesisFile> {
     let configure = |number: usize| {
         let PeerPlace {

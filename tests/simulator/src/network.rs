@@ -1,7 +1,8 @@
-//! Carries gRPC calls between machines, and owns the time.
+//! The simulated network, which carries gRPC calls between machines and keeps the simulated time.
 //!
-//! A call is a pair of ordered streams of packets, as over TCP. A packet that is lost, or meets a partition, breaks its call: nothing
-//! more arrives, and both ends learn that only after a timeout. Calls overtake each other freely.
+//! A call is a pair of ordered streams of packets, as over TCP. A packet that is lost, or meets a partition,
+//! breaks its call: nothing more arrives, and both ends learn that only after a timeout. Calls overtake each
+//! other freely.
 
 use bytes::Bytes;
 use e2l_ledger::Certificate;
@@ -28,7 +29,7 @@ pub const CLIENTS: usize = usize::MAX;
 /// Longest time until a broken call is noticed, in milliseconds. Real connections are pinged.
 const KEEPALIVE_MS: u64 = 7000;
 
-/// What the network does to packets.
+/// The current faults of the network and the disks.
 #[derive(Debug, Clone, Default)]
 pub struct Conditions {
     /// Pairs of machines between which nothing passes, the caller first.
@@ -49,7 +50,7 @@ enum Side {
 }
 
 enum Packet {
-    /// Opens the call. The receiver is for the packets that follow.
+    /// Opens the call. The channel delivers the request's later packets.
     Request(request::Parts, UnboundedReceiver<Packet>),
     Response(response::Parts),
     Frame(Frame<Bytes>),
@@ -59,9 +60,9 @@ enum Packet {
 }
 
 struct Call {
-    /// Caller and callee.
+    /// The machines of the caller and the callee.
     machines: (usize, usize),
-    /// By [`Side`].
+    /// The packet queue of each [`Side`].
     inboxes: [UnboundedSender<Packet>; 2],
     /// When the last packet to each side arrives.
     arrivals: [Duration; 2],
@@ -75,9 +76,9 @@ struct State {
     conditions: Conditions,
     listeners: BTreeMap<usize, (Routes, Handle)>,
     calls: BTreeMap<u64, Call>,
-    /// By time of arrival, and then in the order of sending.
+    /// The packets in flight, ordered by time of arrival and then by order of sending.
     in_flight: BTreeMap<(Duration, u64), (u64, Side, Packet)>,
-    /// Numbers calls and packets.
+    /// The last id given to a call or packet.
     counter: u64,
     trace: DefaultHasher,
 }
@@ -96,7 +97,7 @@ impl State {
         self.schedule(arrival, id, to, packet);
     }
 
-    /// Sends nothing more of a call, and resets it within so many milliseconds.
+    /// Drops a call's further packets, and resets the call within `within_ms` milliseconds.
     fn break_call(&mut self, id: u64, within_ms: u64) {
         self.calls.entry(id).and_modify(|call| call.is_broken = true);
         let noticed = self.now + Duration::from_millis(self.random.u64(1..=within_ms));
@@ -109,12 +110,12 @@ impl State {
     }
 }
 
-/// The network. Clones share it.
+/// A shared handle to the simulated network.
 #[derive(Clone)]
 pub struct Network(Arc<Mutex<State>>);
 
 impl Network {
-    /// Begins at time zero, without faults.
+    /// Creates a network at time zero, without faults.
     pub fn new(random: Rng) -> Self {
         Self(Arc::new(Mutex::new(State {
             now: Duration::ZERO,
@@ -128,12 +129,12 @@ impl Network {
         })))
     }
 
-    /// The time since the run began.
+    /// Returns the simulated time since the run began.
     pub fn now(&self) -> Duration {
         self.0.lock().now
     }
 
-    /// A hash of when each packet has arrived, and of its bytes.
+    /// Returns a hash of every delivered packet's arrival time and bytes.
     pub fn trace(&self) -> u64 {
         self.0.lock().trace.finish()
     }
@@ -151,7 +152,8 @@ impl Network {
             .insert(machine, (routes.prepare(), Handle::current()));
     }
 
-    /// Takes a machine off the network. If only its process has died, the kernel resets its connections at once.
+    /// Takes a machine off the network. If only its process has died, the kernel resets its connections at
+    /// once.
     pub fn unplug(&self, machine: usize, has_power: bool) {
         let mut state = self.0.lock();
         let listener = state.listeners.remove(&machine);
@@ -165,7 +167,7 @@ impl Network {
         drop((state, listener));
     }
 
-    /// Lets time pass, and delivers what has arrived.
+    /// Advances the simulated time, and delivers the packets that are due.
     pub fn advance(&self, time: Duration) {
         let state = &mut *self.0.lock();
         state.now += time;
@@ -199,14 +201,14 @@ impl Network {
                     if let Packet::Frame(frame) = &packet {
                         frame.data_ref().hash(&mut state.trace);
                     }
-                    // Its receiver may have crashed, or lost interest.
+                    // The receiver may have crashed or hung up.
                     let _ = call.inboxes[to as usize].send(packet);
                 }
             }
         }
     }
 
-    /// A connection between two machines, on which the caller has shown this certificate.
+    /// Returns a connection between two machines, on which the caller is authenticated with `certificate`.
     pub fn connect(&self, machines: (usize, usize), certificate: Certificate) -> Connection {
         let network = self.clone();
         Connection::new(tower::service_fn(move |mut request: Request<Body>| {
@@ -260,7 +262,7 @@ impl Network {
     }
 }
 
-/// The caller hangs up when it drops this.
+/// A guard that resets the call when the caller drops it.
 struct OpenCall {
     network: Network,
     id: u64,
@@ -274,7 +276,7 @@ impl Drop for OpenCall {
     }
 }
 
-/// The frames that arrive in an inbox. `held` lives as long as they are read.
+/// Turns the frames in `inbox` into an HTTP body. `held` lives as long as the body.
 fn body(inbox: UnboundedReceiver<Packet>, held: impl Send + 'static) -> Body {
     let frames = futures::stream::try_unfold((inbox, held), |(mut inbox, held)| async move {
         match inbox.recv().await {

@@ -1,4 +1,4 @@
-//! One run: steps the network and each machine in turn.
+//! One simulation run, which steps the network and each machine in turn.
 
 use crate::clients::Clients;
 use crate::faults::MIN_VOTERS;
@@ -17,13 +17,13 @@ use tempfile::TempDir;
 
 /// Longest time from the end of the faults until every batch is final, on every peer.
 pub const RECOVERY_LIMIT: Duration = Duration::from_secs(60);
-/// How long there are faults, in seconds. A seed chooses one.
+/// Possible lengths of the phase with faults, in seconds. The seed chooses one.
 const FAULT_SECONDS: [u64; 6] = [4, 4, 6, 8, 10, 24];
 /// How long a machine runs before it is the next one's turn. A packet takes at least that long.
 const TICK: Duration = Duration::from_millis(5);
 const COLLECTORS: usize = 2;
 
-/// What a run has done.
+/// The statistics of one run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
     /// How often each kind of fault has happened.
@@ -42,10 +42,11 @@ impl Report {
     }
 }
 
-/// Runs the network that follows from a seed. The same seed gives the same report.
+/// Runs the simulation for `seed`. The same seed gives the same report.
 ///
 /// # Errors
-/// Something final is lost or doubled. A peer stops, or raises a false alarm. The network does not recover in time.
+/// A final block or batch is lost or duplicated, a peer stops or raises a false alarm, or the network does
+/// not recover in time.
 ///
 /// # Panics
 /// A peer panics.
@@ -59,7 +60,7 @@ pub(crate) struct Simulation {
     pub machines: Vec<Machine>,
     pub clients: Arc<Clients>,
     pub client_process: Process,
-    /// The change of the voters that is under way.
+    /// The task that is changing the voters, if any.
     pub administrator: Task,
     collectors: Vec<Task>,
     auditors: Vec<Task>,
@@ -67,13 +68,13 @@ pub(crate) struct Simulation {
     /// When the faults end.
     fault_time: Duration,
     pub report: Report,
-    /// Dropped after the machines.
+    /// The directory of all files. Declared last, so that it is removed after the machines are dropped.
     _files: TempDir,
 }
 
 impl Simulation {
     fn new(mut random: Rng) -> Result<Self> {
-        // Syncs cost nothing in memory.
+        // Prefer a memory file system, where syncs cost nothing.
         let files = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir())?;
         let actors = random.usize(MIN_VOTERS..=5);
         let finality = [Policy::Majority, Policy::All]
@@ -195,13 +196,13 @@ impl Simulation {
         Ok(())
     }
 
-    /// Whether every batch is acknowledged, and the last change is in force.
+    /// Returns whether every batch is acknowledged, and the last configuration change is in force.
     fn are_clients_done(&mut self) -> Result<bool> {
         let mut tasks = self.collectors.iter_mut().chain([&mut self.administrator]);
         tasks.try_fold(true, |are_done, task| Ok(are_done && task.is_done()?))
     }
 
-    /// Whether every peer has proven the newest final block.
+    /// Returns whether every peer has proven the newest final block.
     fn has_recovered(&mut self) -> Result<bool> {
         // The clients may have the proof of a change before any peer has reported the block that makes it.
         let last_change = self.clients.anchor.newest_from().saturating_sub(1);

@@ -1,4 +1,7 @@
-//! `E2L_SEEDS` (default 100) says how many seeds run, and `E2L_SEED` (default 1) is the first. `RUST_LOG=info` shows the peers' logs.
+//! Runs the simulator over a range of seeds.
+//!
+//! `E2L_SEEDS` (default 100) says how many seeds run, and `E2L_SEED` (default 1) is the first.
+//! `RUST_LOG=info` shows the peers' logs.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use e2l_simulator::{Report, simulate};
@@ -10,7 +13,7 @@ fn setting(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().expect(name))
 }
 
-/// The reports of the seeds that pass. The others are printed.
+/// Runs seeds until none is left. Returns the reports of those that pass, and prints the failures.
 fn run(seeds: &Mutex<std::ops::Range<u64>>) -> Vec<(u64, Report)> {
     let seeds = std::iter::from_fn(|| seeds.lock().unwrap().next());
     let passed = seeds.filter_map(|seed| {

@@ -1,4 +1,4 @@
-//! What a role may do.
+//! Authorization: which roles may make which calls.
 
 use crate::chain::Chain;
 use crate::sync::Peers;
@@ -7,14 +7,14 @@ use e2l_transport::wire::refusal::Reason;
 use e2l_transport::{caller, refusal, refusal_status};
 use tonic::{Request, Status};
 
-/// What a call does.
+/// The kind of a call, which decides the roles that may make it.
 #[derive(Debug, Clone, Copy)]
 pub enum Action {
-    /// Adds to the ledger.
+    /// Submits envelopes.
     Submit,
     /// Reads the ledger.
     Read,
-    /// Asks for a sender's own place or the peer's state.
+    /// Reads what every member may read, such as a sender's last batch or the peer's status.
     Ask,
     /// Takes part in ordering and endorsing.
     Peer,
@@ -44,27 +44,27 @@ impl Action {
     }
 }
 
-/// The caller's certificate, if it is valid now and its role may do this.
+/// Returns the caller's certificate if it is valid now and its role permits `action`.
 ///
 /// # Errors
-/// `UNAUTHENTICATED` or `PERMISSION_DENIED`, with the remedy.
+/// `UNAUTHENTICATED` or `PERMISSION_DENIED`, with a message that names the remedy.
 pub fn authorize<T>(chain: &Chain, request: &Request<T>, action: Action) -> Result<Certificate, Status> {
     let certificate = caller(request)?;
     permit(chain, &certificate, action)?;
     Ok(certificate)
 }
 
-/// Whether a caller's certificate is valid now and its role may do this.
+/// Checks that `certificate` is valid now and that its role permits `action`.
 ///
 /// # Errors
-/// As [`authorize`].
+/// The same as [`authorize`].
 pub fn permit(chain: &Chain, certificate: &Certificate, action: Action) -> Result<(), Status> {
-    // The certificate was good when the connection was made; it may have expired or been revoked since.
+    // The certificate was valid at the TLS handshake, but may have expired or been revoked since.
     certificate
         .check(&chain.configs.trusted(), chain.process.now_nano())
         .map_err(|error| refusal_status(&refusal(Reason::Unauthentic, error.to_string())))?;
     let member = certificate.member();
-    // The peer of an actor that is to vote says that it is ready.
+    // The peer of a future voter submits a request to report that it has caught up.
     let joins = matches!(action, Action::Submit) && chain.config().is_staging_peer(member);
     if action.allows(member.role) || joins {
         return Ok(());
@@ -77,20 +77,21 @@ pub fn permit(chain: &Chain, certificate: &Certificate, action: Action) -> Resul
     Err(refusal_status(&refusal(Reason::Forbidden, message)))
 }
 
-/// The Raft id of a calling peer. It must be its actor's peer in the configuration in force.
+/// Returns the Raft id of a calling peer, which must be its actor's peer in the configuration in force.
 ///
 /// # Errors
-/// As [`authorize`] and [`peer_in`].
+/// Those of [`authorize`] and [`peer_in`].
 pub fn current_peer(peers: &Peers, certificate: &Certificate) -> Result<u64, Status> {
     permit(&peers.chain, certificate, Action::Peer)?;
     peers.callers.note(&certificate.member().actor);
     peer_in(&peers.chain.config(), certificate.member())
 }
 
-/// Like [`current_peer`], but also accepts a peer that an unfinal change admits. It may bring that change's quorum certificate.
+/// Like [`current_peer`], but also accepts a peer that is admitted by a configuration change that is not
+/// final yet. That peer may bring the change's quorum certificate.
 ///
 /// # Errors
-/// As [`current_peer`].
+/// The same as [`current_peer`].
 pub fn announcing_peer(peers: &Peers, certificate: &Certificate) -> Result<u64, Status> {
     let chain = &peers.chain;
     permit(chain, certificate, Action::Peer)?;
@@ -99,10 +100,10 @@ pub fn announcing_peer(peers: &Peers, certificate: &Certificate) -> Result<u64, 
     peer_of(&chain.config()).or_else(|_| peer_of(&chain.agreement.executed_config()))
 }
 
-/// The Raft id of a member in a configuration.
+/// Returns the Raft id of `member` in `config`.
 ///
 /// # Errors
-/// It is not its actor's peer there.
+/// `member` is not its actor's peer in `config`.
 fn peer_in(config: &InForce, member: &Member) -> Result<u64, Status> {
     let (_, peer) = config.peer_of(member).ok_or_else(|| {
         let message = format!("{member} is not the peer that actor `{}` runs", member.actor);

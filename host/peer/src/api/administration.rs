@@ -1,4 +1,4 @@
-//! The `Administration` service.
+//! The gRPC service `Administration`: enrolment, tokens and backups.
 
 use super::access::{Action, authorize};
 use crate::chain::Chain;
@@ -15,18 +15,18 @@ use futures::stream::{BoxStream, StreamExt, TryStreamExt};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// The service.
+/// Implements the gRPC service `Administration`.
 pub struct AdministrationApi {
-    /// Says whose peer this is, and who is trusted.
+    /// Provides this peer's identity and the trusted configuration.
     pub chain: Arc<Chain>,
-    /// Has the tokens.
+    /// The enrolment tokens and authority.
     pub enrolment: Arc<Enrolment>,
-    /// Copies the ledger.
+    /// Makes backups of the ledger.
     pub backups: Backups,
 }
 
 impl AdministrationApi {
-    /// Checks that the caller is of this peer's actor, and that its role may do this.
+    /// Checks that the caller belongs to this peer's actor, and that its role permits `action`.
     fn authorize<T>(&self, request: &Request<T>, action: Action) -> Result<(), Status> {
         let own = &self.chain.me.member().actor;
         match authorize(&self.chain, request, action)?.member().actor == *own {

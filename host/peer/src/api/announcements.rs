@@ -1,4 +1,4 @@
-//! What another peer tells of its votes, and the answers: one stream as long as the link holds.
+//! The server side of `Announce`: a long-lived stream in which another peer sends its votes and evidence.
 
 use super::access::announcing_peer;
 use crate::evidence::{MAX_PASSED_ON, receive};
@@ -15,26 +15,26 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Status, Streaming};
 
-/// Signatures in a message that are checked where others are served; more take a thread of their own.
+/// Most signatures in a message that are verified on the async worker. More go to a blocking thread.
 const FEW: usize = 16;
-/// How often the same vote is repeated.
+/// Least time before a reply repeats the same vote.
 const REPEAT: Duration = Duration::from_secs(3);
 
-/// One peer's announcements.
+/// The state of one peer's `Announce` stream.
 pub(super) struct Announcements {
     pub(super) peers: Arc<Peers>,
     pub(super) ordering: Arc<Ordering>,
     pub(super) log: Arc<LogLimit>,
-    /// Of the peer that speaks.
+    /// The calling peer's certificate.
     pub(super) certificate: Certificate,
-    /// The height of the newest vote in an answer of this stream, and when it was last sent.
+    /// The height of the newest vote that a reply has carried, and when it was last sent.
     pub(super) repeated: Option<(u64, Instant)>,
-    /// Whether a message of this stream was answered.
+    /// Whether the first reply has been sent.
     pub(super) has_answered: bool,
 }
 
 impl Announcements {
-    /// Answers each message, until the other side ends, this peer stops, or something is not acceptable.
+    /// Replies to each message until the caller hangs up, this peer stops, or a message is invalid.
     pub(super) fn answers(
         self,
         requests: Streaming<AnnounceRequest>,
@@ -50,7 +50,8 @@ impl Announcements {
                 let Some(mut request) = request else {
                     return Ok(None);
                 };
-                // A long list takes far more memory than bytes on the wire, so none waits for a thread. Too many votes are refused at once.
+                // Decoded lists take far more memory than their wire form, so no long list may wait for a
+                // thread: surplus evidence is dropped, and too many votes are refused at once.
                 request.evidence.truncate(MAX_PASSED_ON);
                 request.evidence.shrink_to_fit();
                 let reply = if request.votes.len() + request.evidence.len() <= FEW
@@ -72,7 +73,7 @@ impl Announcements {
 
     fn answer(&mut self, announced: &AnnounceRequest) -> Result<AnnounceReply, Status> {
         let peers = &self.peers;
-        // It was checked when the stream began, but it may have expired, or its peer may have left.
+        // Checked again: since the stream began, the certificate may have expired or its peer been removed.
         announcing_peer(peers, &self.certificate)?;
         let actor = &self.certificate.member().actor;
         take_votes(peers, &announced.votes).map_err(|error| {
@@ -106,7 +107,7 @@ impl Announcements {
         Ok(reply)
     }
 
-    /// This peer's own announcements tell its votes. An answer repeats the newest one, in case the other peer lacks it.
+    /// Adds this peer's newest vote to `reply`, in case its own announcements do not reach the caller.
     fn repeat_votes(&mut self, announced: &AnnounceRequest, reply: &mut AnnounceReply) {
         let (peers, actor) = (&self.peers, &self.certificate.member().actor);
         if self.repeated.is_some() && !announced.votes.is_empty() && peers.heard.is_linked(actor) {

@@ -1,4 +1,4 @@
-//! What the ledger knows of collectors, for those who ask.
+//! Builds the reply to the `Collectors` call.
 
 use crate::chain::Executed;
 use crate::reading::{CollectorState, collectors};
@@ -6,10 +6,10 @@ use crate::watch::Monitor;
 use e2l_store::StoreError;
 use e2l_transport::wire::{CollectorStatus, CollectorsReply};
 
-/// The collectors of an actor as of a final height. An empty `actor` means all actors.
+/// Returns the status of `actor`'s collectors at the final height `at`. An empty `actor` means all actors.
 ///
 /// # Errors
-/// The store cannot be read, or what is read is damaged.
+/// The store cannot be read, or a record is damaged.
 pub fn collectors_reply(
     monitor: &Monitor,
     at: &Executed,

@@ -1,4 +1,6 @@
-//! The answer to a batch that is on the ledger already: what the block says, never what an index alone says.
+//! Answers a batch that is submitted again after it was executed.
+//!
+//! The answer always comes from the block itself, because an index may be damaged.
 
 use super::submit::{Settled, refuse};
 use crate::chain::{Chain, NoProof, Unsound, sound_block};
@@ -10,10 +12,10 @@ use e2l_store::StoreError;
 use e2l_transport::refusal;
 use e2l_transport::wire::refusal::Reason;
 
-/// The original answer.
+/// Returns the answer that the envelope got when it was executed.
 ///
 /// # Errors
-/// Its block is damaged or cannot be read.
+/// The envelope's block is damaged or cannot be read.
 pub(super) fn on_ledger(intake: &Intake, integrity: &Integrity, pooled: &Pooled) -> Result<Settled, Unsound> {
     let Envelope::Batch(batch) = &*pooled.envelope else {
         return Ok(refuse(refusal(
@@ -38,7 +40,7 @@ pub(super) fn on_ledger(intake: &Intake, integrity: &Integrity, pooled: &Pooled)
         return Ok(refuse(refusal(Reason::Conflict, message)));
     }
     let source = pooled.envelope.source();
-    // A leader can put a forgery with the same number before the batch.
+    // A lying leader can put a forged batch with the same number before the real one.
     let answer = answers(&block)
         .into_iter()
         .find(|(envelope, answer)| answer.is_ok() && envelope.source() == source);
@@ -53,7 +55,7 @@ pub(super) fn on_ledger(intake: &Intake, integrity: &Integrity, pooled: &Pooled)
     );
     if integrity.chain.agreement.final_height() < height {
         let receiver = intake.waiters.register_executed(height, answer);
-        // It may have become final while we looked.
+        // The block may have become final during the lookup.
         intake.answer_waiters();
         return Ok(Settled::Later(receiver));
     }
@@ -63,8 +65,9 @@ pub(super) fn on_ledger(intake: &Intake, integrity: &Integrity, pooled: &Pooled)
     )))
 }
 
-/// The block that holds a batch of this sender and number, checked. The index of batches says where, and so do the
-/// ids of its transactions: both may be damaged.
+/// Finds and verifies the block that holds the batch with `header`'s sender and number.
+///
+/// Tries the batch index, then the transaction index, because either may be damaged.
 fn block_of_batch(integrity: &Integrity, header: &BatchHeader) -> Result<Option<Block>, Unsound> {
     let chain = &integrity.chain;
     let view = chain.newest().view;
@@ -98,7 +101,7 @@ fn block_of_batch(integrity: &Integrity, header: &BatchHeader) -> Result<Option<
     Ok(block)
 }
 
-/// A damaged index entry is as good as none.
+/// Treats a damaged index entry as a missing one.
 fn readable<T>(found: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreError> {
     match found {
         Err(error) if error.is_damage() => Ok(None),
@@ -111,19 +114,20 @@ fn block_with(chain: &Chain, height: u64, header: &BatchHeader) -> Result<Option
     let block = if is_final {
         sound_block(chain, height)?.map(|(block, _)| block)
     } else {
-        // Whoever asks is not answered before it is final.
+        // Not verified here: the caller gets no answer before the block is final.
         chain.newest().view.block(height)?
     };
     Ok(block.filter(|block| executed_batch(block, header).is_some()))
 }
 
-/// Batches are executed without a gap, so one at or below the head of its incarnation is there.
+/// Answers a batch that no index finds. Batches are executed without gaps, so a batch at or below the head of
+/// its incarnation must be on the ledger, and the index is then damaged.
 fn not_found(integrity: &Integrity, header: &BatchHeader) -> Result<Settled, Unsound> {
     let head = integrity
         .chain
         .ledger_head(&header.sender)
         .map_err(NoProof::from)?;
-    // They are counted from 1.
+    // Sequence numbers and incarnations start at 1.
     let may_be = header.sequence > 0 && header.incarnation > 0;
     let there = may_be && head.incarnation == header.incarnation && header.sequence <= head.sequence;
     if there {

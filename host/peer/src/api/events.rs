@@ -1,5 +1,7 @@
-//! The ledger as a stream of events. It is read piece by piece, each when the caller has taken what came before: so a stream holds
-//! little, whatever its caller asks for, and ends with him.
+//! Serves the ledger's events as a stream.
+//!
+//! Blocks are read in chunks, and only after the caller has taken the previous chunk. So a stream holds
+//! little memory whatever the request, and reading stops when the caller hangs up.
 
 use super::ledger::unsound;
 use crate::chain::{Finalized, Unsound, sound_block};
@@ -18,17 +20,18 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tonic::Status;
 
-/// Events in one message.
+/// Most events in one message.
 const PAGE: usize = 500;
-/// Bytes of events in one message, unless a single one has more: whoever starts a container chooses how long its labels are, and
-/// a message may have 64 MiB.
+/// Most bytes of events in one message, unless a single event is larger. A count alone is not enough: labels
+/// can be long, and a message may have at most 64 MiB.
 const PAGE_BYTES: usize = 1 << 20;
-/// Blocks in one piece, so that a caller of a rare filter sees progress.
+/// Most blocks in one chunk, so that a caller whose filter rarely matches still sees progress.
 const STRIDE: u64 = 256;
-/// Time after which a piece ends: others wait for the thread.
+/// Longest time spent on one chunk, because other calls wait for the thread.
 const TIME_SLICE: Duration = Duration::from_millis(100);
 
-/// Events from a height on, in ledger order, and then as they become final if the caller follows.
+/// Streams the events that `request` selects, in ledger order. With `follow`, continues with new events as
+/// their blocks become final.
 pub fn event_stream(
     integrity: Arc<Integrity>,
     request: EventsRequest,
@@ -40,7 +43,8 @@ pub fn event_stream(
     .boxed()
 }
 
-/// Up to where a stream reads. No more of it is held: a state that somebody holds for long is kept on the disk for as long.
+/// The last block that a stream reads. It holds no snapshot, because a long-lived snapshot keeps old data on
+/// the disk.
 #[derive(Clone, Copy)]
 struct End {
     height: u64,
@@ -57,43 +61,44 @@ impl From<Finalized> for End {
     }
 }
 
-/// What one stream has come to.
+/// The position and state of one event stream.
 struct Cursor {
     integrity: Arc<Integrity>,
     filter: Arc<EventFilter>,
     follow: bool,
     finalized: watch::Receiver<Option<Finalized>>,
     stopping: watch::Receiver<bool>,
-    /// What was read and is not sent yet: one piece.
+    /// The messages of the current chunk that are not sent yet.
     ready: VecDeque<EventsReply>,
     next: Next,
 }
 
-/// What to read next.
+/// The next step of a stream.
 enum Next {
     Nothing,
-    /// So many of the newest events.
+    /// Find this many of the newest events.
     Newest(u64),
     Down(Down),
     Up(Up),
 }
 
-/// The block from which the newest events begin is looked for, from the newest one down.
+/// A backward search, from the newest block, for the block in which the `wanted` newest events begin.
 struct Down {
     end: End,
-    /// The next block.
+    /// The next block to read.
     height: u64,
     wanted: u64,
     count: u64,
-    /// All that was found, unless it is much: a rare filter leads down the whole ledger, and on the way may lie any number of gaps.
+    /// The events found so far, or `None` once they are too many to buffer. The search may cross the whole
+    /// ledger, and meet any number of gaps.
     kept: Option<Kept>,
 }
 
-/// So many events from a height on.
+/// A forward scan that sends `left` more events, starting at `height`.
 struct Up {
     height: u64,
     left: u64,
-    /// They end there, after so many others that are left out: the newest ones.
+    /// For a request of the newest events: the last block to read, and how many events to skip first.
     newest: Option<(End, usize)>,
 }
 
@@ -118,7 +123,7 @@ impl Cursor {
         }
     }
 
-    /// The next message; `None` at the end.
+    /// Returns the next message, or `None` at the end of the stream.
     async fn next(&mut self) -> Result<Option<EventsReply>, Status> {
         loop {
             if let Some(reply) = self.ready.pop_front() {
@@ -161,7 +166,7 @@ impl Cursor {
         Ok(self.follow_from(down.end.height + 1))
     }
 
-    /// What comes after the newest events.
+    /// Returns the step after the newest events are sent: follow from `height`, or end.
     fn follow_from(&self, height: u64) -> Next {
         if !self.follow {
             return Next::Nothing;
@@ -207,7 +212,8 @@ impl Cursor {
             Some((end, surplus)) => {
                 let left_out = surplus.min(found.events.len());
                 found.events.drain(..left_out);
-                // Whoever goes on with another peer in the middle of these has looked at nothing as a whole.
+                // Report no progress before the last chunk: a caller that fails over to another peer must
+                // start again.
                 let looked_at = if last == end.height { last } else { 0 };
                 (0, looked_at, Some((end, surplus - left_out)))
             }
@@ -224,7 +230,7 @@ impl Cursor {
         }))
     }
 
-    /// Goes on when another block is final, if its caller follows.
+    /// Waits for the next final block if the caller follows the ledger. Otherwise ends the stream.
     async fn wait_for(&mut self, up: Up) -> Result<Next, Status> {
         if !self.follow {
             return Ok(Next::Nothing);
@@ -234,7 +240,7 @@ impl Cursor {
                 Ok(()) => Next::Up(up),
                 Err(_) => Next::Nothing,
             }),
-            // Nothing else would end this stream, and the peer would wait for it.
+            // Otherwise this stream would never end, and would delay the shutdown.
             _ = self.stopping.wait_for(|stopping| *stopping) => {
                 Err(Status::unavailable("this peer is stopping: ask another"))
             }
@@ -257,7 +263,7 @@ impl Down {
         self.height == 0 || self.count >= self.wanted
     }
 
-    /// Reads a piece.
+    /// Reads blocks backwards until enough events are found or the time slice is over.
     fn read(&mut self, integrity: &Integrity, filter: &EventFilter) -> Result<(), Unsound> {
         let began = Instant::now();
         while !self.is_done() && began.elapsed() < TIME_SLICE {
@@ -283,19 +289,19 @@ fn pages(
             events: take_page(&mut events),
             gaps: take_page(&mut gaps),
         };
-        // Only the last page says how far the caller may resume from: the block it ends in is then complete.
+        // Only the last page advances the caller's resume height, because only then is its block complete.
         pages.push_back(reply(page, end, complete, false));
     }
     pages.push_back(reply(FoundEvents { events, gaps }, end, looked_at, caught_up));
     pages
 }
 
-/// Takes as many from the front as fit into a message.
+/// Removes and returns the first events that fit into one message.
 fn take_page(all: &mut Vec<LedgerEvent>) -> Vec<LedgerEvent> {
     all.drain(..fitting(all)).collect()
 }
 
-/// How many of the first events fit into a message: at least one.
+/// Returns how many of the first events fit into one message: at least one, if there are any.
 fn fitting(events: &[LedgerEvent]) -> usize {
     let mut bytes = 0;
     let fits = |event: &&LedgerEvent| {
@@ -316,7 +322,7 @@ fn reply(found: FoundEvents, end: End, as_of_height: u64, caught_up: bool) -> Ev
     }
 }
 
-/// Reads blocks on a thread that may wait for the disk.
+/// Runs `work` on a blocking thread, and converts its error to a gRPC status.
 async fn read<T: Send + 'static>(
     integrity: Arc<Integrity>,
     work: impl FnOnce(&Integrity) -> Result<T, Unsound> + Send + 'static,
@@ -327,7 +333,8 @@ async fn read<T: Send + 'static>(
     done.map_err(|error| unsound(&integrity, error))
 }
 
-/// Events of these blocks, or of as many of them as have enough; and the last block that was looked at.
+/// Reads one chunk of the blocks `first..=end`, stopping early at `enough` events. Returns the events and the
+/// height of the last block read.
 fn range(
     integrity: &Integrity,
     filter: &EventFilter,
@@ -354,7 +361,7 @@ fn bytes_of(found: &FoundEvents) -> usize {
     all.map(|event| event.event.len()).sum()
 }
 
-/// What blocks have that are read from the newest down, as long as it is little.
+/// A bounded buffer of the events that a backward search has found, newest block first.
 #[derive(Default)]
 struct Kept {
     blocks: Vec<FoundEvents>,
@@ -363,7 +370,7 @@ struct Kept {
 }
 
 impl Kept {
-    /// With those of the block below; `None` if they are too many.
+    /// Adds the events of the next lower block. Returns `None` if the buffer overflows.
     fn and(mut self, found: FoundEvents) -> Option<Self> {
         self.bytes += bytes_of(&found);
         let count = found.events.len() + found.gaps.len();

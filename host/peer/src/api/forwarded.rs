@@ -9,15 +9,16 @@ use e2l_transport::wire::refusal::Reason;
 use e2l_transport::wire::{ForwardedEnvelope, Refusal};
 use std::sync::Arc;
 
-/// Bytes of calls in one message at which no more of it is taken: several times what a peer sends.
+/// Most unpacked bytes that are accepted from one message: several times what an honest peer sends.
 const MAX_FORWARDED_BYTES: usize = 16 << 20;
 
-/// Takes the envelopes of one message that another peer forwards to the leader.
+/// Admits the envelopes of one `Forward` message to the leader's pool.
 pub struct Taker {
     intake: Arc<Intake>,
     /// Unpacked bytes that may still be checked. Refused envelopes count too.
     room: usize,
-    /// Evidence of a conflict needs a whole block from the disk, so only the message's first conflict is kept.
+    /// Whether a block was read for evidence. That is costly, so only a message's first conflict becomes
+    /// evidence.
     has_read_block: bool,
 }
 
@@ -30,7 +31,7 @@ impl Taker {
         }
     }
 
-    /// Returns the default refusal for an envelope that is taken.
+    /// Admits one envelope. Returns `Refusal::default()` if it is accepted.
     pub fn take(&mut self, forwarded: ForwardedEnvelope) -> Refusal {
         if self.room == 0 {
             return refusal(Reason::Busy, "too much in one message: send the rest again");
@@ -56,7 +57,7 @@ impl Taker {
         }
     }
 
-    /// The height at which the ledger has another batch with this one's number, if it has one.
+    /// Returns the height at which the ledger has a different batch with `batch`'s number, if any.
     fn conflict(
         &mut self,
         batch: &SignedBatch,
@@ -75,7 +76,7 @@ impl Taker {
         Ok(Some(place.height))
     }
 
-    /// A batch whose number is on the ledger is the same one, or its collector has numbered two alike.
+    /// Checks a batch whose number is already on the ledger: it is either a duplicate or a conflict.
     fn compare_with_ledger(&mut self, pooled: &Pooled) -> Refusal {
         let Envelope::Batch(batch) = &*pooled.envelope else {
             return Refusal::default();

@@ -1,4 +1,6 @@
-//! What a peer has kept about itself and others. A record that is damaged is left out and reported; it hides no other.
+//! Builds the replies to the `Incidents` and `Evidence` calls.
+//!
+//! A damaged record is reported and skipped, so that the other records are still served.
 
 use crate::evidence::EvidencePool;
 use crate::integrity::{Incident, Integrity, readable_incidents, report_records};
@@ -8,10 +10,10 @@ use e2l_store::{Kept, LedgerStore, StoreError};
 use e2l_transport::wire;
 use e2l_transport::wire::{EvidenceReply, IncidentsReply, IncidentsRequest};
 
-/// Incidents in an answer.
+/// Most incidents in one reply.
 const PAGE: usize = 500;
 
-/// The last incidents before one, oldest first, with the name to ask for those before them.
+/// Returns one page of incidents before `request.before`, oldest first, with the cursor for the page before.
 ///
 /// # Errors
 /// The store cannot be read.
@@ -33,13 +35,13 @@ pub fn incidents(integrity: &Integrity, request: &IncidentsRequest) -> Result<In
     })
 }
 
-/// Evidence that convicts somebody; reports what does not.
+/// Returns the stored evidence that verifies. Reports the other records as damaged.
 ///
 /// # Errors
 /// The store cannot be read.
 pub fn evidence(evidence_pool: &EvidencePool, integrity: &Integrity) -> Result<EvidenceReply, StoreError> {
     let Kept { readable, damaged } = integrity.chain.store.kept_evidence()?;
-    report_records(integrity, damaged, "its checksum does not hold");
+    report_records(integrity, damaged, "its checksum does not match");
     let holds = |(name, bytes): &(String, Vec<u8>)| {
         let holds = evidence_pool.book.has(bytes)
             || Evidence::decode(bytes).is_ok_and(|evidence| evidence.verify(&integrity.chain.anchor).is_ok());
@@ -47,7 +49,7 @@ pub fn evidence(evidence_pool: &EvidencePool, integrity: &Integrity) -> Result<E
             report_records(
                 integrity,
                 vec![LedgerStore::evidence_record(name)],
-                "it convicts nobody",
+                "it is not valid evidence",
             );
         }
         holds

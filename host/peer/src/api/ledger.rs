@@ -1,4 +1,4 @@
-//! The `Ledger` service.
+//! The gRPC service `Ledger`: submission, queries, proofs and status.
 
 use super::access::{Action, authorize, permit};
 use super::collectors::collectors_reply;
@@ -37,38 +37,38 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Most ranges, and headers in each, in a proof of ancestry.
+/// Most height ranges in an ancestry proof, and most headers in each range.
 const MAX_RANGES: usize = 4;
 const MAX_HEADERS: u32 = 4096;
-/// Most ids in a filter of events.
+/// Most container and service ids in an event filter.
 const MAX_IDS: usize = 4096;
-/// How long a query waits for the height that it is to be answered as of.
+/// How long a query waits for its requested height to become final.
 const HEIGHT_WAIT: Duration = Duration::from_secs(5);
-/// Bytes of a transaction's id that are enough to ask for it.
+/// Shortest accepted prefix of a transaction id, in bytes.
 const LEAST_START: usize = 4;
 
-/// The service.
+/// Implements the gRPC service `Ledger`.
 pub struct LedgerApi {
     /// The chain that is served.
     pub chain: Arc<Chain>,
     /// Makes proofs and runs queries.
     pub reader: Arc<Reader>,
-    /// Is told of damage.
+    /// Receives reports of damaged records.
     pub integrity: Arc<Integrity>,
-    /// Knows the status.
+    /// Provides the status.
     pub monitor: Arc<Monitor>,
-    /// Takes envelopes.
+    /// Admits submitted envelopes.
     pub intake: Arc<Intake>,
-    /// Calls a peer that asks for its vote.
+    /// Checks that a future voter's peer can be reached.
     pub peers: Arc<Peers>,
 }
 
 impl LedgerApi {
-    /// The only transaction whose id begins with some bytes.
+    /// Resolves a unique prefix of a transaction id.
     async fn only_transaction(&self, start: Bytes) -> Result<Digest, Status> {
         if !(LEAST_START..32).contains(&start.len()) {
             return Err(Status::invalid_argument(format!(
-                "a transaction id has 32 bytes, and its start at least {LEAST_START}, not {}",
+                "a transaction id has 32 bytes, and a prefix of one at least {LEAST_START}, not {}",
                 start.len()
             )));
         }
@@ -84,9 +84,11 @@ impl LedgerApi {
             .as_slice()
         {
             [only] => Ok(*only),
-            [] => Err(Status::not_found("it knows no transaction whose id begins so")),
+            [] => Err(Status::not_found(
+                "this peer knows no transaction whose id starts with these digits",
+            )),
             _ => Err(Status::invalid_argument(
-                "the ids of several transactions begin so: give more digits",
+                "several transaction ids start with these digits: give more digits",
             )),
         }
     }
@@ -101,7 +103,7 @@ impl LedgerApi {
         })
     }
 
-    /// The newest final height, or another one that is kept: 0 for whichever is the newest.
+    /// Returns the snapshot of a recent final height, waiting briefly for it. Height 0 means the newest.
     async fn final_at(&self, height: u64) -> Result<Arc<Executed>, Status> {
         let newest = self.finalized()?.at;
         if height == 0 {
@@ -113,7 +115,7 @@ impl LedgerApi {
                 .as_ref()
                 .is_some_and(|known| known.at.header.height >= height)
         });
-        // Whether it was reached is seen below.
+        // A timeout shows as a missing snapshot below.
         let _ = tokio::time::timeout(HEIGHT_WAIT, reached).await;
         self.chain.heights.final_at(height).ok_or_else(|| {
             refusal_status(&refusal(
@@ -128,7 +130,7 @@ impl LedgerApi {
     }
 }
 
-/// What a caller is told of a record that is not served; reports it if it is damaged.
+/// Converts a read error to a gRPC status, and reports any damage for repair.
 pub fn unsound(integrity: &Integrity, error: Unsound) -> Status {
     match error {
         Unsound::Damaged { height, why } => {
@@ -149,13 +151,13 @@ pub fn unsound(integrity: &Integrity, error: Unsound) -> Status {
     }
 }
 
-/// Reports what is damaged and no block.
+/// Reports the damage that `error` has revealed, if any, for repair.
 fn report(integrity: &Integrity, error: &NoProof) {
     let (what, why) = match error {
         NoProof::DamagedLog { key, why, .. } => (Damaged::Log(key.clone()), why),
         NoProof::DamagedHeader { height, why } => (Damaged::Block(*height), why),
         NoProof::DamagedIndex { id, why } => (Damaged::Lookup(*id), why),
-        // Only all blocks together say what the state is.
+        // State cannot be repaired piecemeal: only replaying all blocks gives it.
         NoProof::DamagedState(why) => return integrity.chain.must_restore(why),
         _ => return,
     };
@@ -176,7 +178,8 @@ fn head_reply(head: &SenderHead, height: u64) -> SenderHeadReply {
     }
 }
 
-/// The last batch of a sender that waits here: the sender may not remember that it has signed it.
+/// Returns the signed header of `sender`'s last batch in the pool, or no bytes. The sender may have forgotten
+/// that it signed that batch.
 fn waiting_batch(intake: &Intake, sender: &Member) -> bytes::Bytes {
     let Some(pooled) = intake.pool.last_of(sender) else {
         return bytes::Bytes::new();
@@ -245,9 +248,9 @@ impl Ledger for LedgerApi {
         } else {
             parse_member(&named)?
         };
-        // Looked up first: what is not there any more is on the ledger that is looked at then.
+        // Read the pool before the ledger, so that a batch that is executed in between is not missed.
         let waiting = waiting_batch(&self.intake, &sender);
-        // Nothing stands on an empty ledger.
+        // An empty ledger has no block to prove the head with.
         if prove && self.chain.newest().header.height > 0 {
             let proven = prove_sender_head(&self.reader, sender).await;
             let proven = proven.map_err(|error| unsound(&self.integrity, error.into()))?;
@@ -350,7 +353,7 @@ impl Ledger for LedgerApi {
         let found = found.map_err(|error| unsound(&self.integrity, error))?;
         let receipt = found.ok_or_else(|| match self.chain.agreement.is_halted() {
             true => Status::unavailable("this peer has halted, and may lack that transaction: ask another"),
-            false => Status::not_found(format!("it knows no final transaction of the id {id}")),
+            false => Status::not_found(format!("this peer knows no final transaction with the id {id}")),
         })?;
         Ok(Response::new(GetReceiptReply {
             receipt: receipt.encode().into(),
@@ -534,7 +537,8 @@ impl Ledger for LedgerApi {
         let height = self.finalized()?.at.header.height;
         let mut chaincodes = Vec::new();
         for definition in &self.chain.config().chaincodes {
-            // A contract that cannot describe itself is listed without functions, so that the others stay usable.
+            // A contract that cannot describe itself is listed without functions, so that the others stay
+            // usable.
             let description = self.reader.queries.describe(&definition.name).await?;
             chaincodes.push(Chaincode {
                 name: definition.name.clone(),
@@ -556,19 +560,20 @@ impl Ledger for LedgerApi {
     }
 }
 
-/// Most votes that go with a block: what proves it goes with it anyway.
+/// Most endorsements in a block's reply. The finality proof is sent in full besides.
 const MAX_VOTES: usize = 64;
 
-/// A block that was checked against its endorsements, and what is known of these.
+/// Returns a verified final block with its endorsements and finality proof, or `None` above the newest
+/// height.
 ///
 /// # Errors
-/// It is damaged, or cannot be proven.
+/// The block is damaged, or cannot be proven.
 pub fn block_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
     let Some((block, finality)) = sound_block(chain, height)? else {
         return Ok(None);
     };
     let votes = chain.store.votes(height)?.into_iter();
-    // What does not hold is the background check's business.
+    // Invalid votes are only skipped here; the scrubber reports them.
     let votes = votes.filter(|(actor, vote)| vote_holds(chain, height, actor, vote));
     let votes = votes.take(MAX_VOTES);
     let endorsements = votes.map(|(_, vote)| vote.encode().into()).collect();

@@ -1,10 +1,15 @@
-//! The gRPC services of a peer. It owns no facts.
+//! The peer's gRPC services. This room has no state of its own.
 //!
 //! ```text
-//!   call ─► who calls, and may that role do this ─► bounds of the request ─► the room that knows ─► answer, or status
+//!   call ─► authorize the caller's role ─► check limits ─► ask the owning room ─► reply or status
 //! ```
 //!
-//! `Ledger` is for all members, `Peering` for peers, and `Administration` for its own actor. The caller's certificate comes with the request: TLS has verified it.
+//! - [`LedgerApi`] serves all members: submission, queries, proofs and status.
+//! - [`PeeringApi`] serves the other peers: Raft, forwarding, announcements and fetching.
+//! - [`AdministrationApi`] serves this peer's own actor: enrolment, tokens and backups.
+//!
+//! Each request carries its caller's certificate, which TLS has verified. `access` checks it again for each
+//! call.
 
 mod access;
 mod administration;

@@ -1,4 +1,4 @@
-//! The `Peering` service: what peers say to each other.
+//! The gRPC service `Peering`: Raft messages, forwarding, announcements and fetching between peers.
 
 use super::access::{announcing_peer, current_peer};
 use super::announcements::Announcements;
@@ -24,11 +24,11 @@ use futures::stream::{BoxStream, try_unfold};
 use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Most blocks in answer to one question.
+/// Most blocks in the reply to one `FetchBlocks` call.
 const MAX_BLOCKS: u32 = 512;
-/// Most references of a log in one message.
+/// Most log references in the reply to one `FetchLog` call.
 const MAX_REFERENCES: u32 = 32 * 1024;
-/// The service.
+/// Implements the gRPC service `Peering`.
 pub struct PeeringApi {
     chain: Arc<Chain>,
     peers: Arc<Peers>,
@@ -39,7 +39,7 @@ pub struct PeeringApi {
 }
 
 impl PeeringApi {
-    /// Serves these rooms.
+    /// Creates the service.
     pub fn new(
         peers: Arc<Peers>,
         intake: Arc<Intake>,
@@ -79,7 +79,7 @@ impl Peering for PeeringApi {
         } = request.into_inner();
         if format != MESSAGE_FORMAT {
             let message = format!(
-                "it speaks form {format} of Raft messages, and event2ledger {} speaks form {MESSAGE_FORMAT}: run releases that \
+                "the caller uses format {format} of Raft messages, and event2ledger {} uses format {MESSAGE_FORMAT}: run releases that \
                  follow each other",
                 env!("CARGO_PKG_VERSION")
             );
@@ -99,7 +99,8 @@ impl Peering for PeeringApi {
             }
             return Err(Status::unavailable("this peer does not vote in that Raft group"));
         };
-        // A pointer makes this peer fetch blocks from others. Their answers must not use up the leader's quota.
+        // A Raft snapshot makes this peer fetch blocks from others. Those replies must not count against the
+        // memory quota of the calling leader.
         let body = outside_call(raft.handle(authenticated, sender, kind, body))
             .await
             .map_err(|error| {
@@ -221,7 +222,8 @@ impl Peering for PeeringApi {
     }
 }
 
-/// An executed block, with its proof if it is final. The caller must know its header's digest.
+/// Returns an executed block, with its finality proof if it is final. Without a proof, the caller must
+/// already know the header's digest.
 fn executed_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
     if height <= chain.agreement.final_height() {
         return block_reply(chain, height);
@@ -232,7 +234,7 @@ fn executed_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, U
     }))
 }
 
-/// The proof of a final block, without the block.
+/// Returns the finality proof of a block, without the block.
 fn proof_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
     let proof = verified_proof(chain, height)?;
     Ok(Some(GetBlockReply {

@@ -1,4 +1,4 @@
-//! A contract's answer, which is given only if what it was made of is what the state commits to.
+//! Contract queries. The result is returned only if every value that it read matches the state root.
 
 use super::ledger::unsound;
 use crate::chain::Executed;
@@ -8,10 +8,10 @@ use e2l_ledger::Member;
 use std::sync::Arc;
 use tonic::Status;
 
-/// Runs a query at a height and checks what it read.
+/// Runs a query on the snapshot `at`, and verifies the values that it read.
 ///
 /// # Errors
-/// What the caller is told: a refusal by the contract, or that something it read is damaged.
+/// The contract refuses the query, or a value that it read is damaged.
 pub async fn checked_query(
     reader: &Arc<Reader>,
     at: &Arc<Executed>,
@@ -25,7 +25,7 @@ pub async fn checked_query(
         let damaged = damaged_read(error.clone(), reads.failed_log);
         return Err(unsound(&reader.integrity, damaged));
     }
-    // A refusal is an answer, too.
+    // The reads are verified even if the contract refused, because damage may have caused the refusal.
     check_reads(reader, at, reads)
         .await
         .map_err(|error| unsound(&reader.integrity, error))?;

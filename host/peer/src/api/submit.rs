@@ -1,4 +1,4 @@
-//! A stream of envelopes that a caller submits, and what each is answered.
+//! The server side of `Submit`: a stream of envelopes, each answered when it is final or refused.
 
 use super::duplicate::on_ledger;
 use super::ledger::unsound;
@@ -19,20 +19,21 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-/// Envelopes of one stream that wait for their blocks at once; the next is read when one is answered.
+/// Most envelopes of one stream that wait for finality. At this limit, the stream is not read.
 const MAX_WAITING: usize = 1024;
 /// Bytes of memory that a waiting caller takes. Its answer adds one byte for each transaction.
 const WAITER_BYTES: usize = 768;
 
-/// The sending end of a stream's answers.
+/// The sending end of a stream's replies.
 type Replies = mpsc::Sender<Result<SubmitReply, Status>>;
-/// An envelope in the pool: its tag, the receiver of its answer, and the memory that is reserved while it waits.
+/// An envelope in the pool: its tag, the receiver of its answer, and the memory that is reserved while it
+/// waits.
 type Waiting = (u64, oneshot::Receiver<Answer>, Reserved);
 
-/// The stream ends, and nothing more is answered.
+/// Signals that the stream has ended, so no further reply is sent.
 struct Ended;
 
-/// An answer that is known, or will be.
+/// The answer to an envelope: known now, or delivered later.
 pub(super) enum Settled {
     Now(Box<Answer>),
     Later(oneshot::Receiver<Answer>),
@@ -42,19 +43,20 @@ pub(super) fn refuse(refused: Refusal) -> Settled {
     Settled::Now(Box::new(Err(refused)))
 }
 
-/// One caller's stream.
+/// One caller's `Submit` stream.
 pub(super) struct Submission {
     pub intake: Arc<Intake>,
     pub integrity: Arc<Integrity>,
-    /// The caller's.
+    /// The caller's certificate.
     pub certificate: Certificate,
     pub replies: Replies,
 }
 
 impl Submission {
-    /// Reads envelopes in order, and answers each when it is settled.
+    /// Reads envelopes in order, and replies to each when it is final or refused.
     ///
-    /// Reading and answering run side by side. Both wait for the caller's threads, so neither may keep the other from being polled.
+    /// Reading and replying run concurrently. Both wait for the caller's share of blocking threads, so
+    /// neither may keep the other from being polled.
     pub(super) async fn serve(self, peers: Arc<Peers>, requests: Streaming<SubmitRequest>) {
         if let Err(why) = peers.links.check_staging(self.certificate.member()).await {
             let _ = self.replies.send(Err(Status::failed_precondition(why))).await;
@@ -64,12 +66,12 @@ impl Submission {
         let reading = self.read(requests, pooled);
         tokio::select! {
             _ = try_join(reading, self.answer_waiting(waiting)) => {}
-            // A caller that has gone needs no answers, however long they would take.
+            // Stop waiting for finality once the caller has hung up.
             () = self.replies.closed() => {}
         }
     }
 
-    /// Takes envelopes until the caller or this peer stops. Answers those that need no block.
+    /// Admits envelopes until the caller or this peer stops. Replies at once where no block must be awaited.
     async fn read(
         &self,
         mut requests: Streaming<SubmitRequest>,
@@ -79,7 +81,8 @@ impl Submission {
         loop {
             let request = tokio::select! {
                 request = requests.next() => request,
-                // What was taken is answered, if there is time. The caller brings the rest to another peer.
+                // Admitted envelopes are still answered if there is time. The caller sends the rest to
+                // another peer.
                 _ = stopping.wait_for(|stopping| *stopping) => None,
             };
             let SubmitRequest {
@@ -121,7 +124,8 @@ impl Submission {
         Ok(())
     }
 
-    /// Sends one answer. Its proof may have megabytes, so it is made only when the answer before has been taken.
+    /// Sends one reply. Its proof may have megabytes, so it is built only after the caller has taken the
+    /// previous reply.
     async fn reply(&self, tag: u64, answer: Answer) -> Result<(), Ended> {
         let slot = self.replies.reserve().await.map_err(|_| Ended)?;
         let outcome = Some(match self.proven(answer).await {
@@ -137,8 +141,8 @@ impl Submission {
         Ok(())
     }
 
-    /// Adds proof of the outcome where some of a batch was not executed: its sender brings that again, and must not depend on one
-    /// peer's word.
+    /// Adds an outcome proof if part of a batch has failed. The collector sends that part again, and must not
+    /// have to trust one peer for this.
     async fn proven(&self, answer: Answer) -> Answer {
         let settled = match answer {
             Ok(settled) if settled.transaction_ids.is_empty() && settled.has_failures() => settled,
@@ -161,14 +165,15 @@ impl Submission {
         };
         Err(refusal(
             Reason::Unavailable,
-            format!("this peer cannot prove what became of the batch: {why}: try another peer"),
+            format!("this peer cannot prove the batch's outcome: {why}: try another peer"),
         ))
     }
 
-    /// The answer to a batch that is on the ledger already. The lookup takes a thread of its caller's share, so repeating it
-    /// delays nobody else.
+    /// Looks up the answer to a batch that is already on the ledger. The lookup uses the caller's own share
+    /// of threads, so repeated lookups delay nobody else.
     async fn look_up(&self, pooled: Pooled) -> Settled {
-        // A few packed bytes can unpack to a megabyte, which waits here for a thread.
+        // A few packed bytes can unpack to a megabyte, which stays in memory while this call waits for a
+        // thread.
         let _room = match reserve(pooled.held()) {
             Ok(room) => room,
             Err(busy) => return refuse(busy),
@@ -191,11 +196,12 @@ impl Submission {
         found.await.unwrap_or_else(stopping)
     }
 
-    /// Checks an envelope and puts it into the pool. Also returns the room that waiting for its answer takes.
+    /// Checks an envelope and adds it to the pool. Also returns the memory reservation for awaiting its
+    /// answer.
     async fn accept(&self, raw: RawEnvelope) -> Result<(Settled, Reserved), Refusal> {
         let pooled = check_submission(&self.intake.chain, &raw, self.certificate.clone())?;
         let room = reserve(WAITER_BYTES + pooled.envelope.transactions())?;
-        // Registered before it can be ordered, or its block could pass unseen.
+        // Register before the envelope can be ordered, or the waiter could miss its block.
         let receiver = self.intake.waiters.register(&pooled.envelope);
         let settled = match add_to_pool(&self.intake, pooled.clone())? {
             Taken::Waiting => Settled::Later(receiver),

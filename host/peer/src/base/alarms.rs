@@ -1,15 +1,16 @@
-//! The conditions that need an operator.
+//! Alarms: the conditions that need an operator.
 //!
-//! Each [`Cause`] has at most one alarm, and belongs to one [`Kind`]. The kind gives the alarm its code, its severity and its
-//! section in docs/how-to/alarms.md. Whoever finds a cause raises its alarm, and clears it when the cause is gone.
+//! Each [`Cause`] has at most one alarm, and belongs to one [`Kind`]. The kind gives the alarm its code, its
+//! severity and its section in docs/how-to/alarms.md. The code that detects a cause raises its alarm, and
+//! clears it when the cause is gone.
 //!
-//! A cause names at most an actor, so the configuration bounds the number of alarms.
+//! A cause has no parameter but an actor, so the configuration bounds the number of alarms.
 
 use e2l_transport::wire::Alarm;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 
-/// A group of causes with one section in the guide. The critical ones come first.
+/// A group of alarm causes that share a section in docs/how-to/alarms.md. Critical kinds come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// Signatures contradict each other.
@@ -24,9 +25,9 @@ pub enum Kind {
     Unreachable,
     /// Clocks or block times differ.
     Clock,
-    /// This peer's certificate ends soon.
+    /// This peer's certificate expires soon.
     Certificate,
-    /// This peer's disk is full soon.
+    /// This peer's disk will soon be full.
     Capacity,
     /// Collectors may have stopped recording.
     Collectors,
@@ -46,7 +47,7 @@ impl Kind {
         Self::Collectors,
     ];
 
-    /// The stable name for scripts and alerting rules.
+    /// Returns the stable name that scripts and alerting rules use.
     pub fn code(self) -> &'static str {
         match self {
             Self::Contradiction => "contradiction",
@@ -61,7 +62,7 @@ impl Kind {
         }
     }
 
-    /// `critical` or `warning`.
+    /// Returns `critical` or `warning`.
     pub fn severity(self) -> &'static str {
         if self.is_critical() { "critical" } else { "warning" }
     }
@@ -70,7 +71,7 @@ impl Kind {
         self <= Self::Standstill
     }
 
-    /// Where the operator finds what to do, as a path in the repository.
+    /// Returns the repository path of the guide's section for this kind.
     fn help(self) -> String {
         format!("docs/how-to/alarms.md#{}", self.code())
     }
@@ -79,7 +80,7 @@ impl Kind {
 /// A condition that needs an operator. A `String` names an actor.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
-    /// The actor's peer has endorsed another block than this peer has.
+    /// The actor's peer has endorsed a block that conflicts with this peer's chain.
     Conflict(String),
     /// There is evidence against a member of the actor.
     Evidence(String),
@@ -95,15 +96,15 @@ pub enum Cause {
     Halted,
     /// This peer's key has signed a block that its ledger lacks.
     CannotSign,
-    /// No installed release has the network's engine.
+    /// No installed release has the execution engine that the network requires.
     MissingEngine,
-    /// Work waits, or nobody leads.
+    /// Pending work does not become final, or there is no leader.
     Standstill,
     /// The actor's peer does not answer.
     PeerAway(String),
-    /// A peer's address cannot be called.
+    /// A peer's configured address cannot be used.
     UnusableAddress,
-    /// Other peers answer this one, but do not reach it.
+    /// This peer reaches other peers, but their calls do not reach it.
     NotReached,
     /// Another voter's clock differs from this peer's.
     ClockDrift,
@@ -111,7 +112,7 @@ pub enum Cause {
     LedgerAhead,
     /// The actor's peer has backdated a block.
     Backdated(String),
-    /// This peer's certificate ends soon.
+    /// This peer's certificate expires soon.
     CertificateExpires,
     /// The ledger fills this peer's disk within 30 days.
     DiskFills,
@@ -136,7 +137,7 @@ impl Cause {
         }
     }
 
-    /// The actor that it is about, if any.
+    /// Returns the actor that the cause concerns, if any.
     pub fn actor(&self) -> Option<&str> {
         match self {
             Self::Conflict(actor)
@@ -176,12 +177,12 @@ impl Alarms {
         }
     }
 
-    /// Ends a cause's alarm, if it is active.
+    /// Clears a cause's alarm, if it is active.
     pub fn clear(&self, cause: &Cause) {
         self.clear_if(|active| active == cause);
     }
 
-    /// Ends the alarms whose causes are gone.
+    /// Clears every alarm whose cause satisfies `is_gone`.
     pub fn clear_if(&self, is_gone: impl Fn(&Cause) -> bool) {
         let ended = Vec::from_iter(self.0.lock().extract_if(.., |cause, _| is_gone(cause)));
         for (cause, message) in ended {
@@ -189,7 +190,7 @@ impl Alarms {
         }
     }
 
-    /// The active alarms, the critical ones first.
+    /// Returns the active alarms, critical ones first.
     pub fn active(&self) -> Vec<Alarm> {
         let alarms = self.0.lock();
         let mut alarms = Vec::from_iter(alarms.iter().map(|(cause, message)| (cause.kind(), message)));

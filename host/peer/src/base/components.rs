@@ -1,4 +1,4 @@
-//! Chaincode components as files, each named by its digest.
+//! The contracts' WebAssembly components as files, each named by its digest.
 
 use e2l_execution::Components;
 use e2l_ledger::Digest;
@@ -9,7 +9,7 @@ use std::path::PathBuf;
 pub struct ComponentDirectory(PathBuf);
 
 impl ComponentDirectory {
-    /// The components in a directory.
+    /// Reads components from `directory`.
     pub fn new(directory: PathBuf) -> Self {
         Self(directory)
     }

@@ -1,4 +1,4 @@
-//! The engine of this program, and the one that the network demands.
+//! This program's execution engine, and its comparison with the engine profile that the network requires.
 
 use e2l_execution::ExecutionError;
 use e2l_ledger::{Digest, EngineProfile, NetworkConfig};
@@ -6,7 +6,7 @@ use e2l_runtime::{Runtime, RuntimeError};
 use std::sync::OnceLock;
 use tokio::time::Instant;
 
-/// The engine that this program executes contracts with.
+/// The execution engine with which this program runs contracts.
 #[derive(Debug)]
 pub struct Engine {
     mine: EngineProfile,
@@ -16,7 +16,7 @@ pub struct Engine {
 }
 
 impl Default for Engine {
-    /// That which is linked here.
+    /// Returns the execution engine that is linked into this program.
     fn default() -> Self {
         let mine = e2l_runtime::engine_profile();
         Self::new(EngineProfile {
@@ -28,7 +28,7 @@ impl Default for Engine {
 }
 
 impl Engine {
-    /// One with this profile.
+    /// Creates an execution engine that reports the profile `mine`.
     pub fn new(mine: EngineProfile) -> Self {
         Self {
             mine,
@@ -38,7 +38,7 @@ impl Engine {
         }
     }
 
-    /// Replaces the constructor of the runtime. The runtime must compute what the profile says.
+    /// Replaces the runtime's constructor. The new runtime must behave as the engine profile says.
     pub fn with_runtime(self, new_runtime: fn() -> Result<Runtime, RuntimeError>) -> Self {
         Self { new_runtime, ..self }
     }
@@ -48,15 +48,15 @@ impl Engine {
         (self.new_runtime)()
     }
 
-    /// Its profile.
+    /// Returns this program's engine profile.
     pub fn profile(&self) -> &EngineProfile {
         &self.mine
     }
 
-    /// Checks that it is the one that a configuration demands.
+    /// Checks that `config` requires this program's engine profile.
     ///
     /// # Errors
-    /// It is another: what this program would compute need not be what the others do.
+    /// The profiles differ, so this peer might compute other results than the other peers.
     pub fn check(&self, config: &NetworkConfig) -> Result<(), ExecutionError> {
         if config.engine == self.mine {
             return Ok(());
@@ -68,19 +68,19 @@ impl Engine {
         })
     }
 
-    /// Notes that this peer has executed the block that puts this configuration in force.
+    /// Records that this peer has executed the block that introduces `config`.
     pub fn on_config(&self, config: &NetworkConfig) {
         if config.engine != self.mine {
             self.replaced_at.get_or_init(Instant::now);
         }
     }
 
-    /// When this process executed the block that puts another engine in force.
+    /// Returns when this process executed a block that changes the engine profile, if it has.
     pub fn replaced_at(&self) -> Option<Instant> {
         self.replaced_at.get().copied()
     }
 
-    /// The engine that the network demands instead, once [`check`](Self::check) has failed: this program cannot go on.
+    /// Returns the engine profile that the network requires, once [`check`](Self::check) has failed.
     pub fn demanded(&self) -> Option<&EngineProfile> {
         self.demanded.get()
     }

@@ -1,7 +1,7 @@
-//! What every room needs of the process that it runs in: settings, alarms, shutdown and the [`Platform`].
+//! The [`Process`] that all rooms share: settings, alarms, shutdown and the [`Platform`].
 //!
-//! Rooms read the wall clock, block a thread and connect to a peer only through the platform. Timers and tasks are tokio's. So
-//! the same rooms run on the operating system and in the simulator.
+//! Rooms read the wall clock, run blocking work and connect to peers only through the platform. Timers and
+//! tasks are tokio's. So the same rooms run on the operating system and in the simulator.
 
 mod alarms;
 mod components;
@@ -29,11 +29,11 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-/// The running peer, as its rooms see it.
+/// The process-wide services that all rooms share.
 pub struct Process {
-    /// The conditions that need an operator.
+    /// The active alarms.
     pub alarms: Alarms,
-    /// Why and when this peer stops.
+    /// The shutdown signal and its reason.
     pub shutdown: Shutdown,
     /// Clock, threads and network.
     pub platform: Arc<dyn Platform>,
@@ -41,7 +41,7 @@ pub struct Process {
 }
 
 impl Process {
-    /// Begins without an alarm.
+    /// Creates the shared services, with no active alarm.
     pub fn new(platform: Arc<dyn Platform>) -> Arc<Self> {
         Arc::new(Self {
             alarms: Alarms::default(),
@@ -51,28 +51,29 @@ impl Process {
         })
     }
 
-    /// The wall clock, in nanoseconds since the Unix epoch.
+    /// Returns the wall-clock time, in nanoseconds since the Unix epoch.
     pub fn now_nano(&self) -> i64 {
         self.platform.now_nano()
     }
 
-    /// Waits for the next whole second since the start. All periodic checks share this tick, because waking an idle process costs more
-    /// than they do.
+    /// Waits for the next whole second since the process started. All periodic checks share this tick,
+    /// because waking an idle process costs more than the checks do.
     pub async fn tick(&self) {
         let next = Duration::from_secs(self.started.elapsed().as_secs() + 1);
         tokio::time::sleep_until(self.started + next).await;
     }
 
-    /// Starts a task that the peer cannot be without. If it panics, the peer stops.
+    /// Spawns an essential task. If it panics, the peer stops.
     pub fn spawn(self: &Arc<Self>, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
         let process = self.clone();
         tokio::spawn(async move { process.shutdown.unless_panicked(task).await })
     }
 
-    /// Runs work that waits for the disk, or takes long. Within a call it first waits for one of the caller's threads.
+    /// Runs disk or CPU-heavy work on a blocking thread. Inside a gRPC call, it first waits for a thread from
+    /// the caller's share.
     ///
     /// # Errors
-    /// The work has panicked, or the process ends.
+    /// The work has panicked, or the process is ending.
     pub async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,

@@ -1,12 +1,14 @@
-//! Keeps costly checks of another peer's answer off the async workers.
+//! Keeps costly checks of another peer's reply off the async workers.
 //!
-//! An answer of 64 MiB can take seconds to check. If it occupied the workers meanwhile, this peer would miss heartbeats.
+//! A reply of 64 MiB can take seconds to check. If that occupied the workers, this peer would miss
+//! heartbeats.
 
 use std::future::poll_fn;
 use std::pin::pin;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Runs a future that may compute for long between its waits. Other tasks move to another thread meanwhile.
+/// Runs a future that may compute for a long time between its awaits. Meanwhile, tokio moves the other tasks
+/// to another thread.
 pub async fn off_workers<F: Future>(future: F) -> F::Output {
     if Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread {
         return future.await;

@@ -36,10 +36,11 @@ pub struct PeerOptions {
     pub chaincode_dir: PathBuf,
     /// Directory of the ledger, the Raft log and the signer file.
     pub data_dir: PathBuf,
-    /// Paths of other `e2l-peer` programs, for a [change of execution engine](../how-to/governance.md#change-the-execution-engine).
+    /// Paths of other `e2l-peer` programs, for a [change of execution
+    /// engine](../how-to/governance.md#change-the-execution-engine).
     pub releases: Vec<PathBuf>,
-    /// [Present addresses of other peers](../how-to/governance.md#moving-a-peer), each with `actor`, `name`, `address` and `until_height`.
-    /// Ignored from that height on.
+    /// [Present addresses of other peers](../how-to/governance.md#moving-a-peer), each with `actor`, `name`,
+    /// `address` and `until_height`. Ignored from that height on.
     pub moved: Vec<MovedPeer>,
     /// `HOST:PORT` for peers, collectors and clients.
     pub listen: String,
@@ -59,7 +60,8 @@ pub struct PeerOptions {
     /// What this program executes contracts with: no setting.
     #[serde(skip)]
     pub engine: Arc<Engine>,
-    /// `--accept-time`: blocks dated up to this time are accepted, whatever the clocks show. Nanoseconds since the Unix epoch.
+    /// `--accept-time`: blocks dated up to this time are accepted, whatever the clocks show. Nanoseconds
+    /// since the Unix epoch.
     #[serde(skip)]
     pub accept_time_nano: Option<i64>,
 }
@@ -78,7 +80,8 @@ impl Default for PeerOptions {
             releases: Vec::new(),
             moved: Vec::new(),
             listen: "0.0.0.0:7051".to_owned(),
-            // openraft logs errors at every normal start and change of the configuration. The peer itself logs what needs attention.
+            // openraft logs errors at every normal start and change of the configuration. The peer itself
+            // logs what needs attention.
             log: "info,openraft=off".to_owned(),
             scrub: ScrubOptions::default(),
             metrics: MetricsOptions::default(),
@@ -105,8 +108,9 @@ pub struct TestingOptions {
 #[derive(Debug, Clone)]
 pub struct PoolOptions {
     /// Most bytes of envelopes. One sender may hold as many as are free, so that there is always room for
-    /// another: alone it fills half, of two each fills a third. All senders of one actor may hold three times as many as are free.
-    /// Requests may take as much again, and one actor's large requests an eighth of that.
+    /// another: alone it fills half, of two each fills a third. All senders of one actor may hold three times
+    /// as many as are free. Requests may take as much again, and one actor's large requests an eighth of
+    /// that.
     pub max_bytes: usize,
     /// Most batches of one collector.
     pub max_batches_per_sender: usize,
@@ -139,7 +143,8 @@ impl Default for ScrubOptions {
 }
 
 impl ScrubOptions {
-    /// The pause between two passes, so that a small ledger is not read all the time. By default it is ten minutes.
+    /// The pause between two passes, so that a small ledger is not read all the time. By default it is ten
+    /// minutes.
     pub fn rest(&self) -> Duration {
         Duration::try_from_secs_f64(60.0 / self.cpu_percent).map_or(MAX_REST, |rest| rest.min(MAX_REST))
     }
@@ -177,8 +182,8 @@ impl ConnectionOptions {
 pub struct RaftSettings {
     /// How often a leader shows that it is alive.
     pub heartbeat_ms: u64,
-    /// A follower stands for election `election_max_ms` (the leader's lease) and then a time drawn between these two
-    /// after it has last heard the leader.
+    /// A follower stands for election `election_max_ms` (the leader's lease) and then a time drawn between
+    /// these two after it has last heard the leader.
     pub election_min_ms: u64,
     /// See [`election_min_ms`](Self::election_min_ms).
     pub election_max_ms: u64,
@@ -200,7 +205,8 @@ impl Default for RaftSettings {
     }
 }
 
-/// Another actor's peer that has moved, was replaced, or has joined later. This peer calls it there until it has caught up.
+/// Another actor's peer that has moved, was replaced, or has joined later. This peer calls it there until it
+/// has caught up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MovedPeer {
@@ -210,7 +216,8 @@ pub struct MovedPeer {
     pub name: String,
     /// `host:port`.
     pub address: String,
-    /// A height at which the ledger has that address. Once this peer has executed it, only the ledger says where the other peer is.
+    /// A height at which the ledger has that address. Once this peer has executed it, only the ledger says
+    /// where the other peer is.
     pub until_height: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Clock, threads and network.
+//! The peer's interface to clock, threads and network, which the simulator replaces.
 
 use e2l_consensus::{Job, Scheduler, System};
 use e2l_transport::{Target, connect, connect_lazy};
@@ -16,24 +16,24 @@ use tower::util::BoxCloneSyncService;
 /// Carries gRPC calls to one peer.
 pub type Connection = BoxCloneSyncService<Request<Body>, Response<Body>, Status>;
 
-/// Takes jobs, which run one after the other.
+/// A queue whose jobs run one after the other.
 pub type JobQueue = Box<dyn Fn(Job) + Send + Sync>;
 
-/// What a peer runs on. [`System`] is the operating system.
+/// The environment that a peer runs in. [`System`] implements it with the operating system.
 pub trait Platform: Scheduler {
-    /// The wall clock, in nanoseconds since the Unix epoch.
+    /// Returns the wall-clock time, in nanoseconds since the Unix epoch.
     fn now_nano(&self) -> i64;
 
     /// Starts the thread that executes blocks. It ends when the queue is dropped.
     ///
     /// # Errors
-    /// The system gives no thread.
+    /// The thread cannot be spawned.
     fn start_executor(&self) -> io::Result<JobQueue>;
 
-    /// A connection that opens at its first call, and again when it is lost.
+    /// Returns a lazy connection to `target`: it connects at the first call, and reconnects when it is lost.
     fn connect(&self, target: &Target) -> Connection;
 
-    /// Checks that a peer can be reached. The error is a sentence for people.
+    /// Checks that `target` can be reached. The error is a human-readable message.
     fn probe(&self, target: Target) -> BoxFuture<'static, Result<(), String>>;
 }
 

@@ -1,10 +1,11 @@
-//! How a peer comes to stop.
+//! Coordinates the peer's shutdown.
 
 use futures::FutureExt;
 use std::panic::AssertUnwindSafe;
 use tokio::sync::watch;
 
-/// Any task can demand a shutdown. The daemon then begins it, which ends the calls that would go on for ever.
+/// The shutdown signal, in two steps: any task can request a shutdown, and the daemon then begins it, which
+/// ends all open-ended calls.
 #[derive(Debug, Default)]
 pub struct Shutdown {
     reason: watch::Sender<Option<String>>,
@@ -12,20 +13,20 @@ pub struct Shutdown {
 }
 
 impl Shutdown {
-    /// The peer must stop, and says this. Later reasons are consequences of the first one.
+    /// Requests a shutdown. Only the first reason is kept, because later ones are its consequences.
     pub fn demand(&self, why: String) {
         self.reason.send_modify(|reason| {
             reason.get_or_insert(why);
         });
     }
 
-    /// Becomes a reason when this peer must stop.
+    /// Subscribes to the shutdown reason, which is `None` until a shutdown is requested.
     pub fn reason(&self) -> watch::Receiver<Option<String>> {
         self.reason.subscribe()
     }
 
-    /// Runs a part that the peer cannot be without. If it panics, the peer must stop: half dead it would go on telling wrong things
-    /// of itself and of others.
+    /// Runs an essential task, and requests a shutdown if it panics. A half-working peer would report wrong
+    /// facts about itself and others.
     pub(super) async fn unless_panicked(&self, part: impl Future<Output = ()>) {
         let Err(panic) = AssertUnwindSafe(part).catch_unwind().await else {
             return;
@@ -34,21 +35,21 @@ impl Shutdown {
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
         self.demand(format!(
             "a part of this peer has panicked, which is a defect: {}; start it again, and report this",
-            text.unwrap_or("it does not say why")
+            text.unwrap_or("no message")
         ));
     }
 
-    /// Ends what would go on for ever: the peer is to stop.
+    /// Begins the shutdown, which ends all open-ended calls.
     pub fn begin(&self) {
         self.begun.send_replace(true);
     }
 
-    /// Whether this peer is about to stop. Its port is closed from then on.
+    /// Returns whether the shutdown has begun. The peer's port is closed from then on.
     pub fn has_begun(&self) -> bool {
         *self.begun.borrow()
     }
 
-    /// Becomes true when this peer is about to stop.
+    /// Subscribes to a flag that becomes true when the shutdown begins.
     pub fn begun(&self) -> watch::Receiver<bool> {
         self.begun.subscribe()
     }

@@ -1,13 +1,15 @@
-//! Owns what this peer has signed, and which blocks are final and sealed. It runs the rules of [`e2l_core`] on real keys and files.
+//! Tracks what this peer has signed, and which blocks are final and sealed. It runs the rules of [`e2l_core`]
+//! on real keys and files.
 //!
 //! ```text
-//!   executed block ──► on_executed ─┐              ┌─► sync the signer file      only in `sign`
-//!   verified vote ───► on_vote ─────┼─► Replica ───┼─► sign, store the vote ──► announcers
-//!   verified proof ──► on_proof ────┘              └─► save the final height ─► the next configuration comes into force
+//!   executed block ─► on_executed ─┐             ┌─► sign: sync the signer file
+//!   verified vote ──► on_vote ─────┼─► Replica ──┼─► settle: sign and store the vote ─► Outbox
+//!   verified proof ─► on_proof ────┘             └─► settle: save the final height ─► Configs
 //! ```
 //!
-//! Callers verify and store each signature before they pass it in. So whoever learns that a block is final finds its quorum certificate
-//! in the store. A vote that comes before its block waits there, and is counted when the block is executed.
+//! Callers verify and store each signature before they pass it in. So the quorum certificate of a final block
+//! is always in the store. A vote that arrives before its block waits in the store, and is counted when the
+//! block is executed.
 
 use super::configs::Configs;
 use super::executed_chain::ExecutedChain;
@@ -21,16 +23,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// This peer's part in the agreement.
+/// This peer's signing and finality state: the [`Replica`] of [`e2l_core`], with its key and stores.
 pub struct Agreement {
     key: SigningKey,
     store: LedgerStore,
     configs: Arc<Configs>,
-    /// Locked before `state`, which stays free while the file is synced.
+    /// Locked before `state`, so that `state` stays unlocked while the signer file is synced.
     signer_store: Mutex<SignerStore>,
     state: Mutex<State>,
     outbox: Outbox,
-    /// Changes with the final height, and when this peer halts or is released.
+    /// The final height, and whether this peer has halted. Also notifies when the key is released.
     progress: watch::Sender<(u64, bool)>,
 }
 
@@ -39,16 +41,20 @@ struct State {
     chain: ExecutedChain,
     /// For each key, the highest block of this peer's chain that it has signed.
     reached: BTreeMap<PublicKey, u64>,
-    /// For each actor, the lowest height at which its peer has another block, unless it has signed this chain there or above.
+    /// For each actor, the lowest height at which its peer has signed a conflicting block. Removed when that
+    /// peer signs this chain at or above the height.
     conflicts: BTreeMap<String, u64>,
 }
 
 impl Agreement {
-    /// Goes on from what the stores hold. `versions` are all configurations that the ledger has executed, and `configs` knows the final ones.
-    /// `group` is that of the Raft log. The key signs nothing new, and joins no group, until it is [released](Self::release).
+    /// Loads the state from the stores. The key signs nothing new and joins no Raft group until
+    /// [`release`](Self::release) is called.
+    ///
+    /// `versions` are all configurations that the ledger has executed, and `configs` has the final ones.
+    /// `group` is the group that the Raft log belongs to.
     ///
     /// # Errors
-    /// The headers from the final block on cannot be read, or are no chain.
+    /// The headers from the final block on cannot be read, or do not form a chain.
     pub fn load(
         (key, signer_store, group): (SigningKey, SignerStore, Option<Group>),
         store: LedgerStore,
@@ -93,22 +99,22 @@ impl Agreement {
         })
     }
 
-    /// This peer's signing key. Votes are signed only in this module.
+    /// Returns this peer's signing key. Only this module may sign votes with it.
     pub fn key(&self) -> &SigningKey {
         &self.key
     }
 
-    /// This peer's newest votes.
+    /// Returns this peer's newest votes.
     pub fn outbox(&self) -> &Outbox {
         &self.outbox
     }
 
-    /// Follows the final height, and whether this peer has halted.
+    /// Subscribes to the final height and to whether this peer has halted.
     pub fn watch(&self) -> watch::Receiver<(u64, bool)> {
         self.progress.subscribe()
     }
 
-    /// Waits for a condition on the final height, the halt or the group.
+    /// Waits until `holds` is true. It may depend on the final height, the halt or the Raft group.
     pub async fn until(&self, holds: impl Fn(&Self) -> bool) {
         let mut progress = self.watch();
         while !holds(self) {
@@ -117,33 +123,35 @@ impl Agreement {
         }
     }
 
-    /// Other peers have shown what this key has signed. Call [`sign`](Self::sign) afterwards.
+    /// Allows the key to sign, after other peers have reported what it signed before the start. Call
+    /// [`sign`](Self::sign) afterwards.
     pub fn release(&self) {
         self.state.lock().replica.hold(false);
         self.progress.send_modify(|_| {});
     }
 
-    /// The Raft group in which this peer may vote now.
+    /// Returns the Raft group in which this peer may vote now.
     pub fn group(&self) -> Option<Group> {
         self.state.lock().replica.group()
     }
 
-    /// The Raft group that orders the block after the newest executed one.
+    /// Returns the Raft group that orders the next block.
     pub fn next_group(&self) -> Group {
         self.state.lock().chain.tip().next_group()
     }
 
-    /// Whether an executed block with this header digest has opened a group.
+    /// Returns whether the executed header with the digest `opener` has opened a Raft group.
     pub fn knows_group(&self, opener: &[u8]) -> bool {
         self.state.lock().chain.has_opener(opener)
     }
 
-    /// Whether [`join_group`](Self::join_group) has something to do.
+    /// Returns whether [`join_group`](Self::join_group) has work to do.
     pub fn can_join(&self) -> bool {
         self.state.lock().replica.join_group().is_some()
     }
 
-    /// Gives the log to the current group, and notes that in the signer file. No Raft node may be running.
+    /// Assigns the Raft log to the current group, and records that in the signer file. No Raft node may be
+    /// running.
     ///
     /// # Errors
     /// The log or the signer file cannot be written. The peer must stop.
@@ -162,44 +170,46 @@ impl Agreement {
         }
     }
 
-    /// Height of the newest final block.
+    /// Returns the height of the newest final block.
     pub fn final_height(&self) -> u64 {
         self.state.lock().final_height()
     }
 
-    /// Height of the newest block that every voter has signed.
+    /// Returns the height of the newest block that every voter has signed.
     pub fn sealed_height(&self) -> u64 {
         self.state.lock().replica.sealed_height()
     }
 
-    /// Whether this peer executes and signs nothing more until the process ends.
+    /// Returns whether this peer has halted: it then executes and signs nothing until the process ends.
     pub fn is_halted(&self) -> bool {
         self.halt().is_some()
     }
 
-    /// Why this peer has halted, if it has.
+    /// Returns why this peer has halted, if it has.
     pub fn halt(&self) -> Option<Halt> {
         self.state.lock().replica.halt()
     }
 
-    /// The configuration after the newest executed block. It is in force when that block is final.
+    /// Returns the configuration after the newest executed block. It comes into force when that block is
+    /// final.
     pub fn executed_config(&self) -> Arc<InForce> {
         self.state.lock().chain.config_at(u64::MAX).clone()
     }
 
-    /// The newest epoch that this peer has executed, or has voted in.
+    /// Returns the newest epoch that this peer has executed or voted in.
     pub fn newest_epoch(&self) -> u64 {
         let state = self.state.lock();
         let joined = state.replica.signer_file().group.map_or(0, |group| group.epoch);
         joined.max(state.chain.config_at(u64::MAX).epoch)
     }
 
-    /// First height of the [executed configuration](Self::executed_config).
+    /// Returns the first height of the [executed configuration](Self::executed_config).
     pub fn executed_config_from(&self) -> u64 {
         self.state.lock().chain.newest_from()
     }
 
-    /// The voters that have signed the block of this height or a descendant, sorted, and the number of all its voters.
+    /// Returns the sorted voters that have signed the block at `height` or a descendant, and the total number
+    /// of that block's voters.
     pub fn endorsers(&self, height: u64) -> (Vec<String>, usize) {
         let state = self.state.lock();
         let config = state.chain.signers_at(height);
@@ -210,7 +220,8 @@ impl Agreement {
         (actors.collect(), config.voters().count())
     }
 
-    /// The voters that have not signed the first unfinal block; none if every block is final.
+    /// Returns the voters that have not signed the first block above the final height. Empty if every block
+    /// is final.
     pub fn awaited(&self) -> BTreeSet<String> {
         let state = self.state.lock();
         let next = state.final_height() + 1;
@@ -220,36 +231,38 @@ impl Agreement {
         missing.map(|(actor, _)| actor.name.clone()).collect()
     }
 
-    /// The highest block of this peer's chain that a key has signed; 0 for none.
+    /// Returns the highest height of this peer's chain that `key` has signed, or 0.
     pub fn reached(&self, key: &PublicKey) -> u64 {
         self.state.lock().reached(key)
     }
 
-    /// The lowest height at which an actor's peer has another block than this peer.
+    /// Returns the lowest height at which `actor`'s peer has a block that conflicts with this peer's chain.
     pub fn conflict(&self, actor: &str) -> Option<u64> {
         self.state.lock().conflicts.get(actor).copied()
     }
 
-    /// The highest block that this peer's key may have signed, and whether the ledger has it. The key signs only while the ledger has it.
+    /// Returns the signer file's highest block, and whether the ledger contains it. The key signs only if it
+    /// does.
     pub fn signed(&self) -> Option<(BlockId, bool)> {
         let state = self.state.lock();
         let signed = state.replica.signer_file().signed?;
         Some((signed, state.chain.contains(signed)))
     }
 
-    /// Checks that the next block may be executed. A fetched block is [admitted](Self::admit) instead.
+    /// Checks that the next block may be executed. For a fetched block, use [`admit`](Self::admit).
     ///
     /// # Errors
-    /// Why it may not.
+    /// The rule that forbids it.
     pub fn may_execute(&self, source: Source) -> Result<(), Refusal> {
         let State { replica, chain, .. } = &*self.state.lock();
         replica.may_execute(chain, source)
     }
 
-    /// Checks that the next block may be executed under this verified proof. Call [`settle`](Self::settle) afterwards.
+    /// Checks that the next block may be executed under the verified `proof`. Call [`settle`](Self::settle)
+    /// afterwards.
     ///
     /// # Errors
-    /// Why it may not.
+    /// The rule that forbids it.
     pub fn admit(&self, proof: &FinalHeaderProof) -> Result<(), Refusal> {
         self.on_proof(proof);
         self.may_execute(match self.is_of_resume(proof) {
@@ -258,12 +271,14 @@ impl Agreement {
         })
     }
 
-    /// The signatures on a resume are counted as votes when its block is executed.
+    /// Returns whether `proof` certifies a resume block. Its signatures count as votes only once that block
+    /// is executed.
     fn is_of_resume(&self, proof: &FinalHeaderProof) -> bool {
         self.configs.anchor().resumes_at(proof.certified_header().height)
     }
 
-    /// A block is executed and durable. `next` is the configuration that it brings, if any. Call [`sign`](Self::sign) afterwards.
+    /// Records that a block is executed and durable. `next` is the configuration that the block introduces,
+    /// if any. Call [`sign`](Self::sign) afterwards.
     pub fn on_executed(&self, header: &Header, next: Option<InForce>) {
         let state = &mut *self.state.lock();
         state.chain.push(header, next);
@@ -278,7 +293,8 @@ impl Agreement {
         state.count_stored(&self.store, header.height, self.key.public_key());
     }
 
-    /// Counts a vote that is verified, and stored if it fits this peer's chain. Call [`settle`](Self::settle) afterwards.
+    /// Counts a vote. The caller has verified it, and has stored it if it fits this peer's chain. Call
+    /// [`settle`](Self::settle) afterwards.
     pub fn on_vote(&self, vote: &SignedVote) {
         self.state.lock().count(vote, self.key.public_key());
     }
@@ -291,13 +307,13 @@ impl Agreement {
         }
     }
 
-    /// An actor's peer has sent a final block whose parent is not this peer's block at `height`.
+    /// Records that `actor`'s peer has sent a final block whose parent is not this peer's block at `height`.
     pub fn on_conflict(&self, actor: &str, height: u64) {
         self.state.lock().note_conflict(actor, height);
     }
 
-    /// Syncs the signer file for the executed blocks that the key is to sign. Returns whether there is something to
-    /// [`settle`](Self::settle). Call this again after that.
+    /// Syncs the signer file so that it covers the executed blocks. Returns whether there is work for
+    /// [`settle`](Self::settle); if so, call both again.
     ///
     /// # Errors
     /// The signer file cannot be written. The peer must stop.
@@ -319,17 +335,18 @@ impl Agreement {
         replica.complete(chain, action);
     }
 
-    /// Signs what the signer file covers, and makes final what has a quorum. It syncs only for a change of the configuration.
+    /// Signs the blocks that the signer file covers, and finalizes the blocks that have a quorum. Syncs the
+    /// store only for a configuration change.
     ///
     /// # Errors
-    /// The first write that has failed. The other work is done all the same.
+    /// The first write that has failed. The remaining work is still done.
     pub fn settle(&self) -> Result<(), StoreError> {
         let (state, mut written) = (&mut *self.state.lock(), Ok(()));
         while let Some(action) = state.replica.next_action(&state.chain) {
             let done = match &action {
                 Action::Sign(block) => self.vote(state, *block),
                 Action::StoreCertificate(certificate) => self.finalize(state, certificate.header.id.height),
-                // `sign` and `join_group` wait for the disk.
+                // These wait for the disk, so `sign` and `join_group` do them.
                 Action::SyncSignerFile(_) | Action::CreateGroup(_) => break,
             };
             written = written.and(done);
@@ -359,11 +376,12 @@ impl Agreement {
         self.store.save_votes(own.as_slice())
     }
 
-    /// The certificate's signatures are in the store already.
+    /// Saves the final height, and puts newly final configurations in force. The quorum certificate's votes
+    /// are already stored.
     fn finalize(&self, state: &State, height: u64) -> Result<(), StoreError> {
         let mut written = self.store.save_final_height(height);
         for (from, config) in state.chain.changes(state.final_height() + 1..=height) {
-            // A signer may leave with this change, and would not send its signature again.
+            // Sync first: a signer may leave with this change, and would not send its vote again.
             written = written.and_then(|()| self.store.sync());
             self.configs.enter(from, config);
         }
@@ -390,14 +408,18 @@ impl State {
         *known = height.min(*known);
     }
 
-    /// Votes that cannot be read are damage. The scrubber finds it, and other peers have the quorum certificate.
+    /// Counts the stored votes of `height`. Unreadable votes are skipped: the scrubber finds that damage, and
+    /// other peers have the quorum certificate.
     fn count_stored(&mut self, store: &LedgerStore, height: u64, own_key: PublicKey) {
         for (_, vote) in store.votes(height).unwrap_or_default() {
             self.count(&vote, own_key);
         }
     }
 
-    /// Counts a voter's signature on an executed block. This peer's own counts when it signs, and shows an old copy if it is unknown.
+    /// Counts a voter's signature on an executed block.
+    ///
+    /// This peer's own vote is counted when it is signed, not here. An own vote above the signer file shows
+    /// that the files are an old copy.
     fn count(&mut self, vote: &SignedVote, own_key: PublicKey) {
         let Vote { height, header, .. } = vote.vote;
         let signed = self
@@ -405,7 +427,7 @@ impl State {
             .signer_file()
             .signed
             .map_or(0, |signed| signed.height);
-        // A stored vote may have been altered, and this one halts the peer.
+        // Verify the signature again: a stored vote may have been altered, and this vote halts the peer.
         if vote.key == own_key && height > signed && vote.is_authentic() {
             let block = BlockId {
                 height,
@@ -445,7 +467,7 @@ impl State {
     }
 }
 
-/// A signing key in the core's terms.
+/// Converts a signing key to the key type of [`e2l_core`].
 pub(super) fn core_key(key: PublicKey) -> Key {
     Key(Digest(key.0))
 }

@@ -1,4 +1,4 @@
-//! Proves the changes of the configuration to callers.
+//! Builds the proofs of configuration changes that callers ask for.
 
 use super::Chain;
 use super::finality_proofs::{NoProof, final_header};
@@ -6,10 +6,12 @@ use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
 use e2l_store::{StoreError, View};
 
-/// An answer takes no further change once it has this many bytes. Another actor chooses the size of a change, and callers may have a slow line.
+/// Size at which a reply takes no further change. Other actors decide how large a change is, and callers may
+/// have slow links.
 const ANSWER_BYTES: usize = 64 << 10;
 
-/// The first final changes that are in force from heights above `after`, or in epochs above `epoch`, in order. Callers ask again for the rest.
+/// Returns, in order, the first final changes that apply from a height above `after` or in an epoch above
+/// `epoch`. Callers ask again for the rest.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -30,10 +32,10 @@ pub fn config_changes(chain: &Chain, after: u64, epoch: u64) -> Result<Vec<Confi
     Ok(changes)
 }
 
-/// The change that a final block makes.
+/// Builds the proof of the configuration change that the final block in `finality` makes.
 ///
 /// # Errors
-/// It rests on a resume whose block cannot be read.
+/// A resume certifies the block, and the resume's block cannot be read.
 pub fn change_of(
     anchor: &Anchor,
     view: &View,

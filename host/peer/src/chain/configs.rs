@@ -1,4 +1,4 @@
-//! The configurations that a peer goes by now.
+//! The configurations that a peer currently uses, and their loading at a start.
 
 use e2l_identity::Trust;
 use e2l_ledger::proof::Anchor;
@@ -7,7 +7,10 @@ use e2l_store::{StoreError, View};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// A change can be proven to a peer before it has executed it. So it orders by one configuration, and may trust by a later one.
+/// The configuration in force, and the trusted configuration.
+///
+/// They differ while this peer lags: a change can be proven to it before it has executed the change. It then
+/// orders by the older configuration, and authenticates members by the newer.
 pub struct Configs {
     anchor: Arc<Anchor>,
     next: watch::Sender<Arc<InForce>>,
@@ -15,7 +18,7 @@ pub struct Configs {
 }
 
 impl Configs {
-    /// Begins with the newest configuration of an anchor, which knows all changes up to the final block.
+    /// Starts from the newest configuration in `anchor`, which has all changes up to the final block.
     pub(super) fn new(anchor: Arc<Anchor>) -> Self {
         Self {
             trusted: watch::Sender::new(anchor.newest()),
@@ -24,24 +27,26 @@ impl Configs {
         }
     }
 
-    /// The genesis, and every change that is known to be final.
+    /// Returns the genesis and every change that is known to be final.
     pub fn anchor(&self) -> &Anchor {
         &self.anchor
     }
 
-    /// The configuration of the height after the final one.
+    /// Returns the configuration in force: that of the height after the final one.
     pub(super) fn next(&self) -> Arc<InForce> {
         self.next.borrow().clone()
     }
 
-    /// Follows it.
+    /// Subscribes to the configuration in force.
     pub fn watch_next(&self) -> watch::Receiver<Arc<InForce>> {
         self.next.subscribe()
     }
 
-    /// This configuration comes into force: its block has become final here, or is a resume. `from` is the height after that block.
+    /// Puts `config` in force, because the block that introduces it is final here or is a resume. `from` is
+    /// the height after that block.
     pub fn enter(&self, from: u64, config: &Arc<InForce>) {
-        // A resume's base may bring a configuration that becomes final only with the resume.
+        // A resume's base may introduce a configuration that becomes final only after the resume has replaced
+        // it.
         if config.epoch < self.next().epoch {
             return;
         }
@@ -51,17 +56,17 @@ impl Configs {
         self.on_proven();
     }
 
-    /// The newest configuration that is known to be final: it says who is trusted now.
+    /// Returns the newest configuration that is known to be final. It decides which members are trusted.
     pub fn trusted(&self) -> Arc<InForce> {
         self.trusted.borrow().clone()
     }
 
-    /// Follows it.
+    /// Subscribes to the trusted configuration.
     pub fn watch_trusted(&self) -> watch::Receiver<Arc<InForce>> {
         self.trusted.subscribe()
     }
 
-    /// The anchor may have learned a change.
+    /// Updates the trusted configuration. Call it after adding a change to the anchor.
     pub fn on_proven(&self) {
         self.trusted.send_if_modified(|known| {
             let newest = self.anchor.newest();
@@ -72,14 +77,15 @@ impl Configs {
     }
 }
 
-/// A peer that lags trusts the newest proven configuration. Otherwise it could not reach the others to catch up.
+/// A peer that lags trusts the newest proven configuration. Otherwise it could not reach the others to catch
+/// up.
 impl Trust for Configs {
     fn config(&self) -> Arc<InForce> {
         self.trusted()
     }
 }
 
-/// Learns the configurations that a ledger has had.
+/// Adds to `anchor` every configuration that the state in `view` records.
 ///
 /// # Errors
 /// The store cannot be read. A configuration or a revoked key is altered or missing.
@@ -118,7 +124,7 @@ pub fn know_configs(anchor: &Anchor, view: &View) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// All keys that were revoked, in order.
+/// Returns the digests of all revoked keys, in the order of their revocation.
 fn revoked_keys(view: &View) -> Result<Vec<Digest>, StoreError> {
     let mut found = Vec::new();
     for (key, number) in view.scan(&StateKey::all_revoked(), &StateKey::revoked_end(), usize::MAX)? {

@@ -1,4 +1,4 @@
-//! The ledger's blocks, as [`e2l_core`] sees them.
+//! Adapts the ledger's blocks to the [`Chain`] trait of [`e2l_core`].
 
 use super::agreement::core_key;
 use e2l_core::{BlockId, Chain, Configuration, FinalityProof, Group, QuorumCertificate, WINDOW};
@@ -12,9 +12,9 @@ use std::sync::Arc;
 /// Most headers below the tip that are kept in memory. Older ones are read from the store.
 const RECENT: usize = 2 * WINDOW as usize;
 
-/// A configuration that an executed block has brought, final or not.
+/// A range of heights under one configuration. The block that introduces the configuration need not be final.
 struct Period {
-    /// First height under it.
+    /// The first height of the range.
     from: u64,
     config: Arc<InForce>,
     voters: Arc<Configuration>,
@@ -48,14 +48,15 @@ impl Period {
 pub(super) struct ExecutedChain {
     store: LedgerStore,
     genesis: Period,
-    /// Ordered by height.
+    /// The periods after the genesis's, ordered by height.
     later: Vec<Period>,
     /// The newest blocks, each with its parent's digest. The last one is the tip.
     recent: VecDeque<(BlockId, Digest)>,
 }
 
 impl ExecutedChain {
-    /// Reads the chain of a store, and returns it with its newest final header. `versions` are all of its configurations.
+    /// Reads the chain from `store`, and returns it with its newest final header. `versions` are all
+    /// configurations of the chain.
     pub(super) fn load(
         store: LedgerStore,
         versions: &[ConfigVersion],
@@ -66,7 +67,7 @@ impl ExecutedChain {
                 .ok_or_else(|| StoreError::missing_block(height))
         };
         let mut periods = versions.iter().map(|version| {
-            // A damaged header is repaired later. Its child names it too.
+            // A damaged header is repaired later. Until then, take its digest from its child.
             let opener = header(version.from.saturating_sub(1)).map(|header| header.digest());
             let opener = opener.or_else(|_| header(version.from.max(1)).map(|child| child.previous))?;
             Ok::<_, StoreError>(Period::new(version.from, version.config.clone(), opener))
@@ -95,7 +96,7 @@ impl ExecutedChain {
         Ok((chain, last_final))
     }
 
-    /// Appends a block. `next` is the configuration that it brings, if any.
+    /// Appends a block. `next` is the configuration that the block introduces, if any.
     pub(super) fn push(&mut self, header: &Header, next: Option<InForce>) {
         let (id, parent) = link(header);
         self.later
@@ -104,33 +105,34 @@ impl ExecutedChain {
         self.recent.push_back((id, parent));
     }
 
-    /// Height of the tip.
+    /// Returns the height of the tip.
     pub(super) fn height(&self) -> u64 {
         self.recent.back().map_or(0, |(id, _)| id.height)
     }
 
-    /// The configuration of a height, as far as the executed blocks say.
+    /// Returns the configuration of `height`, according to the executed blocks.
     pub(super) fn config_at(&self, height: u64) -> &Arc<InForce> {
         &self.period_at(height).config
     }
 
-    /// The configuration whose voters sign the block of a height. That of a resume is the one that it brings.
+    /// Returns the configuration whose voters sign the block at `height`. A resume block is signed by the
+    /// voters that it introduces.
     pub(super) fn signers_at(&self, height: u64) -> &Arc<InForce> {
         &self.signing_period(height).config
     }
 
-    /// First height of the newest configuration.
+    /// Returns the first height of the newest configuration.
     pub(super) fn newest_from(&self) -> u64 {
         self.period_at(u64::MAX).from
     }
 
-    /// Whether the header with this digest is the genesis, or brings a configuration.
+    /// Returns whether the header with `digest` is the genesis or introduces a configuration.
     pub(super) fn has_opener(&self, digest: &[u8]) -> bool {
         let mut periods = self.later.iter().rev().chain([&self.genesis]);
         periods.any(|period| period.group.opened_by.digest.0 == *digest)
     }
 
-    /// The configurations that the blocks of these heights bring, each with its first height.
+    /// Returns the configurations that the blocks at `heights` introduce, each with its first height.
     pub(super) fn changes(&self, heights: RangeInclusive<u64>) -> impl Iterator<Item = (u64, &Arc<InForce>)> {
         let first = self
             .later
@@ -140,7 +142,8 @@ impl ExecutedChain {
         brought.map(|period| (period.from, &period.config))
     }
 
-    /// A verified proof in the core's terms. `None` if this chain has another configuration at its height.
+    /// Converts a verified proof to the types of [`e2l_core`]. Returns `None` if this chain has another
+    /// configuration at the proof's height.
     pub(super) fn translate(&self, proof: &FinalHeaderProof) -> Option<FinalityProof> {
         let period = self.period_at(proof.header.height);
         if period.config.root() != proof.header.config_root {
@@ -185,7 +188,7 @@ impl ExecutedChain {
         }
     }
 
-    /// A block of this chain in the core's terms.
+    /// Converts a block of this chain to a header of [`e2l_core`].
     fn describe(&self, (id, parent): (BlockId, Digest)) -> e2l_core::Header {
         let (period, next) = (self.signing_period(id.height), self.period_at(id.height + 1));
         let opened = Some(next).filter(|next| next.group.opened_by.height == id.height);
@@ -206,7 +209,7 @@ impl Chain for ExecutedChain {
         self.describe(self.recent.back().copied().unwrap_or(genesis))
     }
 
-    /// It is `None` for a header that cannot be read, too.
+    /// Returns `None` also if the header cannot be read.
     fn header(&self, height: u64) -> Option<e2l_core::Header> {
         let depth = usize::try_from(self.height().checked_sub(height)?).ok()?;
         let recent = self.recent.iter().rev().nth(depth).copied();
@@ -219,7 +222,7 @@ impl Chain for ExecutedChain {
     }
 }
 
-/// A block, and its parent's digest.
+/// Returns a header's block id and its parent's digest.
 fn link(header: &Header) -> (BlockId, Digest) {
     let id = BlockId {
         height: header.height,

@@ -1,4 +1,4 @@
-//! Turns proposals and fetched blocks into executed, durable blocks.
+//! Turns block proposals and fetched blocks into executed, durable blocks.
 
 use super::heights::Executed;
 use super::proposals::leader_certificate;
@@ -16,7 +16,7 @@ use e2l_ledger::{Block, Header, InForce, InspectedProposal, SignedProposal};
 use e2l_store::StoreError;
 use std::sync::Arc;
 
-/// Why the chain cannot go on. All but [`ChainError::Foreign`] stop the peer.
+/// Why a block cannot be appended. Every variant except [`ChainError::Foreign`] stops the peer.
 #[derive(Debug, thiserror::Error)]
 pub enum ChainError {
     /// Execution failed.
@@ -28,12 +28,12 @@ pub enum ChainError {
     /// A block that another peer sent is not acceptable.
     #[error("block {height} that another peer sent is not acceptable: {why}")]
     Foreign {
-        /// Its height.
+        /// The block's height.
         height: u64,
-        /// What is wrong.
+        /// The check that has failed.
         why: String,
     },
-    /// The thread is gone.
+    /// The executor thread has stopped.
     #[error("the execution thread has stopped: see the peer's log for the reason")]
     Stopped,
 }
@@ -47,9 +47,9 @@ impl From<HeadError> for ChainError {
     }
 }
 
-/// Is told of each block when it is durable, and before it can become final.
+/// An observer that gets each block once it is durable, and before it can become final.
 pub trait BlockListener: Send + Sync {
-    /// Runs on the executor's thread.
+    /// Handles an executed block. Runs on the executor thread.
     fn on_executed(&self, block: &Block);
 }
 
@@ -59,14 +59,15 @@ pub struct BlockExecutor {
     listener: Arc<dyn BlockListener>,
     executor: Executor,
     tip: Header,
-    /// Of the next height.
+    /// The configuration of the next height.
     config: Arc<InForce>,
-    /// Whether the executor is ahead of the store. Nothing is executed any more.
+    /// Whether the executor's state is ahead of the store, after a result was discarded. No further block is
+    /// executed.
     is_spoiled: bool,
 }
 
 impl BlockExecutor {
-    /// Goes on from the newest executed height, which a crash may have left unsigned.
+    /// Continues from the newest executed block, and signs it in case a crash left it unsigned.
     ///
     /// # Errors
     /// The store cannot be read, or the signer file cannot be written.
@@ -87,12 +88,12 @@ impl BlockExecutor {
         })
     }
 
-    /// The configuration of the next block.
+    /// Returns the configuration of the next block.
     pub fn config(&self) -> &InForce {
         &self.config
     }
 
-    /// Checks that the next block can come of a proposal. The inner error is the rule that it breaks.
+    /// Checks that `proposal` is valid as the next block. The inner error is the rule that it breaks.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -125,14 +126,14 @@ impl BlockExecutor {
             return Err(ChainError::Stopped);
         }
         let checked = self.chain.engine.check(&self.config);
-        // The release with the demanded engine takes over only when this peer stops.
+        // The release with the required execution engine can take over only after this peer stops.
         Ok(checked.inspect_err(|error| self.chain.process.shutdown.demand(error.to_string()))?)
     }
 
-    /// Executes a proposal that was [checked](Self::check).
+    /// Executes a block proposal that has passed [`check`](Self::check).
     ///
     /// # Errors
-    /// The store or the engine failed. The peer must stop.
+    /// The store or the execution engine failed. The peer must stop.
     pub fn execute(&mut self, inspected: InspectedProposal) -> Result<(), ChainError> {
         self.check_can_execute()?;
         let base = self.chain.newest().view;
@@ -171,7 +172,8 @@ impl BlockExecutor {
     /// Executes a resume whose base is the newest block.
     ///
     /// # Errors
-    /// It does not hold, or has another base; this peer has halted; store and engine failures.
+    /// The resume is invalid or has another base, this peer has halted, or the store or the execution engine
+    /// failed.
     pub fn resume(&mut self, proposal: SignedProposal) -> Result<(), ChainError> {
         self.check_foreign(&proposal, self.chain.agreement.may_execute(Source::Resume))?;
         let (inspected, base) = (InspectedProposal::of(proposal), self.chain.newest().view);
@@ -179,7 +181,7 @@ impl BlockExecutor {
         self.write(execution)
     }
 
-    /// Checks a proposal that Raft has not brought. `admitted` is what the agreement says of it.
+    /// Checks a block proposal that did not come through Raft. `admitted` is the agreement's verdict on it.
     fn check_foreign(
         &self,
         proposal: &SignedProposal,
@@ -199,18 +201,19 @@ impl BlockExecutor {
         self.check(proposal)?.map_err(|rule| foreign(rule.to_string()))
     }
 
-    /// Executes a block that another peer has sent. The caller has verified and stored its proof. A block without one must be the
-    /// base of a resume, or an ancestor of that.
+    /// Executes a block that another peer has sent. The caller has verified and stored `proof`. A block
+    /// without a proof must be a resume's base or an ancestor of that base.
     ///
     /// # Errors
-    /// It does not follow, or execution gives another header; store and engine failures.
+    /// The block does not continue the chain, executing it gives another header, or the store or the
+    /// execution engine failed.
     pub fn import(&mut self, block: Block, proof: Option<&FinalHeaderProof>) -> Result<(), ChainError> {
         let (height, agreement) = (block.header.height, &self.chain.agreement);
         if height <= self.tip.height {
             return Ok(());
         }
         let admitted = match proof {
-            // The administrators' signatures admit it.
+            // A resume needs no proof: the administrators have signed it.
             _ if block.proposal.is_resume() => agreement.may_execute(Source::Resume),
             Some(proof) => agreement.admit(proof),
             None => agreement.may_execute(Source::Base),
@@ -234,7 +237,7 @@ impl BlockExecutor {
                 .process
                 .alarms
                 .raise(Cause::Halted, format!("height {height}: {why}"));
-            // The executor has gone on with its own result, and cannot go back.
+            // The executor has already applied its own result, and cannot roll back.
             self.chain.process.shutdown.demand(format!(
                 "height {height}: {why}; compare releases and engine profiles, and see docs/how-to/recovery.md"
             ));

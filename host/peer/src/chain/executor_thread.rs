@@ -1,4 +1,4 @@
-//! The thread that executes blocks. It has the stack that deep contract calls need.
+//! The thread that executes blocks. Its stack is large enough for deep contract calls.
 
 use super::executor::{BlockExecutor, ChainError};
 use crate::base::{JobQueue, Platform};
@@ -12,17 +12,17 @@ use tokio::sync::{Semaphore, oneshot};
 #[derive(Clone)]
 pub struct ExecutorThread {
     jobs: Arc<JobQueue>,
-    /// Only jobs lock it.
+    /// Locked only by jobs on the executor thread.
     executor: Arc<Mutex<BlockExecutor>>,
-    /// The one place for a fetched block.
+    /// A single permit, so that at most one fetched block is queued.
     import: Arc<Semaphore>,
 }
 
 impl ExecutorThread {
-    /// Starts the thread; it ends when the last handle is dropped.
+    /// Starts the thread. It ends when the last handle is dropped.
     ///
     /// # Errors
-    /// The system gives no thread.
+    /// The thread cannot be spawned.
     pub fn start(executor: BlockExecutor, platform: &dyn Platform) -> std::io::Result<Self> {
         Ok(Self {
             jobs: Arc::new(platform.start_executor()?),
@@ -31,10 +31,11 @@ impl ExecutorThread {
         })
     }
 
-    /// Executes a fetched block. Only one is queued at a time, so fetches that are cancelled leave no pile of blocks behind.
+    /// Executes a fetched block. Only one block is queued at a time, so cancelled fetches cannot pile blocks
+    /// up.
     ///
     /// # Errors
-    /// [`ChainError::Stopped`], or as [`BlockExecutor::import`].
+    /// [`ChainError::Stopped`], or those of [`BlockExecutor::import`].
     pub async fn import(&self, block: Block, proof: Option<FinalHeaderProof>) -> Result<(), ChainError> {
         let place = self.import.clone().acquire_owned().await;
         let imported = self.run(move |executor| {
@@ -44,10 +45,10 @@ impl ExecutorThread {
         imported.await.map_err(|_| ChainError::Stopped)?
     }
 
-    /// Runs `work` on the thread after all that was sent before.
+    /// Queues `work` for the executor thread, and returns a receiver for its result.
     ///
     /// # Errors
-    /// [`ChainError::Stopped`], or what `work` returns.
+    /// [`ChainError::Stopped`], or the error of `work`.
     pub fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut BlockExecutor) -> Result<T, ChainError> + Send + 'static,
@@ -55,7 +56,7 @@ impl ExecutorThread {
         let (sender, receiver) = oneshot::channel();
         let executor = self.executor.clone();
         (self.jobs)(Box::new(move || {
-            // Whoever asked may have gone; the work is done all the same.
+            // The caller may have stopped waiting; the work is still done.
             let _ = sender.send(work(&mut executor.lock()));
         }));
         receiver

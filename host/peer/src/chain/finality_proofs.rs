@@ -1,4 +1,4 @@
-//! Proofs that a header is final, made of the stored votes.
+//! Builds finality proofs of headers from the stored votes.
 
 use super::executor::ChainError;
 use super::{Chain, HeadError};
@@ -7,76 +7,76 @@ use e2l_ledger::proof::{Anchor, FinalHeaderProof, ProofError};
 use e2l_ledger::{Digest, Header, SignedVote, StateKey};
 use e2l_store::{LedgerStore, StoreError, View};
 
-/// Why there is no proof.
+/// Why this peer cannot build a requested proof.
 #[derive(Debug, thiserror::Error)]
 pub enum NoProof {
-    /// The store.
+    /// The store failed.
     #[error(transparent)]
     Store(StoreError),
-    /// The execution thread.
+    /// The executor failed.
     #[error(transparent)]
     Chain(ChainError),
-    /// Nothing is found, and nothing says yet that the index is whole.
+    /// The transaction is not found, but the index has not been checked for completeness since the start.
     #[error(
-        "no transaction of that id is found, but since its start this peer has not checked yet that its index lacks \
-         none"
+        "no transaction with that id is found, but this peer has not checked yet that its index is complete: try \
+         again, or ask another peer"
     )]
     IndexUnchecked,
-    /// Too few endorsements are known here.
+    /// This peer has too few endorsements of this height.
     #[error("this peer does not know enough endorsements of height {0} yet")]
     NotEndorsed(u64),
-    /// The height does not become final.
+    /// This height is not final yet.
     #[error("height {0} is not final yet")]
     NotFinal(u64),
-    /// A list of entries is not what the state commits to.
+    /// A contract's log does not match the state root.
     #[error("the list `{log}` in this peer's database is damaged: {why}")]
     DamagedLog {
         /// Name of the log.
         log: String,
-        /// State key of its head.
+        /// State key of the log's head.
         key: StateKey,
-        /// What does not hold.
+        /// The check that has failed.
         why: String,
     },
-    /// A value of the state is not what was executed.
+    /// A state value differs from the result of execution.
     #[error("this peer's database is damaged, and the peer must restore it: {0}")]
     DamagedState(String),
-    /// A header is not the one that the header above it names.
+    /// A header's digest differs from the parent digest in the next header.
     #[error("the header of block {height} in this peer's database is damaged: {why}")]
     DamagedHeader {
-        /// Its height.
+        /// The header's height.
         height: u64,
-        /// What does not hold.
+        /// The check that has failed.
         why: String,
     },
-    /// Where a transaction stands is not where the index says.
-    #[error("this peer's index is damaged where it should say where transaction {id} stands: {why}")]
+    /// The index has a wrong position for a transaction.
+    #[error("this peer's index entry for transaction {id} is damaged: {why}")]
     DamagedIndex {
-        /// The transaction.
+        /// The transaction's id.
         id: Digest,
-        /// What does not hold.
+        /// The check that has failed.
         why: String,
     },
-    /// Nothing stands there.
-    #[error("the list has {length} entries: there is none from {from} on to ask for")]
+    /// The requested position is beyond the end of the log.
+    #[error("the list has {length} entries: position {from} is beyond its end")]
     BeyondEnd {
-        /// What was asked for.
+        /// The requested position.
         from: u64,
-        /// Number of entries.
+        /// The number of entries in the log.
         length: u64,
     },
-    /// All records are sound, and the proof does not hold.
+    /// No record is damaged, but the proof does not verify.
     #[error("this peer cannot prove height {height}: {why}")]
     NotProven {
-        /// The height.
+        /// The height to prove.
         height: u64,
-        /// What does not hold.
+        /// The check that has failed.
         why: String,
     },
-    /// The record cannot be read.
+    /// A sender's head cannot be read.
     #[error(transparent)]
     Head(#[from] HeadError),
-    /// The record does not fit its block.
+    /// A record does not match the transaction that it points to.
     #[error("the record at height {height} index {index} does not fit its block")]
     Inconsistent {
         /// Height of the block.
@@ -104,7 +104,7 @@ impl From<ChainError> for NoProof {
     }
 }
 
-/// Why a proof does not hold that was made of records that are sound.
+/// Builds the error for a proof that does not verify although no record is damaged.
 pub fn not_proven(height: u64, error: &ProofError) -> NoProof {
     NoProof::NotProven {
         height,
@@ -112,7 +112,7 @@ pub fn not_proven(height: u64, error: &ProofError) -> NoProof {
     }
 }
 
-/// The verified proof that a height is final.
+/// Returns a verified proof that `height` is final.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -126,7 +126,7 @@ pub fn final_header(chain: &Chain, height: u64) -> Result<FinalHeaderProof, NoPr
     if proof.verify(&chain.anchor).is_ok() {
         return Ok(proof);
     }
-    // Each signature was verified when it came, but the disk may have changed since.
+    // A stored vote may have been damaged since it was verified. Retry with only the authentic ones.
     let proof = find(SignedVote::is_authentic)?.ok_or(NoProof::NotEndorsed(height))?;
     proof
         .verify(&chain.anchor)
@@ -134,7 +134,8 @@ pub fn final_header(chain: &Chain, height: u64) -> Result<FinalHeaderProof, NoPr
     Ok(proof)
 }
 
-/// The shortest proof of a height that the stored votes make, unverified.
+/// Returns the shortest finality proof of `height` from the stored votes that satisfy `counts`. The proof is
+/// not verified.
 ///
 /// # Errors
 /// The store cannot be read.
@@ -152,7 +153,7 @@ pub fn stored_proof(
     let (mut header, mut descendants) = (read(height)?, Vec::new());
     for certified in height..=view.height().min(height.saturating_add(WINDOW)) {
         if certified > height {
-            // Only a resume can prove a block beyond the window, or a change of the configuration.
+            // Only a resume can prove a block across the window's limit or across a configuration change.
             let below: &Header = descendants.last().unwrap_or(&header);
             let is_in_reach = certified - height < WINDOW && below.next_config_root == below.config_root;
             if !is_in_reach && !anchor.resumes_at(certified) {

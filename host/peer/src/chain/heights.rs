@@ -1,4 +1,4 @@
-//! The heights that a peer has executed, and what is read at each.
+//! Snapshots of the state at the recent heights.
 
 use super::proposals::ordered_at;
 use e2l_consensus::OrderedAt;
@@ -10,43 +10,43 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// Final heights below the newest that are kept.
+/// How many snapshots below the newest final height are kept.
 const KEPT_FINAL: usize = 64;
 
-/// A height that this peer has executed.
+/// A snapshot of the ledger right after an executed block.
 #[derive(Clone)]
 pub struct Executed {
-    /// Its header.
+    /// The block's header.
     pub header: Header,
-    /// The state right after it.
+    /// The store's view right after the block.
     pub view: Arc<View>,
-    /// The entry of the Raft log that its block came of.
+    /// The Raft log entry that ordered the block.
     pub ordered: OrderedAt,
-    /// Transactions of all blocks up to here.
+    /// The number of transactions in all blocks up to this one.
     pub transactions: u64,
 }
 
-/// The newest final height, and what is read there.
+/// The snapshot of the newest final height.
 #[derive(Clone)]
 pub struct Finalized {
-    /// Height, header and state.
+    /// The block's header and the state after it.
     pub at: Arc<Executed>,
 }
 
-/// From the last final heights to the newest that is executed. They are together because what is repaired must reach the
-/// views of all.
+/// The snapshots from the recent final heights up to the newest executed one. They are kept together so that
+/// a repair can renew them all.
 pub struct Heights {
     store: LedgerStore,
     newest: RwLock<Executed>,
-    /// The newest final height and those above it.
+    /// Snapshots of the newest final height and of all heights above it.
     open: Mutex<BTreeMap<u64, Executed>>,
     finalized: watch::Sender<Option<Finalized>>,
-    /// Final heights below the newest, the newest last.
+    /// Snapshots below the newest final height, oldest first.
     past: Mutex<VecDeque<Arc<Executed>>>,
 }
 
 impl Heights {
-    /// The newest height of a store, `view` right after it.
+    /// Starts with the snapshot of `tip`. `view` is the store's view right after that block.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -74,19 +74,20 @@ impl Heights {
         })
     }
 
-    /// The newest height executed here.
+    /// Returns the snapshot of the newest executed height.
     pub(super) fn newest(&self) -> Executed {
         self.newest.read().clone()
     }
 
-    /// A block was executed and is durable.
+    /// Adds the snapshot of a block that is executed and durable.
     pub(super) fn on_executed(&self, executed: Executed) {
         let height = executed.header.height;
         *self.newest.write() = executed.clone();
         self.open.lock().insert(height, executed);
     }
 
-    /// A height is final: puts those below it aside. `None` if that was known, or if there is no snapshot of it.
+    /// Moves the snapshots below the newly final `height` to `past`, and returns that height's snapshot.
+    /// Returns `None` if the height was already published as final, or has no snapshot.
     pub(super) fn close(&self, height: u64) -> Option<Executed> {
         let known = self
             .finalized
@@ -105,7 +106,7 @@ impl Heights {
         Some(at)
     }
 
-    /// Shows a final height, unless a newer one is shown.
+    /// Publishes `at` as the newest final snapshot, unless a newer one is published.
     pub(super) fn finalize(&self, at: Executed) {
         self.finalized.send_modify(|finalized| {
             let newer = finalized
@@ -117,7 +118,7 @@ impl Heights {
         });
     }
 
-    /// Keeps the last final heights, for those who want the same height of several peers.
+    /// Keeps the last final snapshots, so that readers can query several peers at the same height.
     fn keep_past(&self, below: impl Iterator<Item = Executed>) {
         let mut past = self.past.lock();
         past.extend(below.map(Arc::new));
@@ -125,17 +126,17 @@ impl Heights {
         past.drain(..surplus);
     }
 
-    /// The newest final height; `None` until one is known after a start.
+    /// Returns the newest final snapshot, or `None` until one is known after a start.
     pub(super) fn finalized(&self) -> Option<Finalized> {
         self.finalized.borrow().clone()
     }
 
-    /// Follows the newest final height.
+    /// Subscribes to the newest final snapshot.
     pub(super) fn watch_finalized(&self) -> watch::Receiver<Option<Finalized>> {
         self.finalized.subscribe()
     }
 
-    /// A final height, if it is the newest or one of the last before.
+    /// Returns the snapshot of a final height, if it is recent enough to be kept.
     pub fn final_at(&self, height: u64) -> Option<Arc<Executed>> {
         let newest = self.finalized().map(|known| known.at);
         if let Some(newest) = newest.filter(|newest| newest.header.height == height) {
@@ -145,8 +146,8 @@ impl Heights {
         past.iter().find(|at| at.header.height == height).cloned()
     }
 
-    /// Something was repaired, which older views do not see. Views of older heights are not replaced: they go now, or with the next
-    /// block.
+    /// Renews the newest snapshot after a repair, which existing views do not see. Older snapshots cannot be
+    /// renewed: they are dropped now or with the next block.
     pub fn renew_views(&self) {
         self.past.lock().clear();
         let view = Arc::new(self.store.view());

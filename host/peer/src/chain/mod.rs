@@ -1,13 +1,14 @@
-//! Owns the executed chain: its blocks, its state, its configurations, and which blocks are final.
+//! The executed chain: its blocks, state, configurations and finality.
 //!
 //! ```text
-//!   committed proposal ─┐                                          ┌─► heights: the state at each recent height
-//!   fetched block ──────┼─► executor thread ─► store (synced) ─────┼─► agreement: signs, counts votes, finalizes
-//!   resume ─────────────┘                                          └─► listener: the pool drops what is executed
+//!   committed proposal ─┐                              ┌─► Heights: a snapshot of each recent height
+//!   fetched block ──────┼─► BlockExecutor ─► store ────┼─► Agreement: signs, counts votes, finalizes
+//!   resume ─────────────┘   (one thread)     (synced)  └─► BlockListener: cleans the pool
 //! ```
 //!
-//! Only the [`BlockExecutor`] appends blocks, on one thread. Everything else reads snapshots. A configuration is in force when
-//! the block that brings it is final. Nothing here calls another peer.
+//! All rooms share one [`Chain`]. Only the [`BlockExecutor`] appends blocks; everything else reads snapshots
+//! ([`Executed`]). A configuration comes into force when the block that introduces it is final. A stored
+//! block is verified against its endorsements before it is served. Nothing here calls another peer.
 
 mod agreement;
 mod config_changes;
@@ -55,32 +56,32 @@ use me::Me;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// This peer's chain.
+/// This peer's executed chain: store, snapshots, configurations and finality.
 pub struct Chain {
-    /// The process that it runs in.
+    /// The process-wide services.
     pub process: Arc<Process>,
-    /// Hash of the genesis.
+    /// The digest of the genesis, which identifies the network.
     pub network: Digest,
-    /// What proofs of other peers are checked against.
+    /// The genesis and the final configuration changes, against which proofs are verified.
     pub anchor: Arc<Anchor>,
-    /// The configurations that this peer goes by now.
+    /// The configuration in force, and the trusted configuration.
     pub configs: Arc<Configs>,
-    /// Who this peer is.
+    /// This peer's own identity.
     pub me: Me,
-    /// What it executes contracts with.
+    /// The execution engine.
     pub engine: Arc<Engine>,
     /// Blocks and state.
     pub store: LedgerStore,
-    /// Signatures that were verified.
+    /// A cache of verified signatures.
     pub signatures: Arc<SignatureCache>,
     /// Snapshots of the recent heights.
     pub heights: Heights,
-    /// What this peer has signed, and which blocks are final.
+    /// The signing and finality state.
     pub agreement: Agreement,
 }
 
 impl Chain {
-    /// Goes on from what a store holds. `signer` is the key, its signer file, and the group of the Raft log.
+    /// Loads the chain from `store`. `signer` is the signing key, its signer file, and the Raft log's group.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -122,50 +123,53 @@ impl Chain {
         Ok(Arc::new(chain))
     }
 
-    /// The configuration in force: that of the height after the final one.
+    /// Returns the configuration in force: that of the height after the final one.
     pub fn config(&self) -> Arc<InForce> {
         self.configs.next()
     }
 
-    /// How many voters may send to one peer at the same time, and so share its line. At least 1.
+    /// Returns how many voters may send to one peer at the same time, sharing its bandwidth. At least 1.
     pub fn sharing_peers(&self) -> usize {
         self.config().voters().count().saturating_sub(1).max(1)
     }
 
-    /// How many other voters make a majority with this peer.
+    /// Returns how many other voters this peer needs for a majority.
     pub fn majority_of_others(&self) -> usize {
         self.config().voters().count() / 2
     }
 
-    /// The voting actors of a configuration, without this peer's own.
+    /// Returns the voting actors of `config`, except this peer's own.
     pub fn other_voters<'a>(&'a self, config: &'a NetworkConfig) -> impl Iterator<Item = &'a str> {
         let voters = config.voters().map(|(actor, _)| actor.name.as_str());
         voters.filter(|actor| *actor != self.me.member().actor)
     }
 
-    /// The Raft id of this peer in the configuration in force; `None` if the network does not have this peer.
+    /// Returns this peer's Raft id in the configuration in force, or `None` if it is not in that
+    /// configuration.
     pub fn seat(&self) -> Option<u64> {
         self.me.raft_id_in(&self.config())
     }
 
-    /// Whether this peer takes part in ordering.
+    /// Returns whether this peer takes part in ordering.
     pub fn is_voter(&self) -> bool {
         self.me.votes_under(&self.config()) && !self.agreement.is_halted()
     }
 
-    /// Whether the newest block changes the configuration, and is not final yet.
+    /// Returns whether the newest block changes the configuration and is not final yet. No further block is
+    /// executed until it is.
     pub fn is_at_barrier(&self) -> bool {
         let tip = self.newest().header;
         tip.next_config_root != tip.config_root && self.agreement.final_height() < tip.height
     }
 
-    /// Uses another X.509 key from now on, if it is this peer's and the configuration in force trusts its certificate;
-    /// says whether it is another. Its signing key stays.
+    /// Switches to the X.509 identity `candidate`, and returns whether it differs from the current one. The
+    /// signing key does not change.
     ///
     /// # Errors
-    /// Why it does not fit.
+    /// `candidate` is not this peer's, or the configuration does not trust its certificate.
     pub fn take_identity(&self, candidate: Identity) -> Result<bool, String> {
-        // A peer that the others refuse cannot fetch blocks, so it must not wait until it has executed the change.
+        // If the others already refuse the current certificate, this peer cannot fetch blocks. So it must not
+        // wait until it has executed the configuration change.
         let proven = self.configs.trusted();
         let is_refused = self
             .me
@@ -185,17 +189,17 @@ impl Chain {
         Ok(true)
     }
 
-    /// The newest height executed here.
+    /// Returns the snapshot of the newest executed height.
     pub fn newest(&self) -> Executed {
         self.heights.newest()
     }
 
-    /// The newest final height; `None` until one is known after a start.
+    /// Returns the newest final snapshot, or `None` until one is known after a start.
     pub fn finalized(&self) -> Option<Finalized> {
         self.heights.finalized()
     }
 
-    /// Follows the newest final height.
+    /// Subscribes to the newest final snapshot.
     pub fn watch_finalized(&self) -> watch::Receiver<Option<Finalized>> {
         self.heights.watch_finalized()
     }
@@ -211,14 +215,14 @@ impl Chain {
         let _ = self.watch_finalized().wait_for(is_final).await;
     }
 
-    /// The digest of this peer's header at a height; `None` above its newest, or if it cannot be read now.
+    /// Returns the digest of this peer's header at `height`, or `None` if there is none or it cannot be read.
     pub fn header_at(&self, height: u64) -> Option<Digest> {
         let header = self.newest().view.header(height);
         let header = header.inspect_err(|error| tracing::warn!(height, %error, "a header cannot be read"));
         Some(header.ok()??.digest())
     }
 
-    /// Where a sender of batches stands on the ledger, executed heights included.
+    /// Returns `sender`'s head: its last executed batch, whether final or not.
     ///
     /// # Errors
     /// The store cannot be read, or the record is corrupt.
@@ -227,7 +231,7 @@ impl Chain {
         Ok(decode_head(record)?)
     }
 
-    /// What the members of an actor that have this one's role have used of their quota.
+    /// Returns how much of their shared quota the members with `sender`'s actor and role have used.
     ///
     /// # Errors
     /// The store cannot be read, or the record is corrupt.
@@ -237,7 +241,7 @@ impl Chain {
         Ok(used.unwrap_or_default())
     }
 
-    /// A certificate that is on the ledger.
+    /// Returns the certificate with `digest`, if it is on the ledger.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -246,7 +250,8 @@ impl Chain {
         Ok(der.and_then(|der| Certificate::parse(&der).ok()))
     }
 
-    /// Signs the executed blocks, if the signing rule allows that. It waits for the disk.
+    /// Signs the executed blocks as far as the signing rule allows, and raises an alarm if the key cannot
+    /// sign. Blocks on the disk.
     ///
     /// # Errors
     /// The signer file cannot be written. The peer must stop.
@@ -273,7 +278,7 @@ impl Chain {
         Ok(())
     }
 
-    /// Makes final what has a quorum, and shows it to readers.
+    /// Finalizes the blocks that have a quorum, and publishes the new final snapshot to readers.
     pub fn advance(&self) {
         if let Err(error) = self.agreement.settle() {
             let alarm = format!("a vote or the final height cannot be written: {error}");
@@ -287,7 +292,7 @@ impl Chain {
         }
     }
 
-    /// Why this peer has halted and what its operator must do, if it has.
+    /// Returns a message with the reason and the remedy, if this peer has halted.
     pub fn why_halted(&self) -> Option<String> {
         let halt = self.agreement.halt()?;
         let remedy = match halt {
@@ -297,14 +302,15 @@ impl Chain {
         Some(format!("this peer has halted, because {halt}: {remedy}"))
     }
 
-    /// The ledger can only be mended by a restore: the peer stops, and restores it when it is started again.
+    /// Marks the ledger as damaged beyond repair, and stops the peer. The next start restores the ledger from
+    /// the other peers.
     pub fn must_restore(&self, why: &str) {
         self.process.alarms.raise(
             Cause::CorruptLedger,
             format!("the ledger is damaged and must be restored: {why}"),
         );
         if let Err(error) = self.store.condemn(why) {
-            tracing::error!(%error, "that it must be restored cannot be noted");
+            tracing::error!(%error, "cannot mark the ledger for a restore");
         }
         self.process.shutdown.demand(format!(
             "the ledger is damaged: {why}; start this peer again, and it restores its ledger from the others"
@@ -323,10 +329,10 @@ pub fn decode_head(record: Option<Vec<u8>>) -> Result<SenderHead, DecodeError> {
 /// Why a sender's head cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum HeadError {
-    /// The store.
+    /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The record.
+    /// The record cannot be decoded.
     #[error(transparent)]
     Record(#[from] DecodeError),
 }

@@ -1,4 +1,4 @@
-//! This peer's newest votes, in order, for the peers that have not heard them.
+//! This peer's newest votes, queued for announcing to the other peers.
 
 use bytes::Bytes;
 use e2l_ledger::{Canonical, SignedVote};
@@ -22,14 +22,14 @@ impl Outbox {
         });
     }
 
-    /// The first votes above a height, at most `limit` of them, each with its height.
+    /// Returns the first `limit` votes above `height`, each with its height.
     pub fn above(&self, height: u64, limit: usize) -> Vec<(u64, Bytes)> {
         let votes = self.0.borrow();
         let first = votes.partition_point(|(at, _)| *at <= height);
         votes.range(first..).take(limit).cloned().collect()
     }
 
-    /// The newest vote, with its height.
+    /// Returns the newest vote, with its height.
     pub fn newest(&self) -> Option<(u64, Bytes)> {
         self.0.borrow().back().cloned()
     }

@@ -1,4 +1,4 @@
-//! What a peer itself says on the ledger.
+//! Governance requests that the peer itself signs.
 
 use super::Chain;
 use bytes::Bytes;
@@ -6,7 +6,7 @@ use e2l_ledger::governance::GOVERNANCE;
 use e2l_ledger::limits::request_expiry;
 use e2l_ledger::{Call, Canonical, Domain, Envelope, SignedRequest};
 
-/// A call to the governance, signed by this peer, as it is submitted.
+/// Signs a governance call as this peer, and returns the encoded envelope.
 pub fn own_request(chain: &Chain, function: &str, argument: Vec<u8>) -> Bytes {
     let call = Call {
         chaincode: GOVERNANCE.to_owned(),
@@ -14,7 +14,7 @@ pub fn own_request(chain: &Chain, function: &str, argument: Vec<u8>) -> Bytes {
         argument,
     };
     let expires_at = request_expiry(chain.newest().header.height);
-    // A nonce needs to be another one each time, not a secret.
+    // The nonce must be unique, but need not be secret.
     let mut nonce = [0; 16];
     let unique = Domain::Value.hash(&chain.process.now_nano().to_be_bytes());
     nonce.copy_from_slice(&unique.0[..16]);

@@ -1,4 +1,4 @@
-//! Who has signed a proposal, and for which entry of the Raft log.
+//! Checks of a block proposal's signer and certificates, and its position in the Raft log.
 
 use super::Chain;
 use e2l_consensus::OrderedAt;
@@ -6,7 +6,7 @@ use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Certificate, ProposalHeader, SignedProposal};
 use e2l_store::StoreError;
 
-/// The certificate of a proposal's leader: it came with the proposal, or is on the ledger.
+/// Returns the certificate of a block proposal's leader, from the proposal itself or from the ledger.
 ///
 /// # Errors
 /// The store cannot be read.
@@ -14,7 +14,7 @@ pub fn leader_certificate(
     chain: &Chain,
     proposal: &SignedProposal,
 ) -> Result<Option<Certificate>, StoreError> {
-    // Only one is parsed: a proposal may bring thousands.
+    // Parse only the signer's certificate, because a proposal may carry thousands.
     match proposal
         .brought_signer()
         .and_then(|der| Certificate::parse(der).ok())
@@ -24,7 +24,7 @@ pub fn leader_certificate(
     }
 }
 
-/// Checks that a peer of some known configuration has signed a proposal. Returns its certificate.
+/// Checks that a peer of some known configuration has signed `proposal`. Returns the signer's certificate.
 pub fn check_signed(chain: &Chain, proposal: &SignedProposal) -> Result<Certificate, String> {
     let certificate = leader_certificate(chain, proposal).map_err(|error| error.to_string())?;
     let certificate = certificate.ok_or("its signer's certificate is not known here")?;
@@ -41,7 +41,7 @@ pub fn check_signed(chain: &Chain, proposal: &SignedProposal) -> Result<Certific
     Ok(certificate)
 }
 
-/// Whether a certificate is that of a peer in some configuration that is known here.
+/// Returns whether `certificate` belongs to a peer in some known configuration.
 fn is_of_peer(chain: &Chain, certificate: &Certificate) -> bool {
     let mut versions = chain.anchor.versions();
     versions.retain(|version| version.config.peer_of(certificate.member()).is_some());
@@ -51,8 +51,8 @@ fn is_of_peer(chain: &Chain, certificate: &Certificate) -> bool {
         .any(|version| certificate.check_issued(&version.config).is_ok())
 }
 
-/// The entry of the Raft log that a proposal was signed for. The leader's id is 0, which no node has, if the signer is no peer at
-/// that height.
+/// Returns the Raft log position that a block proposal was signed for. If the signer is not a peer at that
+/// height, the leader's id is 0, which no node has.
 pub fn ordered_at(anchor: &Anchor, proposal: &ProposalHeader) -> OrderedAt {
     let config = anchor.config_at(proposal.height);
     OrderedAt {
@@ -64,11 +64,11 @@ pub fn ordered_at(anchor: &Anchor, proposal: &ProposalHeader) -> OrderedAt {
     }
 }
 
-/// Checks that a proposal has at most one certificate for each envelope and one for its leader, as every valid one has. Millions of empty ones
-/// would take seconds to hash.
+/// Checks that a block proposal carries at most one certificate per envelope, plus its leader's. Millions of
+/// empty certificates would take seconds to hash.
 ///
 /// # Errors
-/// It has more.
+/// The proposal carries more.
 pub fn check_certificates(certificates: usize, envelopes: usize) -> Result<(), String> {
     if certificates > envelopes.saturating_add(1) {
         return Err(format!(

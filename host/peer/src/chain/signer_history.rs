@@ -1,16 +1,18 @@
 //! Checks that the certificate of a fetched block's leader was on the ledger at that block's height.
 //!
-//! No digest covers a leader's signature, so a leader can sign its old block again with a later certificate. A peer that repaired its ledger with
-//! that copy would fail audits, and nobody could restore from it.
+//! No digest covers a leader's signature, so a leader can sign its old block again with a later certificate.
+//! A peer that repaired its ledger with that copy would fail audits, and nobody could restore from it.
 
 use super::Chain;
 use e2l_ledger::{Certificate, Digest, SignedProposal};
 use e2l_store::StoreError;
 
-/// Checks a proposal that the actor `sender` has sent for a height which this peer has executed.
+/// Checks the leader's certificate in a block proposal that the actor `sender` has sent for an already
+/// executed height.
 ///
 /// # Errors
-/// No block up to that height brings the certificate. Or an earlier block cannot be read, and the sender is the leader itself.
+/// No block up to that height carries the certificate. Or an earlier block cannot be read, and `sender` is
+/// the leader itself.
 pub async fn check_signer_was_known(
     chain: &Chain,
     proposal: &SignedProposal,
@@ -19,7 +21,8 @@ pub async fn check_signer_was_known(
     if proposal.brought_signer().is_some() {
         return Ok(());
     }
-    // Usually the block directly below has the same signer. Only a false copy makes this search go down to the genesis.
+    // Usually the block directly below has the same signer. Only a forged copy makes this search reach the
+    // genesis.
     for height in (1..proposal.header.height).rev() {
         match has_certificate(chain, height, &proposal.signature.certificate) {
             Ok(true) => return Ok(()),
@@ -31,7 +34,7 @@ pub async fn check_signer_was_known(
     Err("its leader has signed it with a certificate that came on the ledger later".to_owned())
 }
 
-/// Whether the block of a height is signed with a certificate, or brings it.
+/// Returns whether the block at `height` is signed with the certificate `digest`, or carries it.
 fn has_certificate(chain: &Chain, height: u64, digest: &Digest) -> Result<bool, StoreError> {
     let Some(proposal) = chain.newest().view.proposal_statement(height)? else {
         return Ok(false);

@@ -1,4 +1,4 @@
-//! Blocks are checked against their endorsements before they are served.
+//! Verifies stored blocks against their endorsements before they are served.
 
 use super::Chain;
 use super::executor::ChainError;
@@ -10,18 +10,18 @@ use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, NetworkConfig, SignedVote};
 use e2l_store::StoreError;
 
-/// Why a block is not served.
+/// Why a stored block cannot be served.
 #[derive(Debug, thiserror::Error)]
 pub enum Unsound {
-    /// Its records are not what its endorsers signed.
+    /// The stored block differs from what its endorsers signed.
     #[error("block {height} in this peer's database is damaged: {why}")]
     Damaged {
-        /// Its height.
+        /// The block's height.
         height: u64,
-        /// What does not hold.
+        /// The check that has failed.
         why: String,
     },
-    /// It cannot be proven now.
+    /// The block cannot be proven now.
     #[error(transparent)]
     Unproven(NoProof),
 }
@@ -62,13 +62,14 @@ impl From<StoreError> for Unsound {
     }
 }
 
-/// A final block as its endorsers signed it, with the proof; `None` above the newest height.
+/// Reads a final block, verifies it against its endorsements, and returns it with its finality proof. Returns
+/// `None` above the newest height.
 ///
 /// # Errors
 /// See [`Unsound`].
 pub fn sound_block(chain: &Chain, height: u64) -> Result<Option<(Block, FinalHeaderProof)>, Unsound> {
     let damaged = |why: String| Unsound::Damaged { height, why };
-    // The newest view: one that is held longer would not see a repair.
+    // Take a fresh view: an older one would not see a repair.
     let view = chain.store.view();
     let block = match view.block(height) {
         Ok(Some(block)) => block,
@@ -91,13 +92,15 @@ pub fn sound_block(chain: &Chain, height: u64) -> Result<Option<(Block, FinalHea
     }
 }
 
-/// The proof that a height is final, verified.
+/// Returns a verified proof that `height` is final. Missing or invalid endorsements of a final block count as
+/// damage.
 ///
 /// # Errors
 /// See [`Unsound`].
 pub fn verified_proof(chain: &Chain, height: u64) -> Result<FinalHeaderProof, Unsound> {
     let damaged = |why: String| Unsound::Damaged { height, why };
-    // Read first: a block may become final after the search for its proof.
+    // Read the final height first, because the block may become final after the search for its proof has
+    // failed.
     let is_final = height <= chain.agreement.final_height();
     final_header(chain, height).map_err(|error| match error {
         NoProof::NotEndorsed(_) if is_final => {
@@ -109,7 +112,8 @@ pub fn verified_proof(chain: &Chain, height: u64) -> Result<FinalHeaderProof, Un
     })
 }
 
-/// Checks a block like [`sound_block`], and every stored vote about its height. This peer stores no vote that does not hold.
+/// Verifies a block like [`sound_block`], and also every stored vote of its height. Only valid votes are
+/// stored, so an invalid one is damage.
 ///
 /// # Errors
 /// See [`Unsound`].
@@ -119,21 +123,21 @@ pub fn check_block(chain: &Chain, height: u64) -> Result<Option<Block>, Unsound>
     };
     for (actor, vote) in chain.store.votes(height)? {
         if !vote_holds(chain, height, &actor, &vote) {
-            let why = format!("a vote in the name of {actor} does not hold");
+            let why = format!("a stored vote in the name of {actor} is invalid");
             return Err(Unsound::Damaged { height, why });
         }
     }
     Ok(Some(block))
 }
 
-/// Whether a vote that is kept about a height is what a peer of the actor has signed.
+/// Returns whether a stored vote is for `height` and was signed by a peer of `actor`.
 pub fn vote_holds(chain: &Chain, height: u64, actor: &str, vote: &SignedVote) -> bool {
     let has_key = |config: &NetworkConfig| {
         config
             .voter_with(&vote.key)
             .is_some_and(|voter| voter.name == actor)
     };
-    // A vote that comes before its block is judged by an earlier configuration.
+    // A vote that arrived before its block was checked against an earlier configuration.
     let is_actors = has_key(&chain.anchor.signers_at(height))
         || chain
             .anchor
@@ -143,8 +147,8 @@ pub fn vote_holds(chain: &Chain, height: u64, actor: &str, vote: &SignedVote) ->
     (vote.vote.network, vote.vote.height) == (chain.network, height) && is_actors && vote.is_authentic()
 }
 
-/// What does not hold of the leader's signature, which no root covers. Its certificate is on the ledger since its first
-/// proposal at the latest.
+/// Verifies the leader's signature on a block, which no Merkle root covers. Returns the fault, if any. The
+/// leader's certificate must be on the ledger from its first block proposal on.
 ///
 /// # Errors
 /// The store cannot be read.

@@ -1,13 +1,15 @@
-//! Checks at a start that the newest header is signed. An intruder who edits a ledger can compute all its hashes anew, but no signature.
+//! Checks at a start that the newest header is signed. An intruder who edits the ledger can recompute all its
+//! hashes, but cannot forge a signature.
 
 use super::Chain;
 use super::finality_proofs::{NoProof, final_header};
 use e2l_ledger::{Digest, Domain, Header, SigningKey};
 use e2l_store::{LedgerStore, StoreError};
 
-/// Notes that this peer has executed the block that it writes next.
+/// Stores a signed receipt for the block that this peer writes next.
 ///
-/// A vote would not do, because it follows the block's write, and not every peer votes. This receipt is never sent to anybody.
+/// A vote cannot serve this purpose: it is signed after the block is written, and not every peer votes. The
+/// receipt never leaves this peer.
 ///
 /// # Errors
 /// The store cannot be written.
@@ -15,19 +17,19 @@ pub fn sign_receipt(store: &LedgerStore, key: &SigningKey, header: &Header) -> R
     store.save_tip_receipt(header.height, &key.sign(&receipt_digest(header)))
 }
 
-/// No statement of the protocol is signed in this domain.
+/// Returns the digest that a receipt signs. No protocol message is signed in this hash domain.
 fn receipt_digest(header: &Header) -> Digest {
     Domain::Value.hash(&[b"tip receipt 1".as_slice(), header.digest().as_bytes()].concat())
 }
 
-/// Says why the newest header cannot be trusted; `None` if it can.
+/// Returns why the newest header cannot be trusted, or `None` if it has a receipt or a finality proof.
 ///
 /// # Errors
 /// The store cannot be read.
 pub fn unendorsed(chain: &Chain) -> Result<Option<String>, StoreError> {
     let header = chain.newest().header;
-    // A new key that starts from a backup has signed no receipt. Its peer serves nothing until it has the block that admits the key, which
-    // commits to this header.
+    // A new key that starts from a backup has signed no receipt. Its peer serves nothing until it has the
+    // block that admits the key, which commits to this header.
     let (config, key) = (chain.config(), chain.agreement.key().public_key());
     let is_admitted = config
         .peer_of(chain.me.member())

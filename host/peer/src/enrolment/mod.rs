@@ -1,9 +1,12 @@
-//! Owns the actor's enrolment tokens, and issues its collectors' certificates. Nothing here is on the ledger, or known to other peers.
+//! Keeps the actor's enrolment tokens, and issues its collectors' certificates. Nothing here is on the ledger
+//! or known to other peers.
 //!
 //! ```text
-//!   token's key in the handshake ──► register: valid, name fits and is free ──► sync ─┬─► certificate for the collector's own key
-//!   enrolled collector's certificate ──► same name, same key ─────────────────────────┘
+//!   enrol: token's key in the TLS handshake ─► check token and name ─► save ─┬─► certificate for the
+//!   renew: collector's current certificate ──► check name and key ───────────┘   collector's own key
 //! ```
+//!
+//! [`Enrolment`] does the I/O and signs with the enrolment authority. The pure `Register` holds the rules.
 
 mod register;
 
@@ -22,26 +25,26 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use time::OffsetDateTime;
 
-/// How long a collector's certificate holds, days. The collector renews it halfway.
+/// Days for which a collector's certificate is valid. The collector renews it halfway.
 const CERTIFICATE_DAYS: i64 = 365;
 
-/// The tokens, and the authority that they give access to. Its methods block, except those of [`Trust`].
+/// The enrolment tokens and the enrolment authority. All methods block, except those of [`Trust`].
 pub struct Enrolment {
     chain: Arc<Chain>,
     key: PathBuf,
     genesis: PathBuf,
     file: PathBuf,
-    /// As it is in the file.
+    /// The content of `file`.
     register: RwLock<Register>,
     /// Held while the file is written, so that handshakes need not wait for the disk.
     writing: Mutex<()>,
 }
 
 impl Enrolment {
-    /// Reads `enrolment.json` in the data directory, if there is one.
+    /// Reads `enrolment.json` in the data directory, if it exists.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// The file cannot be read or parsed.
     pub fn open(chain: Arc<Chain>, options: &PeerOptions) -> Result<Arc<Self>> {
         let file = options.data_dir.join("enrolment.json");
         let register = match std::fs::read(&file) {
@@ -66,22 +69,22 @@ impl Enrolment {
         }))
     }
 
-    /// The tokens that have not expired, by id.
+    /// Returns the tokens that have not expired, ordered by id.
     pub fn tokens(&self) -> Vec<(Digest, TokenRecord)> {
         self.register.read().tokens(self.now())
     }
 
-    /// Makes a token usable. Returns the enrolment authority, DER.
+    /// Registers a token. Returns the enrolment authority's certificate, in DER.
     ///
     /// # Errors
-    /// This peer has no authority, the token makes no sense, or it cannot be saved.
+    /// This peer has no enrolment authority, the token is invalid, or the register cannot be saved.
     pub fn create(&self, id: Digest, token: TokenRecord) -> Result<Vec<u8>, Refusal> {
         let authority = self.authority()?;
         self.change(|register| register.add(id, token, self.now()))?;
         Ok(authority.certificate_der().to_vec())
     }
 
-    /// Ends the one token whose hexadecimal id begins so.
+    /// Withdraws the only token whose hexadecimal id starts with `id`.
     ///
     /// # Errors
     /// `id` matches no token or several, or the register cannot be saved.
@@ -89,8 +92,10 @@ impl Enrolment {
         self.change(|register| register.withdraw(id))
     }
 
-    /// Issues a certificate for `key`, in the name that `caller` has. That is a token's certificate, or a trusted one that is renewed.
-    /// `previous` may show that the key has had the name: a restored peer does not remember that.
+    /// Issues a certificate for `key`, with the name in `caller`. `caller` is a token's certificate, or a
+    /// trusted certificate that is to be renewed.
+    ///
+    /// `previous` can prove that the key has had this name before, which a restored peer has forgotten.
     ///
     /// # Errors
     /// The caller may not have that certificate, or this peer cannot issue it.
@@ -145,7 +150,8 @@ impl Enrolment {
         })
     }
 
-    /// A certificate of the main authority is not renewed here: whoever has issued it has chosen its end.
+    /// Returns whether `caller` may be renewed. Certificates of the actor's main authority may not, because
+    /// their issuer chose their expiry.
     fn may_renew(&self, caller: &Certificate, config: &InForce) -> bool {
         self.is_own_collector(caller.member())
             && caller.check(config, self.chain.process.now_nano()).is_ok()
@@ -163,7 +169,7 @@ impl Enrolment {
         load_authority(&self.config(), &self.chain.me.member().actor, &self.key)
     }
 
-    /// Applies a change once it is durable.
+    /// Applies `edit` to the register: first in the file, then in memory.
     fn change<T>(&self, edit: impl FnOnce(&mut Register) -> Result<T, Refusal>) -> Result<T, Refusal> {
         let _one_at_a_time = self.writing.lock();
         let mut changed = self.register.read().clone();
@@ -174,13 +180,13 @@ impl Enrolment {
         Ok(result)
     }
 
-    /// Seconds since the Unix epoch.
+    /// Returns the time in seconds since the Unix epoch.
     fn now(&self) -> i64 {
         self.chain.process.now_nano() / 1_000_000_000
     }
 }
 
-/// Who may connect to this peer: the members, and the holders of its tokens.
+/// Lets members and the holders of this peer's tokens connect.
 impl Trust for Enrolment {
     fn config(&self) -> Arc<InForce> {
         self.chain.configs.trusted()
@@ -195,7 +201,7 @@ impl Trust for Enrolment {
     }
 }
 
-/// The actor's enrolment authority whose key is in a file.
+/// Loads `actor`'s enrolment authority from the key file `key`.
 ///
 /// # Errors
 /// The file cannot be used, or the configuration has no such authority.

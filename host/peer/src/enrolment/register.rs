@@ -1,4 +1,5 @@
-//! The rules of tokens, and which key has enrolled under which name. Times are seconds since the Unix epoch.
+//! The enrolment register: tokens, and which key has enrolled under which name. Times are seconds since the
+//! Unix epoch.
 
 use e2l_ledger::{Digest, validate_name};
 use serde::{Deserialize, Serialize};
@@ -8,16 +9,16 @@ const VERSION: u32 = 1;
 /// Most tokens that are valid at once.
 const MAX_TOKENS: usize = 1000;
 
-/// Why a peer does not enrol a collector, or change a token.
+/// Why a peer refuses to enrol a collector or to change a token.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// No token, or several, have an id that begins so.
-    #[error("that is the id of {0} tokens, and must be of one: see `e2l network token list`")]
+    /// The id prefix matches this many tokens, instead of exactly one.
+    #[error("that id matches {0} tokens, and must match exactly one: see `e2l network token list`")]
     Unknown(usize),
-    /// The pattern is not a name with stars.
-    #[error("`{0}` is no pattern of names: use lower-case letters, digits, hyphens and `*`")]
+    /// The name pattern is not a valid name with `*` wildcards.
+    #[error("`{0}` is not a valid name pattern: use lower-case letters, digits, hyphens and `*`")]
     Pattern(String),
-    /// The token has expired already, or there are too many.
+    /// The token has already expired, or there are too many tokens.
     #[error(
         "the token would have expired already, or {MAX_TOKENS} are valid: compare the clocks, or withdraw some"
     )]
@@ -35,7 +36,7 @@ pub enum Refusal {
     /// The token has no use left.
     #[error("the token is used up: make another with `e2l network token create`")]
     UsedUp,
-    /// Another key has the name.
+    /// Another key has enrolled under this name.
     #[error(
         "another collector is named `{0}`: set another `name`, or replace that collector with a token from `e2l network token create --names {0}`"
     )]
@@ -48,16 +49,16 @@ pub enum Refusal {
         "only a token, or an enrolled collector with its own key, gets a certificate: use `e2l network token create`"
     )]
     NotEnrolled,
-    /// The peer lacks the authority's key.
+    /// The peer lacks the enrolment authority's key.
     #[error("this peer has no enrolment authority: {0} (docs/how-to/renew.md)")]
     NoAuthority(String),
-    /// The peer's files fail.
+    /// A local failure, such as a file that cannot be written.
     #[error("the peer cannot enrol now: {0}")]
     Broken(String),
 }
 
 impl Refusal {
-    /// For `map_err`.
+    /// Wraps any error as [`Self::Broken`].
     pub fn broken(error: impl ToString) -> Self {
         Self::Broken(error.to_string())
     }
@@ -66,31 +67,31 @@ impl Refusal {
 /// The stored record of an enrolment token. It holds no secret.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TokenRecord {
-    /// Names that it can enrol; `*` stands for any characters.
+    /// The pattern of the names that the token can enrol; `*` matches any characters.
     pub names: String,
-    /// Last second of its validity.
+    /// The last second in which the token is valid.
     pub expires: i64,
-    /// How many more collectors it can enrol.
+    /// How many more collectors the token can enrol.
     pub uses: u32,
-    /// Names that it has enrolled.
+    /// The names that the token has enrolled.
     pub enrolled: Vec<String>,
 }
 
-/// A collector that wants to enrol.
+/// A collector's request to enrol.
 pub struct Request<'a> {
     /// The id of a valid token.
     pub token: Digest,
-    /// Its name.
+    /// The requested collector name.
     pub name: &'a str,
-    /// The digest of its key.
+    /// The digest of the collector's key.
     pub key: Digest,
     /// Whether an authority of the actor has ever issued a certificate for this name and key.
     pub has_had_name: bool,
-    /// The ledger has a committed batch under the requested collector name.
+    /// Whether the ledger has a batch from a collector of this name.
     pub is_on_ledger: bool,
 }
 
-/// Tokens by id, and keys' digests by collector's name.
+/// The content of `enrolment.json`: tokens by id, and key digests by collector name.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Register {
     version: u32,
@@ -109,19 +110,19 @@ impl Default for Register {
 }
 
 impl Register {
-    /// Reads its JSON.
+    /// Parses the register's JSON, and refuses an unknown version.
     pub fn parse(json: &[u8]) -> anyhow::Result<Self> {
         let register: Self = serde_json::from_slice(json)?;
         anyhow::ensure!(register.version == VERSION, "another release has written it");
         Ok(register)
     }
 
-    /// Whether it has this token, which has not expired.
+    /// Returns whether the token `id` exists and has not expired.
     pub fn is_valid(&self, id: &Digest, now: i64) -> bool {
         self.tokens.get(id).is_some_and(|token| now <= token.expires)
     }
 
-    /// The valid tokens.
+    /// Returns the tokens that have not expired.
     pub fn tokens(&self, now: i64) -> Vec<(Digest, TokenRecord)> {
         let valid = self.tokens.iter().filter(|(id, _)| self.is_valid(id, now));
         valid.map(|(id, token)| (*id, token.clone())).collect()
@@ -141,7 +142,7 @@ impl Register {
         Ok(())
     }
 
-    /// Removes the one token whose hexadecimal id begins so.
+    /// Removes the only token whose hexadecimal id starts with `start`.
     pub fn withdraw(&mut self, start: &str) -> Result<(Digest, TokenRecord), Refusal> {
         let ids = self
             .tokens
@@ -153,10 +154,11 @@ impl Register {
         }
     }
 
-    /// Binds a name to a key, for one use of the token. Asking again with the same key is free, so a lost answer costs nothing.
+    /// Binds a name to a key, which costs one use of the token. Repeating the request with the same key is
+    /// free, in case a reply was lost.
     ///
-    /// A name stays with its key. Otherwise any host with a cluster's token could take over another host's history. Only a token for exactly
-    /// that name gives it to a new key.
+    /// A name stays with its key; otherwise any host with a cluster's token could take over another host's
+    /// history. Only a token for exactly that name can bind it to a new key.
     pub fn enrol(&mut self, request: &Request<'_>) -> Result<(), Refusal> {
         let name = request.name.to_owned();
         let token = self.tokens.get_mut(&request.token).ok_or(Refusal::NotEnrolled)?;

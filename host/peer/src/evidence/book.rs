@@ -6,28 +6,29 @@ use e2l_ledger::{Canonical, Domain, Member};
 use e2l_store::{LedgerStore, StoreError};
 use parking_lot::Mutex;
 
-/// Pieces kept about one member: one is enough to act on, and a liar must not fill the disk.
+/// Most pieces of evidence against one member. One is enough to act on, and a liar must not fill the disk.
 const MAX_PER_MEMBER: usize = 16;
-/// Pieces kept about all members of one actor in one role. An actor can issue as many members as it likes. Roles count separately,
-/// or an actor's collectors could crowd out the evidence against its peer.
+/// Most pieces of evidence against the members of one actor in one role. An actor can create any number of
+/// members. Roles count separately, or an actor's collectors could crowd out the evidence against its peer.
 const MAX_PER_ACTOR: usize = 128;
-/// Pieces that an alarm names.
+/// Most pieces of evidence that an alarm describes.
 const NAMED: usize = 3;
 
-/// A piece of evidence that holds for anybody who has the genesis.
+/// A piece of evidence that anybody with the genesis can verify.
 pub struct Piece {
-    /// One name for one member and place, whichever two statements came first.
+    /// The key in the store. It depends only on the member and the offence, not on which two messages prove
+    /// it.
     pub name: String,
-    /// Who is convicted.
+    /// The member that signed both messages.
     pub guilty: Member,
-    /// Of what, one sentence.
+    /// The offence, in one sentence.
     pub what: String,
-    /// Canonical bytes.
+    /// The canonical encoding of the evidence.
     pub bytes: Bytes,
 }
 
 impl Piece {
-    /// Evidence that convicts somebody; anything else is none.
+    /// Verifies `evidence`. Returns `None` if it proves no offence.
     pub fn of(evidence: &Evidence, anchor: &Anchor) -> Option<Self> {
         let guilt = evidence.verify(anchor).ok()?;
         let what = format!("{} {}", guilt.member, guilt.what);
@@ -50,17 +51,17 @@ fn has_room(pieces: &[Piece], guilty: &Member) -> bool {
         && of_actor().filter(|known| known.guilty == *guilty).count() < MAX_PER_MEMBER
 }
 
-/// All pieces.
+/// The bounded set of verified evidence.
 #[derive(Default)]
 pub struct EvidenceBook {
     pieces: Mutex<Vec<Piece>>,
 }
 
 impl EvidenceBook {
-    /// What a store holds.
+    /// Loads the evidence in `store` that verifies.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// The store cannot be read.
     pub fn load(store: &LedgerStore, anchor: &Anchor) -> Result<Self, StoreError> {
         let stored = store.evidence()?;
         let pieces = stored
@@ -71,7 +72,8 @@ impl EvidenceBook {
         })
     }
 
-    /// Takes a piece in, if it is new and there is room; `keep` writes it down before. Says whether it has.
+    /// Adds `piece` if it is new and within the bounds, after `keep` has stored it. Returns whether it was
+    /// added.
     ///
     /// # Errors
     /// Those of `keep`.
@@ -89,17 +91,17 @@ impl EvidenceBook {
         Ok(true)
     }
 
-    /// Whether a piece with exactly these bytes is kept. It was verified when it came.
+    /// Returns whether a piece with exactly this encoding is kept, and so has been verified.
     pub fn has(&self, bytes: &[u8]) -> bool {
         self.pieces.lock().iter().any(|piece| piece.bytes == bytes)
     }
 
-    /// Whether more evidence against this member would be kept.
+    /// Returns whether more evidence against `guilty` would be kept.
     pub fn has_room(&self, guilty: &Member) -> bool {
         has_room(&self.pieces.lock(), guilty)
     }
 
-    /// What an actor's members are convicted of, in one sentence, the newest first.
+    /// Describes the offences of `actor`'s members in one sentence, newest first.
     pub fn against(&self, actor: &str) -> String {
         let pieces = self.pieces.lock();
         let of_actor = pieces.iter().rev().filter(|piece| piece.guilty.actor == actor);
@@ -111,7 +113,7 @@ impl EvidenceBook {
         }
     }
 
-    /// The canonical bytes of the piece that was kept as number `index`, from 0.
+    /// Returns the encoding of the piece at `index`, counted from 0 in the order of arrival.
     pub fn get(&self, index: usize) -> Option<Bytes> {
         Some(self.pieces.lock().get(index)?.bytes.clone())
     }

@@ -1,11 +1,12 @@
-//! Owns the evidence against other members: two signed statements that contradict each other.
+//! Evidence against other members: pairs of signed messages that contradict each other.
 //!
 //! ```text
-//!   two votes, two proposals, two batches ─┐
-//!   evidence that a peer passes on ────────┴─► verify as a third party would ─► store ─► alarm ─► announce to all peers
+//!   two votes, block proposals or batches ─┐
+//!   evidence that a peer relays ───────────┴─► verify ─► store ─► alarm ─► announce to all peers
 //! ```
 //!
-//! Evidence never halts a peer or removes a member: the actors decide that. The [`EvidenceBook`] bounds how much is kept.
+//! The [`EvidencePool`] keeps only what a third party can verify with the genesis, and its [`EvidenceBook`]
+//! bounds the amount. Evidence never halts a peer or removes a member: the actors decide that.
 
 mod book;
 
@@ -21,9 +22,9 @@ use e2l_ledger::{
 use e2l_store::{ActorVote, StoreError};
 use std::sync::Arc;
 
-/// Different statements of one actor about one height that are kept: two are the evidence.
+/// Most different votes of one key at one height that are stored. Two are enough as evidence.
 const MAX_STATEMENTS: usize = 2;
-/// Most pieces that are taken from one message.
+/// Most pieces of evidence that are accepted from one message.
 pub const MAX_PASSED_ON: usize = 16;
 
 /// The evidence that this peer has.
@@ -35,10 +36,10 @@ pub struct EvidencePool {
 }
 
 impl EvidencePool {
-    /// Goes on from what the store holds.
+    /// Loads the evidence from the chain's store.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// The store cannot be read.
     pub fn load(chain: Arc<Chain>) -> Result<Arc<Self>, StoreError> {
         let book = EvidenceBook::load(&chain.store, &chain.anchor)?;
         Ok(Arc::new(Self {
@@ -49,9 +50,11 @@ impl EvidencePool {
     }
 }
 
-/// Compares a vote with its signer's earlier ones, stored or in `heard`, and keeps a contradiction as evidence. Returns whether the
-/// vote is to be stored: it is new, and it fits this peer's chain, or is among the first two.
-/// No other vote may be stored before this one is.
+/// Compares a vote with its signer's earlier votes, in the store or in `heard`, and keeps a contradiction as
+/// evidence. No other vote may be stored between this call and storing this vote.
+///
+/// Returns whether to store the vote: it must be new, and either match this peer's chain or be among its
+/// key's first two at that height.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -62,7 +65,7 @@ pub fn check_vote(
 ) -> Result<bool, StoreError> {
     let chain = &evidence_pool.chain;
     let Vote { height, header, .. } = vote.vote;
-    // Honest peers vote upwards: there is nothing to read for what is above all that is kept.
+    // Honest peers vote for rising heights, so the store is usually not read.
     let stored = match chain.store.newest_vote_height(actor) {
         Some(newest) if newest >= height => chain.store.votes(height)?,
         _ => Vec::new(),
@@ -72,7 +75,7 @@ pub fn check_vote(
     if rivals.iter().any(|other| other.vote == vote.vote) {
         return Ok(false);
     }
-    // The others may come from a thief of the key. They must not take the place of the true vote.
+    // The earlier votes may come from a thief of the key. They must not crowd out the true vote.
     if rivals.len() >= MAX_STATEMENTS {
         return Ok(chain.header_at(height) == Some(header));
     }
@@ -92,7 +95,7 @@ pub fn check_vote(
     Ok(true)
 }
 
-/// Two batches of one collector with one number: keeps both as evidence.
+/// Keeps two different batches with the same collector and number as evidence.
 ///
 /// # Errors
 /// The store cannot be written.
@@ -107,7 +110,7 @@ pub fn check_batches(
     )
 }
 
-/// A batch's header, for whoever is to check who has signed it.
+/// Returns a batch's header with its signature and certificate, so that a third party can verify it.
 pub fn signed_batch((batch, certificate): (&SignedBatch, &Certificate)) -> Signed<BatchHeader> {
     Signed {
         statement: batch.header.clone(),
@@ -116,7 +119,7 @@ pub fn signed_batch((batch, certificate): (&SignedBatch, &Certificate)) -> Signe
     }
 }
 
-/// A batch contradicts one that this block has executed: keeps both as evidence.
+/// Keeps `batch` as evidence, together with the batch of the same number that `block` has executed.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -135,7 +138,7 @@ pub fn check_ledger_batch(
     Ok(())
 }
 
-/// The batch with the sender and number of `header` that a block has executed.
+/// Returns the batch with `header`'s sender and number that `block` has executed.
 pub fn executed_batch<'a>(block: &'a Block, header: &BatchHeader) -> Option<&'a SignedBatch> {
     block
         .outcomes()
@@ -151,8 +154,8 @@ pub fn executed_batch<'a>(block: &'a Block, header: &BatchHeader) -> Option<&'a 
         })
 }
 
-/// A proposal with its leader's certificate, as proof of what that leader said; `None` if the certificate is not
-/// known here.
+/// Returns a block proposal's header with its leader's signature and certificate, or `None` if the
+/// certificate is unknown.
 ///
 /// # Errors
 /// The store cannot be read.
@@ -168,7 +171,7 @@ fn signed_proposal(
     }))
 }
 
-/// Keeps two proposals as evidence, if one leader signed both for one term and height.
+/// Keeps two block proposals as evidence, if one leader signed both for the same term and height.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -186,7 +189,7 @@ pub fn check_proposals(
     }
 }
 
-/// Keeps evidence that another peer passes on, if it holds.
+/// Verifies and keeps evidence that another peer has relayed.
 ///
 /// # Errors
 /// The store cannot be written.
@@ -198,8 +201,8 @@ pub fn receive(evidence_pool: &EvidencePool, pieces: &[Bytes]) -> Result<(), Sto
     decoded.try_for_each(|evidence| convict(evidence_pool, &evidence))
 }
 
-/// Whether a key of this evidence against a peer was out of use at the newest sealed block. Nobody guards such a key any
-/// more, so it must not convict its former holder.
+/// Returns whether `evidence` against a peer uses a key that was already retired at the newest sealed block.
+/// Nobody guards a retired key, so it must not convict its former holder.
 fn has_retired_key(chain: &Chain, evidence: &Evidence, guilty: &Member) -> bool {
     let settled = chain.agreement.sealed_height();
     let mut configs = chain.anchor.versions();
@@ -233,7 +236,8 @@ fn has_retired_key(chain: &Chain, evidence: &Evidence, guilty: &Member) -> bool 
     }
 }
 
-/// Keeps evidence that anybody can verify with the genesis, unless a peer's retired key has signed it.
+/// Verifies `evidence` against the genesis, stores it and raises an alarm. Ignores evidence that is invalid,
+/// or signed with a peer's retired key.
 ///
 /// # Errors
 /// The store cannot be written.

@@ -1,4 +1,4 @@
-//! What is checked before an envelope enters the pool.
+//! The checks that an envelope must pass to enter the pool.
 
 use super::Intake;
 use super::pool::{Pooled, Taken};
@@ -20,19 +20,19 @@ use e2l_transport::wire::refusal::Reason;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// When a sender whose actor has written too much may ask again, milliseconds.
+/// Milliseconds after which a sender that is over its actor's quota may retry.
 pub const QUOTA_RETRY_MS: u64 = 10_000;
 
-/// An envelope as it came.
+/// An encoded envelope, as it was received.
 pub enum RawEnvelope {
-    /// Its canonical bytes.
+    /// The canonical encoding of the envelope.
     Plain(Bytes),
-    /// Canonical bytes of the packed one.
+    /// The canonical encoding of the packed (compressed) envelope.
     Packed(Bytes),
 }
 
 impl RawEnvelope {
-    /// What a message has in its two fields.
+    /// Picks the encoding from a message's two fields. `packed` wins unless it is empty.
     pub fn of(plain: Bytes, packed: Bytes) -> Self {
         if packed.is_empty() {
             Self::Plain(plain)
@@ -47,7 +47,7 @@ impl RawEnvelope {
         }
     }
 
-    /// Most bytes that checking it can unpack and hash.
+    /// Returns the most bytes that checking this envelope can unpack and hash.
     pub fn unpacked_len(&self) -> usize {
         let Self::Packed(bytes) = self else {
             return self.len();
@@ -56,10 +56,11 @@ impl RawEnvelope {
         usize::try_from(claimed).unwrap_or(usize::MAX).max(bytes.len())
     }
 
-    /// Bytes that it may have. What cannot be compressed is a little longer when it is packed.
+    /// Returns the size limit for `sender`'s role, in bytes. Packing makes incompressible data slightly
+    /// larger.
     fn limit(&self, sender: Role) -> u64 {
         let limit = match sender {
-            // A proposal to change the network brings components.
+            // A governance proposal carries WebAssembly components.
             Role::Admin => REQUEST_MAX_BYTES,
             _ => BATCH_MAX_BYTES,
         } + 4096;
@@ -69,7 +70,7 @@ impl RawEnvelope {
         }
     }
 
-    /// Reads and inspects it.
+    /// Decodes the envelope and hashes its calls.
     fn read(&self) -> Result<(Envelope, Inspection), String> {
         match self {
             Self::Plain(bytes) => {
@@ -87,10 +88,11 @@ impl RawEnvelope {
     }
 }
 
-/// Checks an envelope that its own sender, or another peer for it, brings with a certificate.
+/// Checks the size, form and signature of an envelope from its sender or from a forwarding peer.
+/// `certificate` is the sender's.
 ///
 /// # Errors
-/// Why it is refused.
+/// The refusal to send to the caller.
 pub fn check_submission(
     chain: &Chain,
     raw: &RawEnvelope,
@@ -135,7 +137,7 @@ pub fn check_submission(
         let latest = height + REQUEST_LIFETIME_BLOCKS;
         if request.header.expires_at <= height || request.header.expires_at > latest {
             let message = format!(
-                "its last height is {}; the ledger stands at {height}, and a request may reach to {latest}",
+                "the request expires at height {}, but the ledger is at height {height}, and a request may reach to {latest}: sign it again",
                 request.header.expires_at
             );
             return Err(refusal(Reason::Malformed, message));
@@ -148,13 +150,14 @@ pub fn check_submission(
     })
 }
 
-/// What is on the ledger was judged when it came there, and is answered whatever is in force now.
+/// Checks that the batch was recorded by an approved collector component. A batch that is already on the
+/// ledger passes, because it was checked under the configuration of its time.
 fn check_code_unless_recorded(
     chain: &Chain,
     header: &BatchHeader,
     config: &NetworkConfig,
 ) -> Result<(), Refusal> {
-    // The leader judges by the block's time, which can be ahead of the clocks.
+    // The leader checks against the block time, which can be ahead of the clocks.
     let time_nano = chain.process.now_nano().max(chain.newest().header.time_nano);
     let Err(refused) = check_code(header, config, time_nano) else {
         return Ok(());
@@ -166,10 +169,10 @@ fn check_code_unless_recorded(
     }
 }
 
-/// Unpacks and inspects a proposal; what waits in the pool was inspected when it came.
+/// Unpacks and inspects a block proposal. Reuses the inspections of envelopes that are in the pool.
 ///
 /// # Errors
-/// The bytes are no packed proposal.
+/// `bytes` is not a valid packed block proposal.
 pub fn inspect(
     intake: &Intake,
     bytes: &[u8],
@@ -178,10 +181,10 @@ pub fn inspect(
     PackedProposal::inspect(bytes, limits, |packed| intake.pool.known(packed))
 }
 
-/// Puts a checked envelope into the pool.
+/// Adds a checked envelope to the pool.
 ///
 /// # Errors
-/// Why it is refused.
+/// The refusal to send to the caller.
 pub fn add_to_pool(intake: &Intake, pooled: Pooled) -> Result<Taken, Refusal> {
     check_quota(intake, &pooled)?;
     let taken = intake.pool.take(
@@ -193,12 +196,13 @@ pub fn add_to_pool(intake: &Intake, pooled: Pooled) -> Result<Taken, Refusal> {
         && refused.reason() == Reason::Conflict
         && let Err(error) = report_rival(intake, &pooled)
     {
-        tracing::error!(%error, "evidence cannot be kept");
+        tracing::error!(%error, "cannot store evidence");
     }
     taken.unwrap_or_else(|error: HeadError| Err(unreadable(&error)))
 }
 
-/// Whether a request was ordered before. Whoever brings it again would fill the ledger in its sender's name.
+/// Returns whether `envelope` is a request that was already ordered. Replaying it would fill the ledger in
+/// its sender's name.
 pub fn is_request_on_ledger(chain: &Chain, envelope: &Envelope) -> bool {
     let Envelope::Request(request) = envelope else {
         return false;
@@ -207,7 +211,7 @@ pub fn is_request_on_ledger(chain: &Chain, envelope: &Envelope) -> bool {
     matches!(chain.newest().view.get(&key), Ok(Some(_)))
 }
 
-/// Whether the sender's actor may write more today. What is on the ledger already is answered all the same.
+/// Checks the daily quota of the sender's actor. An envelope that is already on the ledger always passes.
 fn check_quota(intake: &Intake, pooled: &Pooled) -> Result<(), Refusal> {
     let chain = &intake.chain;
     let envelope = &*pooled.envelope;
@@ -242,7 +246,7 @@ fn check_quota(intake: &Intake, pooled: &Pooled) -> Result<(), Refusal> {
     })
 }
 
-/// Whether an envelope approves or rejects a proposal, and has no padding.
+/// Returns whether `envelope` approves or rejects a governance proposal, and has no padding.
 fn is_decision(envelope: &Envelope) -> bool {
     let Envelope::Request(request) = envelope else {
         return false;
@@ -258,7 +262,7 @@ fn unreadable(error: &HeadError) -> Refusal {
     )
 }
 
-/// A batch contradicts one that waits: both are evidence.
+/// Keeps a batch as evidence, together with the different batch of the same number in the pool.
 fn report_rival(intake: &Intake, pooled: &Pooled) -> Result<(), StoreError> {
     let Envelope::Batch(batch) = &*pooled.envelope else {
         return Ok(());

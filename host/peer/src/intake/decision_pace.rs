@@ -1,6 +1,8 @@
-//! Lets an actor approve and reject proposals after a stolen admin key has used up its quota and its reserve.
+//! Lets an actor approve and reject governance proposals after a stolen admin key has used up its quota and
+//! its reserve.
 //!
-//! Blocks accept one more quota than a peer usually admits. A peer spends that margin slowly, and separately for each key, so the thief cannot use it up.
+//! Blocks accept one more quota than a peer usually admits. A peer spends that margin slowly, and separately
+//! for each key, so the thief cannot use it up.
 
 use e2l_ledger::Digest;
 use parking_lot::Mutex;
@@ -8,7 +10,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Each key gets one decision in this time. The smallest quota regains several decisions meanwhile.
+/// Each key may submit one decision per interval. Even the smallest quota refills by several decisions in
+/// this time.
 const INTERVAL: Duration = Duration::from_secs(10);
 
 /// The digest and the time of each key's decision within the last [`INTERVAL`].
@@ -16,7 +19,7 @@ const INTERVAL: Duration = Duration::from_secs(10);
 pub struct DecisionPace(Mutex<HashMap<Digest, (Digest, Instant)>>);
 
 impl DecisionPace {
-    /// Whether a key may submit this request now. The same request may be repeated.
+    /// Returns whether `key` may submit `request` now. The same request may be repeated.
     pub fn admits(&self, key: Digest, request: Digest, now: Instant) -> bool {
         let mut recent = self.0.lock();
         recent.retain(|_, (_, at)| now.duration_since(*at) < INTERVAL);

@@ -1,5 +1,6 @@
-//! Sends what this peer has taken to the leader, in order, and again to the next leader. A leader that does not reach this peer
-//! can still be reached from here: the others say who it is.
+//! Forwards the pool's envelopes to the leader in order, and again when the leader changes.
+//!
+//! If this peer hears no leader, it uses the leader that the other peers report, which it may still reach.
 
 use super::Intake;
 use super::admission::QUOTA_RETRY_MS;
@@ -16,39 +17,42 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Most bytes in one message; one envelope always goes.
+/// Most bytes in one message. A single larger envelope is still sent.
 const MAX_BYTES: usize = 4 << 20;
-/// On a slow line, messages shrink to this many bytes.
+/// Smallest size limit of a message, in bytes. It is reached on slow links.
 const SLOW_LINE_BYTES: usize = 128 << 10;
 /// A message that takes longer makes the next one smaller.
 const SLOW_MESSAGE: Duration = Duration::from_secs(2);
-/// Pause after a leader could not take something.
+/// Pause after the leader has not accepted all envelopes.
 const PAUSE: Duration = Duration::from_millis(20);
-/// How long a leader may lack what comes before a batch: it may still be executing it.
+/// How long the leader may lack a batch's predecessor before the batch is refused. It may still be executing
+/// the predecessor.
 const GAP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// When a sender may ask again whose envelope only the leader refuses, milliseconds.
+/// Milliseconds after which a sender may retry an envelope that only the leader refuses.
 const AGAIN_MS: u64 = 1000;
 
-/// How often a peer that hears no leader looks whom the others name.
+/// How often a peer that hears no leader checks which leader the other peers report.
 const LOOK: Duration = Duration::from_millis(500);
 
-/// Envelopes that still wait after this time are forwarded again. The leader may have dropped them, and no block would show that.
+/// Envelopes that still wait after this time are forwarded again. The leader may have dropped them, and no
+/// block would show that.
 const TAKEN_FOR: Duration = Duration::from_secs(25);
 
-/// Leaders one after the other. What one has taken is sent again to the next, also when both say that they lead the same term:
-/// then one of them lies.
+/// Numbers the rounds of forwarding. In each new round, all waiting envelopes are sent again.
+///
+/// A new leader starts a round even within the same term, in which case one of the two leaders lies.
 #[derive(Debug, Default)]
 struct Leads {
     number: u64,
-    /// Term and Raft id.
+    /// The term and the leader's Raft id in this round.
     last: (u64, u64),
-    /// When this number began.
+    /// When this round began.
     since: Option<Instant>,
 }
 
 impl Leads {
-    /// The number of this lead, which is the last one or a new one. After [`TAKEN_FOR`] it is a new one, so that what still waits is sent again.
+    /// Returns the current round. A new one begins if the term or leader has changed, or after [`TAKEN_FOR`].
     fn number(&mut self, term: u64, leader: u64, now: Instant) -> u64 {
         if self.last != (term, leader) || self.since.is_none_or(|since| now >= since + TAKEN_FOR) {
             (self.last, self.since) = ((term, leader), Some(now));
@@ -58,7 +62,8 @@ impl Leads {
     }
 }
 
-/// Who takes this peer's work: term and Raft id. A peer that hears no leader, such as one without a vote, goes by what the others say.
+/// Returns the term and Raft id of the leader. A peer that hears no leader, such as a non-voter, uses the one
+/// that the other peers report.
 fn leader(peers: &Peers, leadership: &Leadership) -> Option<(u64, u64)> {
     let named = || named_by_others(peers, Instant::now()).map(|named| (named.term, named.raft_id));
     leadership
@@ -67,7 +72,7 @@ fn leader(peers: &Peers, leadership: &Leadership) -> Option<(u64, u64)> {
         .or_else(named)
 }
 
-/// Waits until another leads than this one.
+/// Waits until the term or leader differs from `known`.
 async fn replaced(peers: &Peers, leadership: &mut watch::Receiver<Leadership>, known: (u64, u64)) {
     loop {
         let ended = tokio::select! {
@@ -75,7 +80,7 @@ async fn replaced(peers: &Peers, leadership: &mut watch::Receiver<Leadership>, k
             () = tokio::time::sleep(LOOK) => false,
         };
         if ended {
-            // Nobody tells any more.
+            // The channel is closed, so no change will come.
             return std::future::pending().await;
         }
         let now = leadership.borrow_and_update().clone();
@@ -85,7 +90,7 @@ async fn replaced(peers: &Peers, leadership: &mut watch::Receiver<Leadership>, k
     }
 }
 
-/// Runs until the process ends.
+/// Forwards the pool's envelopes to the leader until the process ends.
 pub async fn forward(intake: Arc<Intake>, peers: Arc<Peers>, mut leadership: watch::Receiver<Leadership>) {
     let mut changes = intake.pool.changes();
     let (mut gaps, mut leads) = (HashMap::new(), Leads::default());
@@ -101,7 +106,8 @@ pub async fn forward(intake: Arc<Intake>, peers: Arc<Peers>, mut leadership: wat
         });
         if let Some((link, lead, waiting)) = to {
             let (began, sent) = (Instant::now(), waiting.iter().map(Pooled::size).sum());
-            // Large messages have much time. A leader that is lost takes none of it: the next one gets them at once.
+            // Large messages have long timeouts, so switch to a new leader at once instead of waiting for a
+            // lost one.
             tokio::select! {
                 taken = forward_some(&intake, &link, lead, waiting, &mut gaps) => if !taken {
                     tokio::time::sleep(PAUSE).await;
@@ -119,14 +125,16 @@ pub async fn forward(intake: Arc<Intake>, peers: Arc<Peers>, mut leadership: wat
     }
 }
 
-/// The size limit for the next message, from the last one's limit, size and duration. Sizes are in bytes.
+/// Returns the size limit of the next message, from the last message's limit, size and duration. Sizes are in
+/// bytes.
 ///
-/// A new batch waits for the message that is under way. One actor can fill every message, so none should take long.
+/// A new batch waits for the message in flight. One actor can fill every message, so no message should take
+/// long.
 fn next_room(room: usize, sent: usize, took: Duration) -> usize {
     let fits =
         (sent as u128 * SLOW_MESSAGE.as_millis() / took.as_millis().max(1)).min(MAX_BYTES as u128) as usize;
     let next = if sent > room {
-        // That was one large envelope. The other actors get as much in their turn.
+        // That was one oversized envelope. The other actors get the same size in their turn.
         sent
     } else if took > SLOW_MESSAGE {
         fits
@@ -136,7 +144,7 @@ fn next_room(room: usize, sent: usize, took: Duration) -> usize {
     next.clamp(SLOW_LINE_BYTES, MAX_BYTES)
 }
 
-/// Returns whether the leader took all of it.
+/// Sends `waiting` to the leader and handles its verdicts. Returns whether it accepted every envelope.
 async fn forward_some(
     intake: &Intake,
     link: &Link,
@@ -160,7 +168,7 @@ async fn forward_some(
         }
     };
     let is_complete = reply.outcomes.len() >= waiting.len();
-    // What follows a batch that was not taken cannot be taken either; other senders are not held up.
+    // Once a sender's batch is not accepted, its later batches cannot be either. Other senders continue.
     let mut held_up: HashSet<Member> = HashSet::new();
     gaps.retain(|_, since| since.elapsed() < TAKEN_FOR);
     for (pooled, outcome) in waiting.iter().zip(reply.outcomes) {
@@ -170,12 +178,13 @@ async fn forward_some(
             continue;
         }
         match outcome.reason() {
-            // A request may be on the leader's ledger, and not on this one yet.
+            // A duplicate is a request that the leader has executed and this peer has not yet.
             Reason::Unspecified | Reason::Duplicate => {
                 gaps.remove(sender);
                 intake.pool.forwarded(&pooled.envelope.source(), lead);
             }
-            // It would fill every message to the leader until its sender may write again, and keep others from it.
+            // Drop an envelope over its quota: it would fill every message to the leader, and crowd out
+            // others.
             Reason::Busy if outcome.retry_after_ms >= QUOTA_RETRY_MS => {
                 let refused = Refusal {
                     retry_after_ms: QUOTA_RETRY_MS,
@@ -200,9 +209,11 @@ async fn forward_some(
     is_complete && held_up.is_empty()
 }
 
-/// What the senders of an envelope are told when the leader refuses it: to send it again, so that this peer judges it anew.
+/// Converts the leader's refusal into one that asks the sender to retry, so that this peer checks the
+/// envelope again.
 ///
-/// It is never a final refusal. The leader may lie, and a sender may have signed the envelope again with a newer certificate.
+/// The leader's refusal is never passed on as permanent: the leader may lie, and the sender may have signed
+/// the envelope again with a newer certificate.
 fn send_again(leaders: &Refusal) -> Refusal {
     let why = format!("the leader refuses it: {}", leaders.message);
     Refusal {
@@ -211,12 +222,13 @@ fn send_again(leaders: &Refusal) -> Refusal {
     }
 }
 
-/// Since when the leader lacks what comes before this sender's batch.
+/// Returns when the leader first reported a sequence gap for `sender`.
 fn since(gaps: &mut HashMap<Member, Instant>, sender: &Member) -> Instant {
     *gaps.entry(sender.clone()).or_insert_with(Instant::now)
 }
 
-/// Removes a refused envelope and its collector's later batches from the pool. Sends the refusal to their waiting clients.
+/// Removes a refused envelope and its collector's later batches from the pool. Sends the refusal to their
+/// waiting clients.
 pub fn refuse(intake: &Intake, pooled: &Pooled, refused: &Refusal) {
     tracing::warn!(sender = %pooled.envelope.sender(), why = %refused.message, "a waiting envelope is refused");
     for dropped in intake.pool.drop_envelope(&pooled.envelope) {

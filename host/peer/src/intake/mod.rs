@@ -1,12 +1,14 @@
-//! Owns the envelopes that this peer has taken and that are not on the ledger yet, and the callers that wait for them.
+//! The envelopes that this peer has admitted and that are not on the ledger yet, and the callers that wait
+//! for them.
 //!
 //! ```text
-//!   caller ─► admission ─► pool ─► the proposer if this peer leads, or else the forwarder
+//!   caller ─► admission ─► Pool ─► the proposer if this peer leads, or else the forwarder
 //!      ▲                    │ executed
-//!      └─── waiters ◄───────┘ answered when the block is final
+//!      └─── Waiters ◄───────┘ answered when the block is final
 //! ```
 //!
-//! The pool is in memory and bounded. Nothing is acknowledged before it is final, so a crash loses nothing: the sender repeats.
+//! [`Intake`] holds the [`Pool`] and the [`Waiters`]. The pool is in memory and bounded. Nothing is
+//! acknowledged before it is final, so a crash loses nothing: the sender retries.
 
 mod admission;
 mod decision_pace;
@@ -32,23 +34,23 @@ use pool::{Pool, heads_after};
 use std::sync::Arc;
 use waiters::Waiters;
 
-/// What waits for a block.
+/// The envelopes that wait for a block, and the callers that wait for their answers.
 pub struct Intake {
-    /// The process that it runs in.
+    /// The process-wide services.
     pub process: Arc<Process>,
     /// The chain that the envelopes must continue.
     pub chain: Arc<Chain>,
     /// Keeps batches that contradict each other.
     pub evidence_pool: Arc<EvidencePool>,
-    /// The envelopes.
+    /// The waiting envelopes.
     pub pool: Pool,
-    /// Their callers.
+    /// The waiting callers.
     pub waiters: Waiters,
     decision_pace: DecisionPace,
 }
 
 impl Intake {
-    /// Begins with an empty pool.
+    /// Creates the intake with an empty pool.
     pub fn new(chain: Arc<Chain>, evidence_pool: Arc<EvidencePool>, options: PoolOptions) -> Arc<Self> {
         Arc::new(Self {
             process: chain.process.clone(),
@@ -60,20 +62,20 @@ impl Intake {
         })
     }
 
-    /// Whether something waits here to become final: an envelope in the pool, or a block.
+    /// Returns whether anything waits to become final: an envelope in the pool, or an executed block.
     pub fn has_work(&self) -> bool {
         let (envelopes, _) = self.pool.load();
         envelopes > 0 || self.chain.newest().header.height > self.chain.agreement.final_height()
     }
 
-    /// Answers everyone whose block is final.
+    /// Answers every caller whose block is final.
     pub fn answer_waiters(&self) {
         let agreement = &self.chain.agreement;
         self.waiters
             .finalized(agreement.final_height(), |height| agreement.endorsers(height));
     }
 
-    /// Does that whenever a block becomes final. Runs until the process ends.
+    /// Answers callers whenever a block becomes final, until the process ends.
     pub async fn answer_when_final(self: Arc<Self>) {
         let mut finalized = self.chain.watch_finalized();
         loop {
@@ -88,12 +90,13 @@ impl BlockListener for Intake {
     fn on_executed(&self, block: &Block) {
         let left = self.pool.executed(block, heads_after(block));
         let refused = block.outcomes().filter(|outcome| outcome.refused);
-        // This list includes the refused envelope: the block does not answer callers that sent it with another signature.
+        // This list includes the refused envelope: the block does not answer callers that sent it with
+        // another signature.
         let chained: Vec<_> = refused
             .flat_map(|outcome| self.pool.drop_envelope(outcome.envelope))
             .collect();
         self.waiters.executed(block);
-        // Callers of batches that the block holds have their answer already.
+        // Callers whose batches are in the block already have their answer, so this does not reach them.
         let why = "it does not follow its sender's last batch on the ledger any more: send it again";
         let dropped = refusal(Reason::Unavailable, why);
         for batch in chained.iter().chain(&left.batches) {
@@ -103,7 +106,7 @@ impl BlockListener for Intake {
             if let Envelope::Batch(batch) = &*rival.envelope
                 && let Err(error) = check_ledger_batch(&self.evidence_pool, block, batch, &rival.certificate)
             {
-                tracing::error!(%error, "evidence cannot be kept");
+                tracing::error!(%error, "cannot store evidence");
             }
         }
     }

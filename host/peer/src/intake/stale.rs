@@ -1,7 +1,7 @@
-//! Drops envelopes that have become invalid while they waited in the pool, and forgets callers that have gone.
+//! Drops envelopes that have become invalid in the pool, and forgets callers that have hung up.
 //!
-//! A block would refuse them, and charge their bytes to the leader's quota. An actor could use up that quota, for example with certificates
-//! that expire soon.
+//! A block would refuse such envelopes, and charge their bytes to the leader's quota. An actor could use up
+//! that quota, for example with certificates that expire soon.
 
 use super::Intake;
 use super::forwarder::refuse;
@@ -15,15 +15,17 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// A leader stops proposing an actor's batches when its quota is exceeded by 1/96, which refills in 15 minutes. Unexecuted blocks are not counted.
-/// Execution allows twice the quota. With only that limit, one collector could lock out its actor's other collectors for a day.
+/// A leader stops proposing an actor's batches when its quota is exceeded by 1/96, which refills in 15
+/// minutes. Unexecuted blocks are not counted. Execution allows twice the quota. With only that limit, one
+/// collector could lock out its actor's other collectors for a day.
 const OVERDRAFT_DIVISOR: u64 = 96;
 
-/// Runs until the process ends. Every peer forgets callers that have gone. Followers also drop envelopes whose certificate has ended,
-/// because no block tells them what the leader has dropped.
+/// Cleans up every second until the process ends. Every peer forgets callers that have hung up. Followers
+/// also drop envelopes whose certificate is no longer valid, because no block tells them what the leader has
+/// dropped.
 ///
-/// A leader checks envelopes when it cuts them. It must not drop what it has proposed: the sender could then bring other batches
-/// with the same numbers, and the leader would pay for their refusal.
+/// A leader instead checks envelopes when it selects them. It must not drop what it has proposed: the sender
+/// could then submit other batches with the same numbers, and the leader would pay for their refusal.
 pub async fn drop_expired(intake: Arc<Intake>, leadership: watch::Receiver<Leadership>) {
     loop {
         intake.process.tick().await;
@@ -50,12 +52,13 @@ pub async fn drop_expired(intake: Arc<Intake>, leadership: watch::Receiver<Leade
                 );
             }
         });
-        // It is cut off only when the process ends.
+        // The sweep fails only when the process ends.
         let _ = swept.await;
     }
 }
 
-/// Drops the envelopes that a block of this time would refuse. The same collector's later batches are dropped too.
+/// Drops from `cut` and from the pool the envelopes that a block at `time_nano` would refuse, and the same
+/// collectors' later batches.
 pub fn without_stale(intake: &Intake, mut cut: Vec<Pooled>, time_nano: i64) -> Vec<Pooled> {
     let (mut interrupted, mut quotas) = (HashSet::new(), Quotas::default());
     cut.retain(|pooled| {
@@ -74,7 +77,8 @@ pub fn without_stale(intake: &Intake, mut cut: Vec<Pooled>, time_nano: i64) -> V
     cut
 }
 
-/// Checks what may have changed since the envelope came: trust in its certificate, and the approved code.
+/// Repeats the checks whose result may have changed since admission: the certificate, and the approved
+/// collector component.
 fn check_again(chain: &Chain, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
     let config = chain.config();
     pooled
@@ -87,7 +91,8 @@ fn check_again(chain: &Chain, pooled: &Pooled, time_nano: i64) -> Result<(), Str
     Ok(())
 }
 
-/// What the envelopes of one cut will use of their senders' quotas. Fuel and writes are not known yet, and decisions are not charged for them.
+/// The quota that the envelopes of one block proposal will use. Fuel and writes are not known yet, and
+/// governance decisions are not charged for them.
 #[derive(Default)]
 struct Quotas {
     used: HashMap<StateKey, QuotaUse>,
@@ -96,11 +101,11 @@ struct Quotas {
 }
 
 impl Quotas {
-    /// Counts the next envelope, unless the block would refuse it or it overdraws the quota too far.
+    /// Charges the next envelope, unless the block would refuse it or it overdraws the quota too far.
     fn charge(&mut self, chain: &Chain, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
         let (sender, quota) = (pooled.envelope.sender(), chain.config().limits.actor_daily_bytes);
         let key = StateKey::quota(sender);
-        // If the quota cannot be read, the block decides.
+        // If the quota cannot be read, execution decides.
         let Some(mut used) = self
             .used
             .get(&key)
@@ -110,7 +115,7 @@ impl Quotas {
             return Ok(());
         };
         let certificate = pooled.certificate.digest();
-        // A block charges for a new certificate before it judges the envelope.
+        // Execution charges for a new certificate before it checks the envelope.
         if !self.certificates.contains(&certificate) && matches!(chain.certificate(&certificate), Ok(None)) {
             used = used.after_certificate(pooled.certificate.der().len() as u64, quota, time_nano);
         }
@@ -132,14 +137,15 @@ impl Quotas {
     }
 }
 
-/// Whether a certificate has expired, is revoked, or belongs to a removed actor. This runs under the pool's lock, so it checks no signature.
+/// Returns whether a certificate has expired, is revoked, or belongs to a removed actor. Runs under the
+/// pool's lock, so it verifies no signature.
 fn has_ended(certificate: &Certificate, config: &InForce, time_nano: i64) -> bool {
     time_nano.div_euclid(1_000_000_000) > certificate.not_after()
         || config.revokes(certificate)
         || config.actor(&certificate.member().actor).is_none()
 }
 
-/// The sender learns what to do when it sends the envelope again.
+/// Refuses an envelope with a retryable reason. When the sender retries, admission gives it the exact reason.
 fn send_back(intake: &Intake, pooled: &Pooled, why: &str) {
     let why = format!("it has become invalid while it waited: {why}");
     refuse(intake, pooled, &refusal(Reason::Unavailable, why));

@@ -1,4 +1,4 @@
-//! Callers that wait for their envelope to be final.
+//! Callers that wait for their envelope to become final.
 
 use bytes::Bytes;
 use e2l_ledger::{Block, Digest, Envelope, EnvelopeSource, ValidationCode};
@@ -9,34 +9,34 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use tokio::sync::oneshot;
 
-/// What a caller is told.
+/// The answer to a submitted envelope: its final outcome, or a refusal.
 pub type Answer = Result<Final, Refusal>;
 
-/// Someone who waits for one envelope.
+/// A caller that waits for one envelope.
 struct Waiter {
-    /// Digest of what its sender signed.
+    /// Digest of the envelope's signed content.
     statement: Digest,
-    /// Digest of that and the signature.
+    /// Digest of the whole envelope, including its signature.
     envelope: Digest,
     sender: oneshot::Sender<Answer>,
 }
 
 #[derive(Default)]
 struct Inner {
-    /// Not in a block yet.
+    /// Callers whose envelope is not in a block yet.
     pending: HashMap<EnvelopeSource, Vec<Waiter>>,
-    /// In a block that is not final yet.
+    /// Callers whose envelope is in a block that is not final yet, by height.
     executed: BTreeMap<u64, Vec<(Answer, oneshot::Sender<Answer>)>>,
 }
 
-/// Everyone who waits.
+/// All callers that wait for an answer.
 #[derive(Default)]
 pub struct Waiters {
     inner: Mutex<Inner>,
 }
 
 impl Waiters {
-    /// Waits for an envelope that is not in a block yet.
+    /// Registers a caller for an envelope that is not in a block yet.
     pub fn register(&self, envelope: &Envelope) -> oneshot::Receiver<Answer> {
         let (sender, receiver) = oneshot::channel();
         let mut inner = self.inner.lock();
@@ -49,7 +49,8 @@ impl Waiters {
         receiver
     }
 
-    /// Forgets callers that have gone, or whose envelope was not taken. Call it often: nothing else may ever answer them.
+    /// Forgets callers that have hung up, or whose envelope was not admitted. Call it regularly: nothing else
+    /// may ever remove them.
     pub fn forget_gone(&self) {
         let mut inner = self.inner.lock();
         inner
@@ -60,7 +61,7 @@ impl Waiters {
             .retain(|_, waiting| keep_present(waiting, |(_, sender)| sender));
     }
 
-    /// Waits for a block that is executed to become final.
+    /// Registers a caller that gets `answer` once the executed block at `height` is final.
     pub fn register_executed(&self, height: u64, answer: Answer) -> oneshot::Receiver<Answer> {
         let (sender, receiver) = oneshot::channel();
         let mut inner = self.inner.lock();
@@ -69,15 +70,15 @@ impl Waiters {
         receiver
     }
 
-    /// Answers everyone who waits for an envelope that is refused for good.
+    /// Sends a refusal to every caller that waits for the envelope `source`.
     pub fn refuse(&self, source: &EnvelopeSource, refused: &Refusal) {
         for waiter in self.inner.lock().pending.remove(source).into_iter().flatten() {
-            // A caller that has gone needs no answer.
+            // A caller that has hung up needs no answer.
             let _ = waiter.sender.send(Err(refused.clone()));
         }
     }
 
-    /// A block was executed: its callers now wait for finality.
+    /// Records the answers from an executed block. Its callers now wait for finality.
     pub fn executed(&self, block: &Block) {
         let mut inner = self.inner.lock();
         if inner.pending.is_empty() {
@@ -97,7 +98,8 @@ impl Waiters {
         }
     }
 
-    /// Everything up to `height` is final. `endorsed_by` says who endorsed a height, and how many vote about it.
+    /// Answers the callers of all blocks up to the final `height`. `endorsed_by` returns a height's endorsers
+    /// and its number of voters.
     pub fn finalized(&self, height: u64, endorsed_by: impl Fn(u64) -> (Vec<String>, usize)) {
         let mut inner = self.inner.lock();
         let above = inner.executed.split_off(&(height + 1));
@@ -113,15 +115,15 @@ impl Waiters {
     }
 }
 
-/// Removes the callers that have gone. Returns whether any is left.
+/// Removes the callers that have hung up. Returns whether any is left.
 fn keep_present<T>(waiting: &mut Vec<T>, sender: impl Fn(&T) -> &oneshot::Sender<Answer>) -> bool {
     waiting.retain(|waiter| !sender(waiter).is_closed());
     waiting.shrink_to_fit();
     !waiting.is_empty()
 }
 
-/// Who is answered by what became of an envelope, and who still waits. A leader may order a forgery under the
-/// name of an honest sender: its refusal is not that of the genuine envelope.
+/// Splits `waiting` into the callers that `envelope`'s outcome answers, and those that keep waiting. A leader
+/// may order a forgery in an honest sender's name, whose refusal must not answer for the genuine envelope.
 fn sort_out(
     waiting: Vec<Waiter>,
     envelope: &Envelope,
@@ -135,7 +137,7 @@ fn sort_out(
             Ok(_) if waiter.statement != statement => {
                 let conflict = refusal(
                     Reason::Conflict,
-                    "another statement of its sender with the same number is on the ledger",
+                    "another envelope of its sender with the same number is on the ledger",
                 );
                 answered.push((Err(conflict), waiter.sender));
             }
@@ -145,7 +147,7 @@ fn sort_out(
     (answered, still)
 }
 
-/// Adds what is known only once a block is final.
+/// Adds the endorsers to an answer, once its block is final.
 pub fn complete(settled: Final, endorsed_by: &[String], voters: usize) -> Final {
     Final {
         endorsed_by: endorsed_by.to_vec(),
@@ -154,15 +156,16 @@ pub fn complete(settled: Final, endorsed_by: &[String], voters: usize) -> Final 
     }
 }
 
-/// What became of each envelope of a block, without the endorsers.
+/// Returns the answer for each envelope of `block`, still without the endorsers.
 pub fn answers(block: &Block) -> Vec<(&Envelope, Answer)> {
     let mut answers = Vec::with_capacity(block.proposal.envelopes.len());
     for outcome in block.outcomes() {
         let (envelope, results) = (outcome.envelope, outcome.results);
         if let (true, Some(result)) = (outcome.refused, results.first()) {
             let message = String::from_utf8_lossy(&result.output).into_owned();
-            // A leader can cause this refusal, by leaving out the certificate or by dating the block back, and can still order the
-            // envelope later. So the sender must not give up. If its certificate is bad, this peer finds that when it comes again.
+            // A leader can cause this refusal by omitting the certificate or backdating the block, and can
+            // still order the envelope later. So the sender must retry. If its certificate really is bad,
+            // admission then says so.
             let reason = match result.code {
                 ValidationCode::BadCreatorSignature => Reason::Unavailable,
                 code => reason_of(code),
@@ -195,8 +198,8 @@ pub fn answers(block: &Block) -> Vec<(&Envelope, Answer)> {
     answers
 }
 
-/// The output of a request for its answer. The reason for a failure is cut short: it may repeat megabytes of the request, and many answers
-/// can wait for a caller. The receipt has all of it.
+/// Returns a request's output for its answer. A failure's message is truncated: it may repeat megabytes of
+/// the request, and many answers can be queued for one caller. The receipt has the full text.
 fn told_output(result: &e2l_ledger::TransactionResult) -> Bytes {
     const LONGEST_REASON: usize = 4096;
     let cut = result
@@ -206,7 +209,7 @@ fn told_output(result: &e2l_ledger::TransactionResult) -> Bytes {
     Bytes::copy_from_slice(cut.unwrap_or(&result.output))
 }
 
-/// The refusal that a validation code of a whole envelope stands for.
+/// Maps the validation code of a refused envelope to a refusal reason.
 pub fn reason_of(code: ValidationCode) -> Reason {
     match code {
         ValidationCode::BadCreatorSignature | ValidationCode::CreatorRevoked => Reason::Unauthentic,

@@ -1,6 +1,7 @@
-//! A backup of a running peer: a RocksDB checkpoint of its ledger, with the genesis and the components that the genesis names.
+//! A backup of a running peer: a RocksDB checkpoint of its ledger, with the genesis and the components that
+//! the genesis names.
 //!
-//! It has no key, Raft log or signer file. So nobody can start the old peer from it, only a new one.
+//! A backup has no key, Raft log or signer file. So it can only seed a new peer, and never start the old one.
 
 use crate::base::PeerOptions;
 use crate::chain::Chain;
@@ -23,7 +24,8 @@ pub struct Backups {
     turn: Arc<Mutex<()>>,
 }
 
-/// A checkpoint's directory. Dropping it removes that: its links keep compacted files on the disk.
+/// The directory of a RocksDB checkpoint. It is removed on drop, because its hard links keep compacted files
+/// on the disk.
 struct Checkpoint {
     directory: PathBuf,
     _turn: OwnedMutexGuard<()>,
@@ -31,13 +33,13 @@ struct Checkpoint {
 
 impl Drop for Checkpoint {
     fn drop(&mut self) {
-        // The next backup tries again.
+        // If this fails, the next backup tries again.
         let _ = std::fs::remove_dir_all(&self.directory);
     }
 }
 
 impl Backups {
-    /// Also removes the checkpoint that a crash has left.
+    /// Prepares for backups, and removes a checkpoint that a crash has left behind.
     pub fn new(chain: Arc<Chain>, options: &PeerOptions) -> Self {
         let _ = std::fs::remove_dir_all(options.data_dir.join("checkpoint"));
         Self {
@@ -47,7 +49,8 @@ impl Backups {
         }
     }
 
-    /// Takes a checkpoint, and returns the backup's files in pieces. `None` while another backup is under way.
+    /// Takes a checkpoint, and streams the backup's files in chunks. Returns `None` while another backup is
+    /// running.
     ///
     /// # Errors
     /// The checkpoint cannot be written, or a directory cannot be read.
@@ -84,7 +87,7 @@ impl Backups {
     }
 }
 
-/// The files of a directory, each with its path in the backup.
+/// Lists the files in `directory`, each with its path in the backup.
 fn files_in(directory: &Path, prefix: &str) -> Result<Vec<(String, PathBuf)>> {
     let entries = std::fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>);
     let entries = entries.with_context(|| format!("cannot read {}", directory.display()))?;
@@ -94,7 +97,7 @@ fn files_in(directory: &Path, prefix: &str) -> Result<Vec<(String, PathBuf)>> {
     Ok(named.filter(|(_, path)| path.is_file()).collect())
 }
 
-/// A file's content. The last piece is short, and may be empty.
+/// Streams a file in chunks. The last chunk is short, and may be empty.
 fn pieces_of(path: PathBuf) -> impl stream::Stream<Item = io::Result<Vec<u8>>> {
     let opened = stream::once(tokio::fs::File::open(path));
     let pieces = opened.map_ok(|file| {

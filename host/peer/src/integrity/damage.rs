@@ -1,4 +1,4 @@
-//! Kinds of damage, and the checks that find it in a block.
+//! Kinds of damage, and the checks that find damage in a block.
 
 use super::Integrity;
 use crate::chain::{Chain, NoProof, Unsound, check_block};
@@ -6,17 +6,18 @@ use e2l_ledger::{Block, Digest, StateKey};
 use e2l_store::StoreError;
 use std::fmt;
 
-/// Why something cannot be said to hold.
+/// Why an integrity check did not pass.
 #[derive(Debug)]
 pub enum Fault {
-    /// It is damaged, and why.
+    /// A record is damaged: which one, and how.
     Damage(Damaged, String),
-    /// It cannot be read now, which proves nothing.
+    /// A record cannot be read now, which does not prove damage.
     Unread(String),
 }
 
 impl Fault {
-    /// An error of the store, while `what` was read; a block's damage is its own.
+    /// Classifies a store error that occurred while reading `what`. If the error names a block, that block is
+    /// the damaged record.
     pub fn of(error: &StoreError, what: Damaged) -> Self {
         if !error.is_damage() {
             return Self::Unread(error.to_string());
@@ -25,7 +26,7 @@ impl Fault {
         Self::Damage(what, error.to_string())
     }
 
-    /// Has damage repaired.
+    /// Reports damage for repair. A read failure is only logged.
     pub fn report(self, integrity: &Integrity) {
         match self {
             Self::Damage(what, why) => integrity.report(Damage {
@@ -38,10 +39,10 @@ impl Fault {
     }
 }
 
-/// Checks a block and where its transactions are said to stand.
+/// Verifies a block, its votes and its index entries.
 ///
 /// # Errors
-/// Something does not hold, or cannot be read now.
+/// A record is damaged, or cannot be read now.
 pub fn scrub_block(chain: &Chain, height: u64) -> Result<(), Fault> {
     match check_block(chain, height) {
         Ok(Some(block)) => check_places(chain, &block),
@@ -55,10 +56,10 @@ pub fn scrub_block(chain: &Chain, height: u64) -> Result<(), Fault> {
     }
 }
 
-/// Checks that the transactions and batches of a block are found where they stand.
+/// Checks that the indexes point to the transactions and batches of `block`.
 ///
 /// # Errors
-/// One is not found, or found elsewhere; the index cannot be read now.
+/// An index entry is missing or wrong, or cannot be read now.
 pub fn check_places(chain: &Chain, block: &Block) -> Result<(), Fault> {
     let what = Damaged::Index(block.header.height);
     match chain.store.view().index_fault(block) {
@@ -68,23 +69,23 @@ pub fn check_places(chain: &Chain, block: &Block) -> Result<(), Fault> {
     }
 }
 
-/// What is damaged.
+/// The damaged part of the store.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Damaged {
-    /// A block's records or endorsements.
+    /// The records or endorsements of the block at this height.
     Block(u64),
-    /// Where the transactions and batches of a block that holds are said to stand.
+    /// The index entries of the intact block at this height.
     Index(u64),
-    /// What the entries of a log refer to: the state key of its head.
+    /// The references of a contract's log, by the state key of its head.
     Log(StateKey),
-    /// A record about what happened, by its full name.
+    /// An incident, a piece of evidence or another local record, by its full name.
     Record(String),
-    /// Where a transaction is said to stand, while no index says in which block it is.
+    /// The index entry of a transaction whose block is unknown.
     Lookup(Digest),
 }
 
 impl Damaged {
-    /// Height of the block that it belongs to; 0 where there is none.
+    /// Returns the height of the block that the damage belongs to, or 0 if there is none.
     pub fn height(&self) -> u64 {
         match self {
             Self::Block(height) | Self::Index(height) => *height,
@@ -105,19 +106,19 @@ impl fmt::Display for Damaged {
     }
 }
 
-/// Damage that was found.
+/// A report of damage.
 #[derive(Debug, Clone)]
 pub struct Damage {
-    /// What is damaged.
+    /// The damaged part.
     pub what: Damaged,
-    /// How it was found: `read` or `scrub`.
+    /// How the damage was found: `read` or `scrub`.
     pub found_by: &'static str,
-    /// What does not hold.
+    /// The check that has failed.
     pub why: String,
 }
 
 impl Damage {
-    /// Damage to a record about what happened.
+    /// Creates a report about a [`Damaged::Record`].
     pub fn to_record(name: String, found_by: &'static str, why: &str) -> Self {
         Self {
             what: Damaged::Record(name),

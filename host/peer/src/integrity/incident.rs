@@ -1,35 +1,35 @@
-//! What happened to this peer's own records.
+//! Incidents: this peer's stored records of damage and repair.
 
 use super::Integrity;
 use super::damage::Damage;
 use e2l_store::{Kept, LedgerStore, StoreError};
 use serde::{Deserialize, Serialize};
 
-/// Damage that was found, and what came of it. Times are nanoseconds since the Unix epoch.
+/// A stored record of damage and its repair. Times are nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Incident {
-    /// When it was found.
+    /// When the damage was found.
     pub found_nano: i64,
     /// What is damaged: `block 5`, `blocks 5 to 9`, `ledger`, ...
     pub what: String,
-    /// Height of the damaged block, of the first of several; 0 where it is not one.
+    /// Height of the first damaged block, or 0 if no block is concerned.
     pub height: u64,
-    /// Height of the last of several damaged blocks; of the only one otherwise.
+    /// Height of the last damaged block.
     pub last_height: u64,
-    /// How it was found: such as `read`, `scrub` or `start`.
+    /// How the damage was found, such as `read`, `scrub` or `start`.
     pub found_by: String,
-    /// What does not hold, of the first that was found.
+    /// The check that failed first.
     pub why: String,
-    /// Damaged records kept as evidence.
+    /// How many damaged records were quarantined for inspection.
     pub quarantined: usize,
-    /// The actors from whose peers the truth came, `nobody` where it is lost; none while it is not repaired.
+    /// The actors whose peers supplied the intact data, or `nobody` if it is lost. `None` until the repair.
     pub repaired_from: Option<String>,
-    /// When it was repaired.
+    /// When the damage was repaired.
     pub repaired_nano: Option<i64>,
 }
 
 impl Incident {
-    /// Damage to no block, that was found just now when the peer was started.
+    /// Creates an incident for damage that was found at a start and concerns no single block.
     pub fn at_start(what: &str, why: String, found_nano: i64) -> Self {
         Self {
             found_nano,
@@ -44,27 +44,27 @@ impl Incident {
         }
     }
 
-    /// Keeps it under a name; the same name again replaces it. Durable on return.
+    /// Stores the incident durably under `name`, replacing any incident of that name.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The store cannot be written.
     pub fn save(&self, store: &LedgerStore, name: &str) -> Result<(), StoreError> {
-        // A struct of numbers and texts always has a JSON form.
+        // Serializing numbers and strings cannot fail.
         store.save_incident(name, &serde_json::to_vec(self).unwrap_or_default())
     }
 }
 
-/// The incidents among records; reports those that are none.
+/// Decodes stored incidents. Reports the records that are damaged or cannot be decoded.
 pub fn readable_incidents(integrity: &Integrity, kept: Kept) -> Vec<Incident> {
     let Kept { readable, damaged } = kept;
-    report_records(integrity, damaged, "its checksum does not hold");
+    report_records(integrity, damaged, "its checksum does not match");
     let read = readable.into_iter().filter_map(|(name, record)| {
         let incident = serde_json::from_slice(&record).ok();
         if incident.is_none() {
             report_records(
                 integrity,
                 vec![LedgerStore::incident_record(&name)],
-                "it is no incident",
+                "it cannot be decoded as an incident",
             );
         }
         incident
@@ -72,7 +72,7 @@ pub fn readable_incidents(integrity: &Integrity, kept: Kept) -> Vec<Incident> {
     read.collect()
 }
 
-/// Reports records about what happened that are damaged.
+/// Reports the named local records as damaged.
 pub fn report_records(integrity: &Integrity, names: Vec<String>, why: &str) {
     for name in names {
         integrity.report(Damage::to_record(name, "read", why));

@@ -1,5 +1,6 @@
-//! One incident for one cause: what is damaged side by side, or list by list at one time, is noted together, so that a
-//! whole column that is gone is one entry, and not one per block.
+//! Groups related damage into one incident: adjacent blocks, or several logs at the same time.
+//!
+//! So a lost column family becomes one incident, and not one per block.
 
 use super::damage::{Damage, Damaged};
 use super::incident::Incident;
@@ -12,15 +13,15 @@ use std::mem::{Discriminant, discriminant};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Damage that is found so long after the last of a run is another incident.
+/// How long a repaired incident can still absorb related damage.
 const RUN: Duration = Duration::from_secs(10);
 
-/// Incidents that may still grow.
+/// The incidents that may still grow.
 #[derive(Debug, Default)]
 pub struct IncidentLog(Mutex<Runs>);
 
 impl IncidentLog {
-    /// Notes damage, before it is repaired, and raises the alarm.
+    /// Records damage before its repair, and raises the alarm.
     ///
     /// # Errors
     /// The record cannot be written.
@@ -33,7 +34,8 @@ impl IncidentLog {
         saved
     }
 
-    /// Notes that it is repaired, and records kept aside meanwhile. The last repair ends the alarm.
+    /// Records that `what` is repaired from the actor `from`, and how many more records were quarantined. The
+    /// last repair clears the alarm.
     ///
     /// # Errors
     /// The record cannot be written.
@@ -53,12 +55,12 @@ impl IncidentLog {
     }
 }
 
-/// What is damaged together.
+/// Related damage that forms one incident.
 #[derive(Debug)]
 struct Run {
     name: String,
     kind: Discriminant<Damaged>,
-    /// The first that was found.
+    /// The damage that was found first.
     first: Damaged,
     count: usize,
     open: HashSet<Damaged>,
@@ -71,7 +73,7 @@ struct Run {
 struct Runs(Vec<Run>);
 
 impl Runs {
-    /// The alarm names the oldest incident that is not repaired.
+    /// Raises the alarm for the oldest unrepaired incident, or clears it if there is none.
     fn update_alarm(&self, chain: &Chain) {
         let Some(run) = self.0.iter().find(|run| !run.open.is_empty()) else {
             return chain.process.alarms.clear(&Cause::Damage);
@@ -135,7 +137,8 @@ impl Run {
         }
     }
 
-    /// Blocks must lie side by side; lists and other records have no neighbours.
+    /// Returns whether `what` belongs to this incident: it must be of the same kind, and a block must be
+    /// adjacent.
     fn takes(&self, what: &Damaged) -> bool {
         let height = what.height();
         let (first, last) = (self.incident.height, self.incident.last_height);

@@ -1,6 +1,8 @@
-//! "There is no such transaction" is said only when this peer has seen, since its start, that its index lacks none: an index
-//! from which an entry was removed says the same as that of a ledger without the transaction. So right after the start the
-//! transactions of all blocks are looked up. The background check does the same and more, but far more slowly.
+//! Checks right after a start that the transaction index is complete.
+//!
+//! A removed index entry looks like a transaction that never existed. So this peer answers "no such
+//! transaction" only after it has looked up the transactions of all blocks. The scrubber does the same and
+//! more, but far more slowly.
 
 use super::Integrity;
 use super::damage::{Damaged, Fault, check_places};
@@ -10,15 +12,15 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long it works at a time.
+/// Longest time that the check works without a pause.
 const SLICE: Duration = Duration::from_millis(20);
-/// It rests so many times as long as it has worked, and takes a quarter of one core.
+/// The pause as a multiple of the working time, so that the check takes a quarter of one core.
 const REST: u32 = 3;
-/// Pause before a block whose places do not hold is looked at again: it is being repaired.
+/// Pause before a block with a damaged index is checked again, while it is being repaired.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Looks up the transactions of all blocks that are here now, and has repaired what does not hold. Blocks that come later
-/// bring their places with them.
+/// Checks the index entries of all current blocks, and reports damage for repair. Later blocks are written
+/// together with their entries.
 pub async fn check_index(integrity: Arc<Integrity>) {
     let (mut next, last) = (1, integrity.chain.newest().header.height);
     let begun = Instant::now();
@@ -44,12 +46,12 @@ pub async fn check_index(integrity: Arc<Integrity>) {
     tracing::info!(
         blocks = last,
         seconds = begun.elapsed().as_secs(),
-        "every transaction is found by its index"
+        "the transaction index is complete"
     );
     integrity.progress.found_index_whole();
 }
 
-/// Checks blocks for a while; returns the next height, and what does not hold there.
+/// Checks blocks for one time slice. Returns the next height to check, and the fault there, if any.
 fn check_some(chain: &Chain, heights: RangeInclusive<u64>) -> (u64, Option<Fault>) {
     let begun = Instant::now();
     let after = heights.end().saturating_add(1);
@@ -64,7 +66,8 @@ fn check_some(chain: &Chain, heights: RangeInclusive<u64>) -> (u64, Option<Fault
     (after, None)
 }
 
-/// What a block has is proven by the headers above it, up to the newest, whose endorsements were checked at the start.
+/// Checks one block's index entries. The block itself is vouched for by the headers above it, up to the
+/// newest, which was verified at the start.
 fn check(chain: &Chain, height: u64) -> Result<(), Fault> {
     let block = chain.store.view().block(height);
     match block.map_err(|error| Fault::of(&error, Damaged::Block(height)))? {

@@ -1,20 +1,22 @@
-//! Fetches from another peer what the entries of a damaged log refer to.
+//! Fetches the references of a damaged contract log from another peer.
 //!
-//! Only the root of the whole log shows whether that peer lies. So the log is fetched twice. The first time each page is hashed and
-//! dropped. The pages are kept only the second time, so a liar cannot fill the memory with false ones. It can still send true values in
-//! place of references to them, which takes as much memory as the log has values.
+//! Only the root of the whole log shows whether that peer lies. So the log is fetched twice. The first time,
+//! each page is hashed and dropped. The pages are kept only the second time, so a liar cannot fill the memory
+//! with false ones. It can still send true values in place of references to them, which takes as much memory
+//! as the log's values.
 
 use crate::sync::Link;
 use e2l_ledger::{LogHead, StateKey};
 use e2l_store::View;
 
-/// References that are asked for at once. An honest peer sends so many, unless its log ends.
+/// References in one request. An honest peer sends exactly this many, unless its log ends.
 const PAGE: u32 = 16 * 1024;
 
-/// The references of all entries that `view` commits to. Hashing takes long, so do not run this on a tokio worker.
+/// Fetches the references of all entries that `view` commits to. Hashing takes long, so do not run this on a
+/// tokio worker.
 ///
 /// # Errors
-/// Why this peer is of no use for the repair.
+/// The other peer fails, or sends another log.
 pub async fn fetch_references(link: &Link, view: &View, log: &StateKey) -> Result<Vec<Vec<u8>>, String> {
     let committed = view.log_head(log).map_err(|error| error.to_string())?;
     let pages = Pages {
@@ -26,8 +28,8 @@ pub async fn fetch_references(link: &Link, view: &View, log: &StateKey) -> Resul
     read_twice(&committed, |before| pages.after(before)).await
 }
 
-/// Reads a log that must end with the head `committed`. `page_after` fetches the page after a head, which is never empty, and computes the
-/// head after that page.
+/// Reads a log that must end with the head `committed`. `page_after` fetches the page after a head, which is
+/// never empty, and computes the head after that page.
 async fn read_twice<T, F>(committed: &LogHead, page_after: impl Fn(LogHead) -> F) -> Result<Vec<T>, String>
 where
     F: Future<Output = Result<(Vec<T>, LogHead), String>>,
@@ -60,7 +62,7 @@ struct Pages<'a> {
 }
 
 impl Pages<'_> {
-    /// The page that follows a head, and the head after that page.
+    /// Fetches the page after the head `before`. Returns it with the head after that page.
     async fn after(&self, before: LogHead) -> Result<(Vec<Vec<u8>>, LogHead), String> {
         let (from, length) = (before.length, self.length);
         let limit = u32::try_from(length - from).unwrap_or(PAGE).min(PAGE);
@@ -74,7 +76,8 @@ impl Pages<'_> {
         let mut head = before;
         match self.view.append_references(&mut head, &page) {
             Ok(true) => {
-                // The rest is asked for again, so the work ends soon after a liar has gone.
+                // Hashing may stop early. The rest is fetched again, so the work ends soon after a liar has
+                // gone.
                 page.truncate((head.length - from) as usize);
                 Ok((page, head))
             }
@@ -98,8 +101,9 @@ mod tests {
         head
     }
 
-    /// Reads a log from a peer that tells the truth in so many answers, and lies afterwards. Each page has one entry. Returns the number
-    /// of entries, and the most pages that were in memory when the peer was asked for another.
+    /// Reads a log from a peer that tells the truth in so many answers, and lies afterwards. Each page has
+    /// one entry. Returns the number of entries, and the most pages that were in memory when the peer was
+    /// asked for another.
     async fn read_from_peer(true_answers: u64) -> (Result<usize, String>, usize) {
         let committed = (0..ENTRIES).fold(LogHead::default(), |head, _| with_entry(head, 0));
         let (page, answers, most_kept) = (Rc::new(()), Cell::new(0), Cell::new(0));

@@ -1,13 +1,14 @@
-//! Owns what is known about damage to this peer's own files, and mends it.
+//! Finds and repairs damage to this peer's own files. Also makes backups, and carries out resumes.
 //!
 //! ```text
-//!   a read ────┐                                  ┌─► single records: set aside, fetch from a peer, verify, write ─► incident
-//!   scrubber ──┼─► damage report ─► repairer ─────┤
-//!   a start ───┘                                  └─► state or files: set the ledger aside, and restore it from the others
+//!   a read ────┐                         ┌─► single records: quarantine, fetch, verify, rewrite
+//!   scrubber ──┼─► Damage ─► Repairer ───┤
+//!   a start ───┘                         └─► state or files: set the ledger aside, and restore it
 //! ```
 //!
-//! Only proven damage is damage: a record that cannot be read now stays as it is. Nothing damaged is served, and nothing is
-//! deleted. A [resume](resume) replaces a ledger in the same way, on the administrators' word.
+//! Rooms report [`Damage`] to [`Integrity`], and each repair leaves an [`Incident`]. A record that merely
+//! cannot be read now is not damage, and stays as it is. Nothing damaged is served, and nothing is deleted. A
+//! [resume](resume) replaces a ledger like a restore does, when the administrators have signed it.
 
 mod backup;
 mod damage;
@@ -39,18 +40,18 @@ use tokio::sync::mpsc;
 /// Most damage reports that wait for the repairer.
 const MAX_REPORTS: usize = 64;
 
-/// The state of this peer's files.
+/// Collects reports of damage to this peer's files, and tracks the scrubber's progress.
 pub struct Integrity {
     process: Arc<Process>,
     /// The chain that is checked.
     pub chain: Arc<Chain>,
-    /// How far the scrubber is.
+    /// The scrubber's progress.
     pub progress: ScrubProgress,
     reports: mpsc::Sender<Damage>,
 }
 
 impl Integrity {
-    /// Also returns the damage reports, for the [`Repairer`].
+    /// Creates the integrity state. Also returns the receiver of damage reports, for the [`Repairer`].
     pub fn new(chain: Arc<Chain>) -> (Arc<Self>, mpsc::Receiver<Damage>) {
         let (reports, receiver) = mpsc::channel(MAX_REPORTS);
         let integrity = Self {
@@ -62,7 +63,8 @@ impl Integrity {
         (Arc::new(integrity), receiver)
     }
 
-    /// Has damage repaired. If too much is reported at once, some is dropped, and found again later.
+    /// Queues damage for repair. If the queue is full, the report is dropped, and the damage is found again
+    /// later.
     pub fn report(&self, damage: Damage) {
         if let Err(error) = self.reports.try_send(damage) {
             tracing::warn!(%error, "damage was found and cannot be repaired now");

@@ -1,5 +1,7 @@
-//! Opens a peer's ledger. A damaged one is set aside, whole, and a new
-//! one is begun, to be restored from the other peers. Any other error ends the start and leaves the files as they are.
+//! Opens a peer's ledger.
+//!
+//! A damaged ledger is moved aside as a whole, and an empty one is created, to be restored from the other
+//! peers. Any other error aborts the start and leaves the files as they are.
 
 use super::restore::reaches_log;
 use super::resume::ABANDONED;
@@ -22,51 +24,51 @@ use std::time::Duration;
 /// How long a database may take to close before it is set aside.
 pub const CLOSING: Duration = Duration::from_secs(10);
 
-/// Most steps of the state's check at a start: enough for about 150,000 keys, in half a second. The scrubber checks a larger state.
-/// Damage that is found now is repaired without a second start.
+/// Most steps of the state check at a start: enough for about 150,000 keys, in half a second. Damage found
+/// now is repaired without a second start. The scrubber checks a larger state.
 const STEPS_AT_START: usize = 100;
 
-/// End of the names of ledgers that were set aside.
+/// Suffix of the directory names of ledgers that were set aside.
 const LEDGER_ASIDE: &str = "-ledger";
 
-/// What the ledger is opened with.
+/// The inputs for opening the ledger.
 pub struct Opening<'a> {
     /// The peer's settings.
     pub options: &'a PeerOptions,
     /// The network's genesis.
     pub genesis: &'a Genesis,
-    /// Who this peer is.
+    /// This peer's certificate and its key.
     pub identity: Arc<CurrentIdentity>,
-    /// The key with which it signs blocks.
+    /// The key with which this peer signs blocks.
     pub signing_key: SigningKey,
-    /// What the peer runs on.
+    /// Clock, threads and network.
     pub platform: Arc<dyn Platform>,
-    /// The engine.
+    /// The execution engine's runtime.
     pub runtime: Arc<Runtime>,
-    /// The chaincodes' components.
+    /// The contracts' WebAssembly components.
     pub components: Arc<dyn Components>,
 }
 
-/// An open ledger whose newest header is the endorsed one.
+/// An open ledger whose newest header has been verified.
 pub struct OpenLedger {
-    /// Its chain.
+    /// The executed chain.
     pub chain: Arc<Chain>,
-    /// Its evidence.
+    /// The stored evidence.
     pub evidence_pool: Arc<EvidencePool>,
-    /// Ready to execute the next block.
+    /// The executor, ready for the next block.
     pub executor: Executor,
     /// The Raft log.
     pub log: RaftLog,
-    /// Why it must be restored before it is used.
+    /// The reason, if the ledger must be restored before it is used.
     pub restoring: Option<String>,
 }
 
-/// Where damaged databases go.
+/// Returns the directory to which damaged databases are moved.
 fn aside(options: &PeerOptions) -> PathBuf {
     options.data_dir.join("damaged")
 }
 
-/// Why the ledger must be restored, as far as that is known before it is opened.
+/// Returns why the ledger must be restored, if that is known without opening it.
 fn lost(dir: &Path, log: &RaftLog) -> Result<Option<String>, StoreError> {
     if let Some(why) = condemned(dir)? {
         return Ok(Some(why));
@@ -76,11 +78,11 @@ fn lost(dir: &Path, log: &RaftLog) -> Result<Option<String>, StoreError> {
 }
 
 impl Opening<'_> {
-    /// Opens the ledger, or begins a new one if it is damaged.
+    /// Opens the ledger, or creates an empty one if it is damaged.
     ///
     /// # Errors
-    /// Whatever no restore mends: another network's ledger, another process that has it open, too few files that may be
-    /// open, a full disk, a missing component, a damaged Raft log or signer file.
+    /// Anything that a restore cannot fix: another network's ledger, another process that has it open, too
+    /// low a limit of open files, a full disk, a missing component, a damaged Raft log or signer file.
     pub fn open(&self) -> Result<OpenLedger> {
         let [dir, raft] = ["ledger", "raft"].map(|name| self.options.data_dir.join(name));
         let log = open_log(&raft)?;
@@ -107,7 +109,7 @@ impl Opening<'_> {
         self.try_open(&open_log(&raft)?)?.prepared()
     }
 
-    /// Moves what is there of the ledger aside; returns `why` and where it is.
+    /// Moves the ledger aside, if it exists. Returns `why` with the new location appended.
     fn set_aside(&self, dir: &Path, why: String) -> Result<String, StoreError> {
         if !dir.exists() {
             return Ok(why);
@@ -120,13 +122,13 @@ impl Opening<'_> {
         Ok(format!("{why} (set aside in {})", kept.display()))
     }
 
-    /// A ledger that was begun anew takes over what this peer has found before.
+    /// Copies the incidents and evidence of ledgers that were set aside into a new ledger.
     fn carry_over(&self, store: &LedgerStore) -> Result<(), StoreError> {
         let abandoned = what_is_aside(&self.options.data_dir.join(ABANDONED))?;
         for dir in what_is_aside(&aside(self.options))?.into_iter().chain(abandoned) {
             if dir.to_string_lossy().ends_with(LEDGER_ASIDE) {
                 let records = store.carry_over(&dir)?;
-                tracing::info!(from = %dir.display(), records, "what was found before is taken over");
+                tracing::info!(from = %dir.display(), records, "copied incidents and evidence from a former ledger");
             }
         }
         Ok(())
@@ -176,7 +178,7 @@ impl Opening<'_> {
 }
 
 impl OpenLedger {
-    /// Demands a restore if the ledger is an older copy, and compiles the chaincodes in force.
+    /// Marks the ledger for a restore if it is an older copy, and compiles the active contracts.
     fn prepared(mut self) -> Result<Self> {
         self.restore_if_older()?;
         // Another release is about to take over. This one may be unable to compile the contracts.
@@ -188,7 +190,7 @@ impl OpenLedger {
         Ok(self)
     }
 
-    /// Demands a restore if the signer file or the Raft log knows of blocks that the ledger lacks.
+    /// Marks the ledger for a restore if the signer file or the Raft log refers to blocks that it lacks.
     fn restore_if_older(&mut self) -> Result<(), StoreError> {
         let (chain, height) = (&self.chain, self.chain.newest().header.height);
         let sign = match chain.agreement.signed() {
@@ -215,7 +217,7 @@ fn open_log(dir: &Path) -> Result<RaftLog> {
     }
     match RaftLog::open(dir) {
         Err(error) if error.is_damage() => Err(anyhow!(error).context(damaged)),
-        // No entry is appended without a vote.
+        // Raft appends no entry before it has stored a vote.
         Ok(log) if log.last_index().is_some() && log.vote()?.is_none() => {
             Err(anyhow!("its vote is missing").context(damaged))
         }

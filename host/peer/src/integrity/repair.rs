@@ -1,5 +1,7 @@
-//! What is damaged is never served: it is kept aside, what is true is fetched from another peer (or made anew from
-//! what holds), checked and written, and the incident is recorded.
+//! Repairs damaged records.
+//!
+//! A damaged record is quarantined. Its intact version is fetched from another peer or rebuilt from intact
+//! records, then verified and written. An incident records the repair.
 
 use super::damage::{Damage, Damaged};
 use super::incident_log::IncidentLog;
@@ -19,10 +21,10 @@ use tokio::task::block_in_place;
 
 /// Pause before all peers are asked again.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Stands in an incident for whoever repaired what nobody can.
+/// An incident's `repaired_from` if the record is lost for good.
 const NOBODY: &str = "nobody";
 
-/// Repairs damage, each once at a time.
+/// Repairs reported damage, with at most one task for each damaged part.
 pub struct Repairer {
     peers: Arc<Peers>,
     under_way: Mutex<HashSet<Damaged>>,
@@ -30,7 +32,7 @@ pub struct Repairer {
 }
 
 impl Repairer {
-    /// Repairs this peer's store from the other peers.
+    /// Creates a repairer that fetches intact records from `peers`.
     pub fn new(peers: Arc<Peers>) -> Arc<Self> {
         Arc::new(Self {
             peers,
@@ -39,7 +41,7 @@ impl Repairer {
         })
     }
 
-    /// Repairs what is reported, until the process ends.
+    /// Repairs the reported damage until the process ends.
     pub async fn run(self: Arc<Self>, mut reports: mpsc::Receiver<Damage>) {
         while let Some(damage) = reports.recv().await {
             if !self.under_way.lock().insert(damage.what.clone()) {
@@ -49,8 +51,8 @@ impl Repairer {
             tokio::spawn(async move {
                 let repaired = this.repair(&damage).await;
                 match repaired {
-                    // Files that cannot be read or written anew are replaced as a whole. Records that do not hold are
-                    // damage of their own, as those of a neighbour.
+                    // Damaged database files can only be replaced by a restore. A corrupt record, such as a
+                    // neighbouring block's, is repaired under its own report.
                     Err(error @ StoreError::Read { .. }) if error.is_damage() => {
                         this.peers.chain.must_restore(&error.to_string());
                     }
@@ -78,9 +80,9 @@ impl Repairer {
     async fn repair_block(&self, height: u64, damage: &Damage) -> Result<(), StoreError> {
         let chain = &self.peers.chain;
         match check_block(chain, height) {
-            // Several readers may have found the same damage, and the first report has seen to it.
+            // Several readers may have found the same damage, and the first report has already repaired it.
             Ok(_) => return Ok(()),
-            // What cannot be read now is left as it is.
+            // A read failure does not prove damage, so the block stays as it is.
             Err(Unsound::Unproven(NoProof::Store(error))) if !error.is_damage() => return Err(error),
             Err(_) => {}
         }
@@ -98,8 +100,8 @@ impl Repairer {
         }
     }
 
-    /// Writes a block and the endorsements of its proof over what is there; returns how many records of its indexes
-    /// were kept aside.
+    /// Overwrites a block and the endorsements of its proof. Returns how many of its index entries were
+    /// quarantined.
     fn write_block(
         &self,
         block: &Block,
@@ -120,14 +122,14 @@ impl Repairer {
         take_certificate(peers, proof)?;
         peers.chain.store.rewrite_block(block)?;
         peers.chain.heights.renew_views();
-        // A file that is damaged may shine through what was written over it.
+        // Read the block back: a damaged database file can still break reads of an overwritten key.
         match peers.chain.store.view().block(height) {
             Err(error @ StoreError::Read { .. }) => Err(error),
             _ => Ok(kept),
         }
     }
 
-    /// A block that holds says itself where its transactions stand.
+    /// Rebuilds a block's index entries from the intact block.
     fn repair_index(&self, height: u64, damage: &Damage) -> Result<(), StoreError> {
         let chain = &self.peers.chain;
         let Ok(Some((block, _))) = sound_block(chain, height) else {
@@ -144,7 +146,7 @@ impl Repairer {
         self.incidents.closed(chain, &damage.what, me, 0)
     }
 
-    /// Only the blocks say where a transaction stands, if it does: they are read one after the other.
+    /// Repairs the index entry of a transaction whose block is unknown, by scanning all blocks.
     async fn repair_lookup(self: &Arc<Self>, id: Digest, damage: &Damage) -> Result<(), StoreError> {
         self.incidents.opened(&self.peers.chain, damage, 0)?;
         let (this, case) = (self.clone(), case(&self.peers.chain, damage));
@@ -152,7 +154,7 @@ impl Repairer {
             .peers
             .process
             .blocking(move || this.rewrite_lookup(&id, &case));
-        // A search that was cut off, as at the process's end, has mended nothing.
+        // A search that was cancelled, as at the end of the process, has repaired nothing.
         let Ok(searched) = searched.await else {
             return Ok(());
         };
@@ -161,27 +163,28 @@ impl Repairer {
         self.incidents.closed(&self.peers.chain, &damage.what, me, kept)
     }
 
-    /// Returns how many records were set aside.
+    /// Rebuilds the index entry of the transaction `id`. Returns how many records were quarantined.
     fn rewrite_lookup(&self, id: &Digest, case: &str) -> Result<usize, StoreError> {
         let (store, block) = (&self.peers.chain.store, self.block_with(id)?);
-        // What leads elsewhere leads to nothing, if no block has the transaction.
+        // Remove the wrong entry even if no block has the transaction.
         let mut kept = store.set_index_entry_aside(id, case)?;
         if let Some(block) = block {
-            // Under another name: what was set aside above may be written anew already, by the block's own repair.
+            // Use another quarantine name: the block's own repair may already have rewritten the entry above.
             kept += store.quarantine_indexes(&block, &format!("{case}-block"))?;
             store.rewrite_indexes(&block)?;
         }
         Ok(kept)
     }
 
-    /// The final block that has a transaction. Damaged blocks are left out: when they are repaired so are their indexes.
+    /// Finds the final block that has the transaction `id`. Damaged blocks are skipped, because their repair
+    /// also rebuilds their index entries.
     fn block_with(&self, id: &Digest) -> Result<Option<Block>, StoreError> {
         for height in 1..=self.peers.chain.agreement.final_height() {
             match sound_block(&self.peers.chain, height) {
                 Ok(Some((block, _))) if block.results.iter().any(|result| result.id == *id) => {
                     return Ok(Some(block));
                 }
-                // It may be this one.
+                // The unreadable block may be the one that has the transaction.
                 Err(Unsound::Unproven(NoProof::Store(error))) if !error.is_damage() => return Err(error),
                 _ => {}
             }
@@ -196,7 +199,8 @@ impl Repairer {
         }
         self.incidents.opened(chain, damage, 0)?;
         loop {
-            // It reads from blocks, which may have been what was damaged, and are mended by themselves.
+            // A log reads its values from blocks. If a block was the real damage, its own repair fixes the
+            // log.
             if chain.store.view().check_log(key).is_ok() {
                 let me = &chain.me.member().actor;
                 return self.incidents.closed(chain, &damage.what, me, 0);
@@ -206,10 +210,10 @@ impl Repairer {
                 match off_workers(fetch_references(&link, &view, key)).await {
                     Ok(references) => {
                         if block_in_place(|| chain.store.rewrite_log(&view, key, &references))? {
-                            // The view from before still sees what was there.
+                            // The old view still sees the damaged records.
                             let kept = chain.store.quarantine_log(&view, key, &case(chain, damage))?;
                             chain.heights.renew_views();
-                            // As for blocks: files that are damaged are replaced as a whole.
+                            // As for blocks, damaged database files need a restore.
                             if let Err(error @ StoreError::Read { .. }) = chain.store.view().check_log(key) {
                                 return Err(error);
                             }
@@ -224,7 +228,7 @@ impl Repairer {
         }
     }
 
-    /// Only this peer knew what the record said, so it is only set aside.
+    /// Quarantines a damaged local record. No other peer has a copy, so it cannot be rebuilt.
     fn repair_record(&self, name: &str, damage: &Damage) -> Result<(), StoreError> {
         let peers = &self.peers;
         let kept = peers
@@ -239,7 +243,7 @@ impl Repairer {
     }
 }
 
-/// Name of what is kept aside.
+/// Returns the name under which the damaged records are quarantined.
 fn case(chain: &Chain, damage: &Damage) -> String {
     format!("{:020}-{}", chain.process.now_nano(), damage.what.height())
 }

@@ -1,4 +1,4 @@
-//! Restores a ledger from the other peers: their proven blocks are executed again, from the genesis or from where a
+//! Restores a ledger from the other peers, by executing their final blocks from the genesis or from where a
 //! rolled-back ledger ends.
 
 use super::incident::Incident;
@@ -11,18 +11,20 @@ use std::time::Duration;
 
 /// Pause before the others are asked again.
 const PAUSE: Duration = Duration::from_millis(500);
-/// After so many rounds the log says again that this peer waits.
+/// Rounds between two log messages that say that this peer is still waiting.
 const ROUNDS_BETWEEN_NOTES: u64 = 20;
 
-/// Fetches blocks from all voters until one of them has no more, and the Raft log continues the ledger. That takes as long as it
-/// takes: without the others there is nothing to serve. One is enough, because the rest may be restoring too, and then do not answer.
+/// Fetches blocks from all voters until one of them has no more, and the Raft log continues the ledger.
+///
+/// There is no timeout: without the others there is nothing to serve. One voter is enough, because the rest
+/// may be restoring too, and then do not answer.
 ///
 /// # Errors
-/// This peer's own store or engine failed.
+/// This peer's own store or execution engine failed.
 pub async fn restore(peers: &Arc<Peers>, log: &RaftLog, why: String) -> Result<()> {
     let (found_nano, mut round) = (peers.process.now_nano(), 0_u64);
     let sources = loop {
-        // On a busy ledger the claims rise all the time, so the earlier ones count.
+        // Read the claimed heights before fetching, because on a busy ledger they rise all the time.
         let mut claims = peers.claimed_heights();
         fetch_new(peers).await?;
         let height = peers.chain.newest().header.height;
@@ -61,7 +63,8 @@ pub async fn restore(peers: &Arc<Peers>, log: &RaftLog, why: String) -> Result<(
     Ok(())
 }
 
-/// Whether the ledger has the blocks of all entries that were purged from the Raft log. A log of an earlier epoch is not needed.
+/// Returns whether the ledger has the blocks of all entries that were purged from the Raft log. A log of an
+/// earlier epoch is not needed.
 pub fn reaches_log(chain: &Chain, log: &RaftLog) -> bool {
     let is_obsolete = matches!(log.group(), Ok(Some(group)) if group.epoch < chain.config().epoch);
     is_obsolete || log.purged_index() <= Some(chain.newest().ordered.index)

@@ -1,4 +1,5 @@
-//! Checks the whole ledger again and again with a bounded share of a core, so that damage is found before anybody reads it.
+//! The scrubber: checks the whole ledger repeatedly with a bounded share of a core, so that damage is found
+//! before anybody reads it.
 
 use super::Integrity;
 use super::damage::{Damaged, Fault, scrub_block};
@@ -17,46 +18,46 @@ use tokio::time::Instant;
 const KEYS: usize = 256;
 /// Percent of a core for the check of the state after a start.
 const PERCENT_AT_START: f64 = 25.0;
-/// A scrubber without credit waits this much longer than it must, and so wakes less often.
+/// Extra sleep of a scrubber that has used up its time budget, so that it wakes less often.
 const SLACK: Duration = Duration::from_secs(5);
-/// Longest rest after a walk that found something, or could not read something.
+/// Longest pause after a pass that found damage or could not read something.
 const AGAIN: Duration = Duration::from_secs(10);
 
-/// How far the scrubber is.
+/// The scrubber's progress.
 #[derive(Debug, Default)]
 pub struct ScrubProgress {
-    /// Height checked last.
+    /// The height that was checked last.
     height: AtomicU64,
-    /// When it last came to the newest height, nanoseconds since the Unix epoch; 0 for never.
+    /// When the last clean pass ended, in nanoseconds since the Unix epoch; 0 for never.
     last_pass: AtomicI64,
-    /// Whether every transaction was found by its index since the start.
+    /// Whether the transaction index has been found complete since the start.
     index_whole: AtomicBool,
 }
 
 impl ScrubProgress {
-    /// Height checked last.
+    /// Returns the height that was checked last.
     pub fn height(&self) -> u64 {
         self.height.load(Ordering::Relaxed)
     }
 
-    /// When the last full pass ended, nanoseconds since the Unix epoch; 0 for never.
+    /// Returns when the last clean pass ended, in nanoseconds since the Unix epoch; 0 for never.
     pub fn last_pass_nano(&self) -> i64 {
         self.last_pass.load(Ordering::Relaxed)
     }
 
-    /// Whether the index lacks no transaction, as was seen since the start: only then does it prove anything that one is
-    /// not found.
+    /// Returns whether the transaction index has been found complete since the start. Only then does a failed
+    /// lookup prove that a transaction does not exist.
     pub fn index_is_whole(&self) -> bool {
         self.index_whole.load(Ordering::Relaxed)
     }
 
-    /// Every transaction was found by its index.
+    /// Records that the transaction index is complete.
     pub fn found_index_whole(&self) {
         self.index_whole.store(true, Ordering::Relaxed);
     }
 }
 
-/// Runs until the process ends.
+/// Checks the ledger in the background until the process ends.
 pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
     integrity
         .process
@@ -65,7 +66,8 @@ pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
         return;
     }
     integrity.process.spawn(check_index(integrity.clone()));
-    // The files may have been edited while the peer was stopped, and no read finds a removed key.
+    // Check the state soon: the files may have been edited while the peer was stopped, and no read detects a
+    // removed key.
     if Scrubber::new(integrity.clone(), PERCENT_AT_START)
         .state()
         .await
@@ -79,12 +81,12 @@ pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
         let Ok(clean) = scrubber.pass().await else {
             return;
         };
-        // What is damaged is looked at again when it is repaired.
+        // After damage, check again soon, when it should be repaired.
         tokio::time::sleep(if clean { rest } else { rest.min(AGAIN) }).await;
     }
 }
 
-/// Stops the peer when any read has found the state damaged. Runs until then.
+/// Waits until any read has found the state damaged, and then stops the peer for a restore.
 async fn stop_at_state_damage(chain: Arc<Chain>) {
     loop {
         if let Some(why) = chain.store.state_damage() {
@@ -94,14 +96,15 @@ async fn stop_at_state_damage(chain: Arc<Chain>) {
     }
 }
 
-/// Walks over a ledger.
+/// A rate-limited walk over the whole ledger.
 struct Scrubber {
     integrity: Arc<Integrity>,
-    /// The share of a core that it may take: above 0, at most 1.
+    /// The share of a core that the scrubber may take: above 0, at most 1.
     share: f64,
-    /// Most seconds that it works without a pause: one at the default share. So it checks a small ledger right after the start.
+    /// Most seconds of work without a pause: one at the default share. So a small ledger is checked right
+    /// after the start.
     burst: f64,
-    /// Seconds that it may work before it must wait, and when that was computed.
+    /// The token bucket: seconds of work that are left, and when that was computed.
     credit: (f64, Instant),
 }
 
@@ -135,7 +138,8 @@ impl Scrubber {
         done
     }
 
-    /// One walk over everything, which reports what is damaged; says whether all of it holds, and notes when.
+    /// Checks everything once, and reports damage. Returns whether the ledger is intact, and if so records
+    /// the time.
     ///
     /// # Errors
     /// The process is about to end.
@@ -153,7 +157,7 @@ impl Scrubber {
     }
 
     async fn walk(&mut self) -> Result<bool, Stopped> {
-        // Damage of the state ends in a restore, which repairs all else too.
+        // Check the state first: its damage leads to a restore, which repairs everything else too.
         let mut clean = self.state().await?;
         // Later blocks belong to the next pass. They may come faster than they are checked.
         let last = self.integrity.chain.agreement.final_height();
@@ -163,7 +167,7 @@ impl Scrubber {
             }
             self.integrity.progress.height.store(height, Ordering::Relaxed);
         }
-        // Nothing is final yet, and there is nothing to say about it.
+        // A pass over an empty ledger does not count as clean.
         clean &= last > 0;
         // Logs read their values from blocks, so a damaged block would be taken for a damaged log too.
         clean = clean && self.logs().await?;
@@ -171,7 +175,7 @@ impl Scrubber {
         Ok(clean)
     }
 
-    /// Incidents, evidence, certificates of voters, and what was kept aside.
+    /// Checks the local records: incidents, evidence, voters' certificates and quarantined records.
     async fn records(&mut self) -> Result<bool, Stopped> {
         let damaged = self.work(|chain| chain.store.damaged_kept()).await?;
         let Some(damaged) = self.readable(damaged) else {
@@ -179,7 +183,7 @@ impl Scrubber {
         };
         for name in &damaged {
             let what = Damaged::Record(name.clone());
-            self.report(Fault::Damage(what, "its checksum does not hold".to_owned()));
+            self.report(Fault::Damage(what, "its checksum does not match".to_owned()));
         }
         Ok(damaged.is_empty())
     }
@@ -215,7 +219,7 @@ impl Scrubber {
             match checked {
                 Ok(true) => return Ok(true),
                 Ok(false) => {}
-                // A log reads its values from blocks, whose damage is their own.
+                // A log reads its values from blocks, so the damage may be a block's.
                 Err(error) => return Ok(self.report(Fault::of(&error, Damaged::Log(key)))),
             }
         }
@@ -233,7 +237,8 @@ impl Scrubber {
         }
     }
 
-    /// What was read, if it could be. Files that are damaged are replaced by a restore.
+    /// Returns the value of a successful read. If the read has met damaged files, stops the peer for a
+    /// restore.
     fn readable<T>(&self, found: Result<T, StoreError>) -> Option<T> {
         match found {
             Ok(found) => Some(found),
@@ -248,7 +253,7 @@ impl Scrubber {
         }
     }
 
-    /// Has damage repaired. Says whether all holds: it does not.
+    /// Reports a fault, and returns `false` for "not clean".
     fn report(&self, fault: Fault) -> bool {
         fault.report(&self.integrity);
         false

@@ -1,5 +1,7 @@
-//! Work on ledgers without a peer, in processes of their own that `e2l peer audit` starts: one reads a stopped peer's files
-//! and writes what it finds to standard output, one executes blocks from standard input again.
+//! Tools that work on a ledger without a running peer. `e2l peer audit` starts each in a process of its own.
+//!
+//! [`read_ledger`] writes a stopped peer's blocks and findings to standard output. [`replay`] re-executes
+//! blocks from standard input.
 
 mod reader;
 mod replayer;

@@ -10,7 +10,7 @@ use std::io;
 use std::io::Write;
 use std::path::Path;
 
-/// Why nothing can be said about a ledger.
+/// Why an offline audit or replay cannot reach a verdict.
 #[derive(Debug, thiserror::Error)]
 pub enum OfflineError {
     /// The ledger ends with several blocks that have no proof yet.
@@ -18,12 +18,12 @@ pub enum OfflineError {
         "blocks {first} to {last} are not final, so they and the state were not audited: run the peer until they are final"
     )]
     NotFinal {
-        /// Height of the first one.
+        /// Height of the first block without a proof.
         first: u64,
         /// Height of the newest block.
         last: u64,
     },
-    /// A block gives other results here, and was executed by another engine.
+    /// A block gives other results here, but was executed with another engine profile.
     #[error(
         "block {height} and those above were not replayed: it needs the engine {engine}. Use the release that has it, or leave out --replay. \
          To execute a ledger of several engines, let a peer join that has all `releases`"
@@ -31,32 +31,32 @@ pub enum OfflineError {
     OtherEngine {
         /// Height of the block.
         height: u64,
-        /// The engine that was in force for it.
+        /// The engine profile that was in force for the block.
         engine: String,
     },
-    /// The genesis.
+    /// The genesis cannot be read or verified.
     #[error("the genesis cannot be used: {0}")]
     Genesis(String),
-    /// The files.
+    /// The ledger's files cannot be used.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The engine, or a component that is not here.
+    /// The execution engine failed, or a component is missing.
     #[error(transparent)]
     Execution(#[from] e2l_execution::ExecutionError),
-    /// A pipe or a temporary directory.
+    /// A pipe or a temporary directory failed.
     #[error("{0}")]
     Io(#[from] io::Error),
-    /// What comes through the pipe.
+    /// The input is not a valid frame.
     #[error(transparent)]
     Frame(#[from] e2l_daemon::pipe::FrameError),
 }
 
-/// Writes all blocks of the ledger in `data_dir` with their proofs to `pipe`, and then what does not hold of its state,
-/// indexes and logs. The files are not changed.
+/// Writes all blocks of the ledger in `data_dir` to `pipe` with their proofs, and then the first damage found
+/// in its state, indexes or logs. The files are not changed.
 ///
 /// # Errors
-/// A peer has the ledger open, or it cannot be copied; the genesis cannot be used. That the ledger is damaged is no
-/// error but a finding.
+/// A peer has the ledger open, the ledger cannot be copied, or the genesis cannot be used. Damage is written
+/// to `pipe` as a finding, and is not an error.
 pub fn read_ledger(data_dir: &Path, genesis: &Path, pipe: &mut impl Write) -> Result<(), OfflineError> {
     let genesis = read_genesis(genesis)?;
     let copy = tempfile::tempdir()?;
@@ -86,7 +86,7 @@ enum Stop {
 
 impl From<StoreError> for Stop {
     fn from(error: StoreError) -> Self {
-        // The remedy and the directory are those of a running peer, not of this copy.
+        // Leave out the error's remedy and directory: they apply to a running peer, not to this copy.
         if let StoreError::Corrupt {
             column, record, why, ..
         } = &error
@@ -130,8 +130,8 @@ impl Reader {
                 if height == view.height() {
                     continue;
                 }
-                // The audit stays undecided. A lying leader can leave many unfinal blocks in an honest ledger.
-                // A forged ledger looks the same if an intruder has lowered the saved final height.
+                // The audit stays undecided. A lying leader can leave many unfinal blocks in an honest
+                // ledger. A forged ledger looks the same if an intruder has lowered the saved final height.
                 if height > self.store.final_height() {
                     pipe.flush()?;
                     return Err(Stop::Failed(OfflineError::NotFinal {
@@ -151,7 +151,8 @@ impl Reader {
         Ok(())
     }
 
-    /// Proofs of the changes of the configuration, up to the first one that has none. What cannot be read is told with its block.
+    /// Returns the proofs of the configuration changes, up to the first change without one. Read errors are
+    /// reported later, with their block.
     fn changes(&self, view: &View) -> Vec<ConfigChange> {
         let changes = self
             .anchor
@@ -162,7 +163,7 @@ impl Reader {
         changes.collect()
     }
 
-    /// The proof of a height. The auditor checks its signatures.
+    /// Returns the unverified finality proof of `height`. The auditor checks its signatures.
     fn proof(&self, view: &View, height: u64) -> Result<Option<FinalHeaderProof>, StoreError> {
         stored_proof(&self.store, view, &self.anchor, height, |_| true)
     }

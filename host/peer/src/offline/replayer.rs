@@ -1,4 +1,4 @@
-//! Executes blocks again, in a ledger of its own that is thrown away.
+//! Re-executes blocks in a temporary ledger.
 
 use super::{OfflineError, read_genesis};
 use crate::base::{ComponentDirectory, Engine};
@@ -11,12 +11,14 @@ use std::io::{Read, Write};
 use std::path::Path;
 use std::sync::Arc;
 
-/// Executes the blocks that come through `blocks`, from the genesis on, with the components in `chaincode_dir`; answers
-/// each with its height, or with the first thing that execution gives otherwise, and then ends. Must run on a thread
-/// with the stack that contracts need.
+/// Re-executes the blocks from `blocks`, from the genesis on, with the components in `chaincode_dir`. Must
+/// run on a thread with the stack that contracts need.
+///
+/// Writes each block's height to `answers`. At the first block whose result differs, it writes that finding
+/// and stops.
 ///
 /// # Errors
-/// A component is missing or is not the agreed one; a pipe or the disk fails.
+/// A component is missing or is not the agreed one, or a pipe or the disk fails.
 pub fn replay(
     genesis: &Path,
     chaincode_dir: &Path,
@@ -64,7 +66,8 @@ impl Replayer {
         })
     }
 
-    /// Executes the next block; says what differs.
+    /// Executes the next block. Returns a description of the difference, if its result is not the recorded
+    /// one.
     fn block(&mut self, block: Block) -> Result<Option<String>, OfflineError> {
         let base = Arc::new(self.store.view());
         if block.proposal.envelopes.is_empty() && !is_preparing(&base)? {
@@ -76,7 +79,7 @@ impl Replayer {
         let proposal = InspectedProposal::of(block.proposal);
         let mut execution = self.executor.execute(proposal, &self.tip, &self.config, base)?;
         let height = block.header.height;
-        // Another engine may give other results, so a difference then proves nothing.
+        // Another execution engine may give other results, so a difference then proves nothing.
         if execution.block.header != block.header && self.config.engine != *Engine::default().profile() {
             return Err(OfflineError::OtherEngine {
                 height,

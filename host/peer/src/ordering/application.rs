@@ -1,4 +1,5 @@
-//! What Raft drives: validates what a leader wants to append, applies what is committed.
+//! The Raft state machine: validates the entries that a leader wants to append, and applies the committed
+//! ones.
 
 use super::Ordering;
 use super::backdating::check_not_backdated;
@@ -23,7 +24,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// Why a proposal must not be appended.
+/// Why a block proposal must not be appended, and whether the leader may retry.
 struct Objection {
     why: String,
     retry: Retry,
@@ -48,30 +49,31 @@ impl From<TimeError> for Objection {
     }
 }
 
-/// An objection that the blocks below the proposal may remove.
+/// Builds an objection that may go away once the blocks below the proposal are executed.
 fn early(why: String) -> Objection {
     let retry = Retry::WhenApplied;
     Objection { why, retry }
 }
 
-/// Whether a proposal is for the height after the newest block. Only then can the rules be checked that depend on the state.
+/// Returns whether a block proposal is for the next height. Only then can the rules that depend on the state
+/// be checked.
 fn comes_next(chain: &Chain, header: &ProposalHeader, newest: u64) -> bool {
     header.height == newest.saturating_add(1) && !chain.is_at_barrier()
 }
 
-/// The ledger, as one Raft group sees it.
+/// The ledger as the [`Application`] of one Raft group.
 pub struct LedgerApplication {
     ordering: Arc<Ordering>,
     group: Group,
     /// The configuration of all blocks that the group orders.
     config: Arc<InForce>,
-    /// The latest time of a proposal that this peer has accepted. It stays acceptable if the clock is put back.
+    /// The latest block time that this peer has accepted. It stays acceptable if the clock is set back.
     latest_nano: Mutex<i64>,
     budgets: ProposalBudgets,
 }
 
 impl LedgerApplication {
-    /// Connects a group to the chain.
+    /// Connects a Raft group to the chain.
     pub fn new(ordering: Arc<Ordering>, group: Group, config: Arc<InForce>) -> Self {
         Self {
             ordering,
@@ -82,22 +84,23 @@ impl LedgerApplication {
         }
     }
 
-    /// One proposal that a leader wants to append.
+    /// Validates one block proposal that `leader` wants to append.
     fn judge(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
         // This comes first, because it is cheap. A follower that lags is sent many proposals that must wait.
         let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
         check_lookahead(&packed, self.ordering.chain.newest().header.height).map_err(early)?;
         check_not_backdated(&self.ordering.peers, leader, &packed)?;
         match self.check_content(leader, entry) {
-            // The leader may have taken it before it could judge it, and cannot drop it. Refusing would end every term of that leader.
-            // The chain checks all rules again, except for the time.
+            // The leader may have accepted this inherited entry before it could check it, and cannot drop it
+            // now. Refusing it would end every term of that leader. The executor checks all rules again,
+            // except for the time.
             Err(_) if entry.is_inherited => self.check_time(leader, &packed.header)?,
             checked => checked?,
         }
         self.check_room(leader, entry, &packed)
     }
 
-    /// Checks that the leader's budget has room for an entry, and counts it.
+    /// Charges an entry to the leader's budget, if it fits.
     fn check_room(
         &self,
         leader: u64,
@@ -120,7 +123,7 @@ impl LedgerApplication {
             return Ok(());
         }
         Err(early(
-            "its leader has sent much, and no block came of it yet".to_owned(),
+            "its leader has sent too many proposals that have not become blocks yet".to_owned(),
         ))
     }
 
@@ -139,8 +142,8 @@ impl LedgerApplication {
         }
         let certificate =
             leader_certificate(&self.ordering.chain, proposal).map_err(|error| error.to_string())?;
-        // A peer that has still to execute the blocks below may not know the leader's certificate yet. The chain checks it again, with the
-        // ledger's state, before the proposal becomes a block.
+        // A peer that lags may not know the leader's certificate yet. The executor checks it again, against
+        // the ledger's state, before the proposal becomes a block.
         let certificate =
             certificate.ok_or_else(|| early("its signer's certificate is not known here".to_owned()))?;
         let ordering = &self.ordering;
@@ -163,7 +166,7 @@ impl LedgerApplication {
         Ok(())
     }
 
-    /// No leader may date a block far ahead of this peer's clock.
+    /// Checks that the block time is not too far ahead of the clocks.
     fn check_time(&self, leader: u64, header: &ProposalHeader) -> Result<(), Objection> {
         let reached_nano = self
             .ordering
@@ -178,8 +181,8 @@ impl LedgerApplication {
         Ok(())
     }
 
-    /// A proposal with nothing in it is refused if it comes next and no preparation needs a block. Of one that comes later
-    /// only the state of blocks that this peer has still to execute says whether it is needed: the chain asks that.
+    /// Refuses an empty block proposal for the next height, unless a contract's preparation needs a block.
+    /// For later heights the state is not known yet, so the executor checks this.
     fn check_not_idle(&self, proposal: &SignedProposal) -> Result<(), String> {
         let newest = self.ordering.chain.newest();
         if !proposal.envelopes.is_empty()
@@ -191,8 +194,8 @@ impl LedgerApplication {
         Err(VoidProposal::Empty.to_string())
     }
 
-    /// A leader whose proposals were refused too often is not heard: no block would come of what it sends, and the log would grow. What comes
-    /// later the chain judges.
+    /// Refuses a block proposal for the next height if its leader has used up its quota: the proposal would
+    /// be void, and only grow the log. For later heights the executor checks this.
     fn check_quota(&self, proposal: &SignedProposal) -> Result<(), String> {
         let chain = &self.ordering.chain;
         let header = &proposal.header;
@@ -206,8 +209,8 @@ impl LedgerApplication {
         Err(VoidProposal::LeaderOverQuota(header.leader.to_string()).to_string())
     }
 
-    /// Checks the senders' signatures now, off the execution thread, so that execution finds them checked. A
-    /// bad one does not make the proposal bad: its envelope gets its code when it is executed.
+    /// Verifies the senders' signatures ahead of time, so that the executor thread finds them in the cache. A
+    /// bad signature does not invalidate the proposal: execution refuses only that envelope.
     fn verify_envelopes(&self, proposal: &SignedProposal) {
         let brought: Vec<Certificate> = proposal
             .certificates
@@ -251,7 +254,8 @@ impl Application for LedgerApplication {
         if let Some(finalized) = chain.finalized() {
             return Some(point_of(&finalized.at)).filter(|point| point.height > 0);
         }
-        // After a start no final state is known until the newest block is final. A follower may have to endorse that block, and may need this pointer first.
+        // After a start there is no final snapshot until the newest block is final. That may need the
+        // endorsement of a follower, which may first need this snapshot point.
         let height = chain.agreement.final_height();
         let proposal = chain.newest().view.proposal_statement(height).ok()??;
         Some(SnapshotPoint {
@@ -280,13 +284,13 @@ impl Application for LedgerApplication {
     }
 
     fn contradiction(&self, held: &[u8], sent: &[u8]) {
-        // Only what was signed counts: it need not unpack.
+        // Evidence needs only the signed headers, so the envelopes are not unpacked.
         let signed = |bytes| PackedProposal::decode(bytes).map(PackedProposal::into_statement);
         let (Ok(held), Ok(sent)) = (signed(held), signed(sent)) else {
             return;
         };
         if let Err(error) = check_proposals(&self.ordering.evidence_pool, &held, &sent) {
-            tracing::error!(%error, "evidence cannot be kept");
+            tracing::error!(%error, "cannot store evidence");
         }
     }
 

@@ -1,8 +1,10 @@
-//! Notices a leader that puts new batches into a block with an old time. Readers select blocks by time, and would miss those events.
+//! Detects a leader that puts new batches into a block with an old time. Readers select blocks by time, and
+//! would miss those events.
 //!
-//! An old time alone proves nothing, because a follower that lags is sent old blocks. A newer batch alone proves nothing either, because
-//! its collector's clock may be ahead. An honest proposal can even have both, and refusing it can stop ordering. So a small
-//! difference only raises an alarm. This check depends on clocks. It is not a rule of the ledger, and proven blocks skip it.
+//! An old time alone proves nothing, because a follower that lags is sent old blocks. A newer batch alone
+//! proves nothing either, because its collector's clock may be ahead. An honest proposal can even have both,
+//! and refusing it can stop ordering. So a small difference only raises an alarm. This check depends on
+//! clocks: it is not a rule of the ledger, and fetched final blocks skip it.
 
 use super::block_time::TimeError;
 use crate::base::Cause;
@@ -15,13 +17,14 @@ use e2l_reader::rfc3339;
 use tokio::time::Instant;
 
 const SECOND: i64 = 1_000_000_000;
-/// A proposal that is dated back further is refused. It must be less than a day, or events are filed under the wrong day.
+/// Most backdating that is accepted, in nanoseconds. It must be less than a day, or events are filed under
+/// the wrong day.
 const REFUSED_NANO: i64 = 12 * 3600 * SECOND;
 
-/// Checks a proposal that comes from the peer with this Raft id.
+/// Checks that a block proposal from the peer with Raft id `sender` is not backdated too far.
 ///
 /// # Errors
-/// It is dated back too far, or this peer cannot tell yet.
+/// The proposal is backdated too far, or this peer cannot tell yet.
 pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal) -> Result<(), TimeError> {
     let chain = &peers.chain;
     let (config, header) = (chain.config(), &proposal.header);
@@ -37,8 +40,8 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
     if behind_nano(header.time_nano, batches(), i64::MAX) <= REFUSED_NANO {
         return Ok(());
     }
-    // Check the signature before the clock. Otherwise this peer could accept a forged header that names it as the signer.
-    // The other peers would blame it when it passes that header on.
+    // Check the signature before the clock. Otherwise this peer could accept a forged header that names it as
+    // the signer. The other peers would blame it when it passes that header on.
     let certificate =
         check_signed(chain, &proposal.clone().into_statement()).map_err(TimeError::SignerUnknown)?;
     let (behind, signer) = (
@@ -48,7 +51,7 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
     if behind <= REFUSED_NANO
         || is_void_for_good(chain, header, &certificate)
         || header.time_nano <= peers.clocks.accepted_nano()
-        // If another actor passes it on, one of the two is honest and has checked it.
+        // If another actor relays the proposal, either it or the signer is honest and has checked the time.
         || config.actor_of_raft_id(sender).is_some_and(|(actor, _)| actor.name != *signer)
         || is_executed_elsewhere(peers, header)
     {
@@ -61,7 +64,8 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
     Err(TimeError::Refused(describe(header, behind)))
 }
 
-/// Raises the alarm if a proposal that becomes a block looks backdated. A leader's first such block has the earliest time, so its alarm stays.
+/// Raises the alarm if a block proposal that is being executed looks backdated. The alarm keeps naming the
+/// leader's first such block, which has the earliest time.
 pub fn report_backdated(peers: &Peers, proposal: &SignedProposal) {
     let batches = proposal
         .envelopes
@@ -76,7 +80,8 @@ pub fn report_backdated(peers: &Peers, proposal: &SignedProposal) {
     }
 }
 
-/// Whether this peer's clock is so slow that all followers would soon refuse a proposal with this time and these envelopes.
+/// Returns whether this peer's clock is so slow that all followers would soon refuse a block proposal with
+/// this time and these envelopes.
 pub fn would_be_backdated(peers: &Peers, time_nano: i64, cut: &[Pooled]) -> bool {
     let batches = cut.iter().filter_map(|pooled| created_nano(&pooled.envelope));
     let config = peers.chain.config();
@@ -88,7 +93,8 @@ pub fn would_be_backdated(peers: &Peers, time_nano: i64, cut: &[Pooled]) -> bool
     slowest.is_some_and(|clock| behind_nano(time_nano, batches, clock) > REFUSED_NANO / 2)
 }
 
-/// Whether no new block can ever come of this proposal. A liar can sign such a proposal with an honest peer's old key, so refusing it could blame that peer.
+/// Returns whether this block proposal can never become a block. A liar can sign such a proposal with an
+/// honest peer's old key, so refusing it could blame that peer.
 fn is_void_for_good(chain: &Chain, header: &ProposalHeader, signer: &Certificate) -> bool {
     let newest = &chain.newest().header;
     header.height <= newest.height
@@ -97,7 +103,7 @@ fn is_void_for_good(chain: &Chain, header: &ProposalHeader, signer: &Certificate
         || chain.config().revokes(signer)
 }
 
-/// Whether a voter other than the signer has executed this height.
+/// Returns whether a voter other than the signer claims to have executed this height.
 fn is_executed_elsewhere(peers: &Peers, header: &ProposalHeader) -> bool {
     let config = peers.chain.config();
     let mut others = peers
@@ -125,7 +131,7 @@ fn created_nano(envelope: &Envelope) -> Option<i64> {
     }
 }
 
-/// How far a time is behind both the newest of these batches and a clock; 0 without batches.
+/// Returns how far `time_nano` is behind both the newest of `batches` and the clock, or 0 without batches.
 fn behind_nano(time_nano: i64, batches: impl Iterator<Item = i64>, clock_nano: i64) -> i64 {
     batches
         .max()

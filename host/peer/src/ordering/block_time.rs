@@ -1,4 +1,4 @@
-//! Which block times a follower accepts, and the alarm about clocks that differ.
+//! Checks of block times against the voters' clocks, and the alarms about clocks.
 
 use crate::base::Cause;
 use crate::chain::Chain;
@@ -9,24 +9,25 @@ use tokio::time::Instant;
 /// Why a block time is not accepted.
 #[derive(Debug, thiserror::Error)]
 pub enum TimeError {
-    /// It is too far ahead, or backdated. The text names the clocks.
+    /// The time is too far ahead, or backdated. The text names the clocks.
     #[error("{0}")]
     Refused(String),
     /// This peer has just started, and cannot check its own clock yet.
-    #[error("the other peers have not told their time yet")]
+    #[error("the other peers have not reported their clocks yet")]
     ClocksUnknown,
-    /// It may be backdated, and its signature cannot be verified. A block below may bring the certificate.
+    /// The proposal may be backdated, and its signature cannot be verified. An earlier block may still bring
+    /// the certificate.
     #[error("{0}")]
     SignerUnknown(String),
 }
 
-/// Checks that the leader with this Raft id does not date a proposal too far ahead. That leader may be this peer.
-/// `reached_nano` is the latest time that was accepted before.
+/// Checks that a block time from the leader with Raft id `leader` is not too far ahead. The leader may be
+/// this peer. `reached_nano` is the latest time that was accepted before.
 ///
 /// # Errors
 /// See [`TimeError`].
 pub fn check_time(peers: &Peers, leader: u64, time_nano: i64, reached_nano: i64) -> Result<(), TimeError> {
-    // If the clocks were put back, blocks keep the ledger's time until the clocks have reached it.
+    // If the clocks were set back, blocks keep the ledger's time until the clocks have caught up.
     if time_nano <= reached_nano.max(peers.clocks.accepted_nano()) {
         return Ok(());
     }
@@ -40,7 +41,8 @@ pub fn check_time(peers: &Peers, leader: u64, time_nano: i64, reached_nano: i64)
             rfc3339(time_nano),
         )));
     }
-    // This peer's own clock may be ahead, so a majority must accept the time. The leader does, whatever it says of its clock.
+    // This peer's own clock may be ahead, so a majority must accept the time. The leader counts as accepting,
+    // whatever clock it reports.
     let leader = config
         .actor_of_raft_id(leader)
         .map(|(actor, _)| actor.name.as_str());
@@ -70,7 +72,7 @@ pub fn check_time(peers: &Peers, leader: u64, time_nano: i64, reached_nano: i64)
     )))
 }
 
-/// The slowest of this peer's clock and the other voters', in nanoseconds since the Unix epoch.
+/// Returns the slowest clock among this peer and the other voters, in nanoseconds since the Unix epoch.
 pub fn slowest_clock_nano(peers: &Peers) -> i64 {
     let config = peers.chain.config();
     let others = peers
@@ -79,7 +81,8 @@ pub fn slowest_clock_nano(peers: &Peers) -> i64 {
     others.min(peers.process.now_nano())
 }
 
-/// Raises or ends the alarm that another voter's clock differs from this peer's by more than `clock_drift_ms`.
+/// Raises or clears the alarm that another voter's clock differs from this peer's by more than
+/// `clock_drift_ms`.
 pub fn compare_clocks(peers: &Peers) {
     let (config, now, own_nano) = (peers.chain.config(), Instant::now(), peers.process.now_nano());
     let (others, drift) = (
@@ -104,7 +107,8 @@ pub fn compare_clocks(peers: &Peers) {
     peers.process.alarms.raise(Cause::ClockDrift, alarm);
 }
 
-/// Raises or ends the alarm that the newest block is dated in the future. Quotas refill by block time, which stands still until then.
+/// Raises or clears the alarm that the newest block is dated in the future. Quotas refill by block time,
+/// which stands still until then.
 pub fn check_ledger_time(chain: &Chain) {
     let newest = chain.newest().header;
     let drift = nano_of(chain.anchor.config_at(newest.height).limits.clock_drift_ms);

@@ -1,4 +1,5 @@
-//! Executes committed entries. Raft has ordered them, but a leader may lie: an entry that breaks a rule is void on every peer.
+//! Executes committed entries. Raft has ordered them, but a leader may lie: an entry that breaks a rule is
+//! void on every peer.
 
 use super::Ordering;
 use super::backdating::report_backdated;
@@ -10,7 +11,7 @@ use e2l_execution::VoidProposal;
 use e2l_ledger::{Canonical, InspectedProposal, PackedProposal, PackedProposalError};
 use std::sync::Arc;
 
-/// Why a committed proposal is void.
+/// Why a committed block proposal is void.
 #[derive(Debug, thiserror::Error)]
 pub enum Void {
     #[error(transparent)]
@@ -25,8 +26,8 @@ pub enum Void {
     Calls,
 }
 
-/// Checks that each envelope has the calls that its header names. No signature covers other calls. With them a leader could give each peer
-/// another block, or have an honest sender's batch refused.
+/// Checks that each envelope's calls match its signed header. Otherwise a leader could give each peer
+/// different calls, or have an honest sender's batch refused.
 pub fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
     match inspected.inspections.iter().all(|envelope| envelope.described) {
         true => Ok(()),
@@ -34,10 +35,11 @@ pub fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
     }
 }
 
-/// Executes a group's committed entries, each when the window allows it. It never returns if the peer halts or stops before.
+/// Executes a group's committed entries, each as soon as the window allows. Never returns if the peer halts
+/// or stops first.
 ///
 /// # Errors
-/// The store or the engine failed. The peer must stop.
+/// The store or the execution engine failed. The peer must stop.
 pub async fn execute_committed(
     ordering: &Arc<Ordering>,
     group: Group,
@@ -58,7 +60,7 @@ pub async fn execute_committed(
     }
 }
 
-/// Returns the entries from the first proposal on that must wait, for finality or for the next start.
+/// Executes entries until one must wait, for finality or for the next start. Returns the remaining entries.
 fn apply(
     ordering: &Ordering,
     executor: &mut BlockExecutor,
@@ -96,12 +98,12 @@ fn apply(
     Ok(Vec::new())
 }
 
-/// Whether a proposal is of a height that this peer has executed before Raft came to it.
+/// Returns whether this peer has already executed the height of the block proposal in `bytes`.
 fn is_executed(chain: &Chain, bytes: &[u8]) -> bool {
     PackedProposal::decode(bytes).is_ok_and(|packed| packed.header.height <= chain.newest().header.height)
 }
 
-/// The proposal of an entry, if the next block can come of it.
+/// Decodes and validates an entry's block proposal as the next block. The inner error says why it is void.
 fn judge(
     ordering: &Ordering,
     executor: &BlockExecutor,
@@ -109,7 +111,7 @@ fn judge(
     appended: OrderedAt,
 ) -> Result<Result<InspectedProposal, Void>, ChainError> {
     let limits = &executor.config().limits;
-    // What was inspected under other limits is inspected again: every peer must come to the same end.
+    // Inspect again if the limits have changed since caching, because every peer must reach the same verdict.
     let inspected = match ordering.proposals.take(bytes) {
         Some(kept) if kept.limits == *limits => kept.inspected,
         _ => match inspect(&ordering.intake, bytes, limits) {
@@ -124,7 +126,8 @@ fn judge(
         .map(|()| inspected))
 }
 
-/// Checks that a proposal was signed for its entry of the log, and that this comes after the newest block's.
+/// Checks that a block proposal was signed for its position in the Raft log, and that this position follows
+/// the newest block's.
 fn check_entry(chain: &Chain, inspected: &InspectedProposal, appended: OrderedAt) -> Result<(), Void> {
     let (signed, newest) = (
         ordered_at(&chain.anchor, &inspected.proposal.header),

@@ -1,27 +1,29 @@
-//! How far above its newest block a follower takes a proposal.
+//! Limits how far above its newest block a follower accepts block proposals.
 //!
-//! A follower must execute every proposal that it has taken and that gets committed, also after the leader has gone. So the more work
-//! a proposal may be, the later it is taken. The rule looks only at the proposal and the newest height. What one peer has taken, any
-//! other therefore takes at the same height, and a later leader can always pass its log on.
+//! A follower must execute every accepted proposal that gets committed, even after the leader has gone. So
+//! the more work a proposal may be, the later it is accepted. The rule depends only on the proposal and the
+//! newest height. What one peer has accepted, any other accepts at the same height, so a later leader can
+//! always replicate its log.
 
 use crate::chain::check_certificates;
 use e2l_ledger::{PackedEnvelope, PackedProposal, StatementHeader};
 
-/// Heights ahead for the smallest proposals: those of two full messages.
+/// Lookahead for the smallest proposals, in heights: as many as two full Raft messages carry.
 const FARTHEST: u64 = 128;
-/// Heights ahead for the largest batches.
+/// Lookahead for the largest proposals of batches, in heights.
 const NEAREST: u64 = 8;
-/// Heights ahead for a proposal with a request, which may take seconds. An honest leader has three proposals under way at most.
+/// Lookahead for a proposal with a request, which may take seconds to execute. An honest leader has at most
+/// three proposals in flight.
 const WITH_REQUEST: u64 = 4;
-/// A follower takes about this much of equal proposals ahead, bytes.
+/// Target for the lookahead times the proposal's size, in bytes.
 const WINDOW_BYTES: u64 = 16 << 20;
-/// What a call counts besides its own bytes.
+/// Bytes that each call counts besides its own.
 const CALL_BYTES: u64 = 512;
 
-/// Checks that a follower whose newest block has height `newest` may take the proposal now.
+/// Checks that a follower whose newest block has height `newest` may accept `proposal` now.
 ///
 /// # Errors
-/// Why it must wait.
+/// The proposal must wait, or carries too many certificates.
 pub fn check_lookahead(proposal: &PackedProposal, newest: u64) -> Result<(), String> {
     check_certificates(proposal.certificates.len(), proposal.envelopes.len())?;
     let (height, most) = (proposal.header.height, lookahead(proposal));
@@ -33,7 +35,8 @@ pub fn check_lookahead(proposal: &PackedProposal, newest: u64) -> Result<(), Str
     Ok(())
 }
 
-/// Sizes are those that the proposal claims. One that understates them cannot be unpacked, and becomes no block.
+/// Returns the lookahead for `proposal`, from the sizes that it claims. A proposal that understates them
+/// cannot be unpacked, and is void.
 fn lookahead(proposal: &PackedProposal) -> u64 {
     let is_request = |envelope: &PackedEnvelope| matches!(envelope.statement, StatementHeader::Request(_));
     if proposal.envelopes.iter().any(is_request) {

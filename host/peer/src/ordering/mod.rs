@@ -1,16 +1,20 @@
-//! Owns the running Raft group. Each configuration has a group of its own, with fixed voters.
+//! Orders envelopes into block proposals with Raft.
 //!
 //! ```text
-//!   block H changes the configuration        H is final here
-//!   ──── old group orders ────►│ later entries are void │ shut down ─► empty the log ─► note the group ─► vote
+//!   leader:    pool ─► proposer ───────────► Raft ─┐
+//!   follower:  LedgerApplication validates ► Raft ─┴─► committed ─► executor
 //! ```
 //!
-//! The signer file notes a group before the peer votes in it. So a peer that has lost that group's log halts, and never votes twice.
+//! Each configuration has a Raft group of its own, with fixed voters. [`Groups`] runs one after the other,
+//! and [`Ordering`] shows the current one to the other rooms.
 //!
 //! ```text
-//!   leader:    pool ─► proposer ─► Raft ─┐
-//!   follower:  application checks ─► Raft ┴─► committed ─► executor
+//!   old group orders ─► block H changes the configuration; later entries are void
+//!     ─► H is final ─► shut down ─► empty the log ─► record the new group ─► vote in it
 //! ```
+//!
+//! The signer file records a group before the peer votes in it. So a peer that has lost that group's log
+//! halts, and never votes twice.
 
 mod application;
 mod backdating;
@@ -45,7 +49,7 @@ use std::sync::{Arc, Weak};
 use tokio::sync::watch;
 use transport::GroupTransport;
 
-/// This peer's part in ordering, across groups.
+/// This peer's ordering state, which outlives each Raft group.
 pub struct Ordering {
     process: Arc<Process>,
     chain: Arc<Chain>,
@@ -53,13 +57,14 @@ pub struct Ordering {
     peers: Arc<Peers>,
     intake: Arc<Intake>,
     proposals: ProposalCache,
-    /// [`Groups::run`] owns the node, which holds this room in turn.
+    /// The current group and its node. Weak, because the node holds this struct; [`Groups::run`] owns the
+    /// node.
     running: Mutex<Option<(Group, Weak<RaftNode>)>>,
     leadership: watch::Sender<Leadership>,
 }
 
 impl Ordering {
-    /// Votes in no group yet.
+    /// Creates the ordering state, without a running group.
     pub fn new(peers: Arc<Peers>, intake: Arc<Intake>) -> Arc<Self> {
         Arc::new(Self {
             process: peers.process.clone(),
@@ -73,13 +78,14 @@ impl Ordering {
         })
     }
 
-    /// The group in which this peer votes now, and its Raft node.
+    /// Returns the group in which this peer votes now, and its Raft node.
     pub fn running(&self) -> Option<(Group, Arc<RaftNode>)> {
         let (group, raft) = self.running.lock().clone()?;
         Some((group, raft.upgrade()?))
     }
 
-    /// What this peer tells the others. It names only a leader that it has heard itself.
+    /// Returns the status that this peer announces to the others. It names only a leader that this peer has
+    /// heard itself.
     pub fn outlook(&self) -> Outlook {
         let leadership = self.leadership.borrow().clone();
         Outlook {
@@ -90,7 +96,7 @@ impl Ordering {
         }
     }
 
-    /// Follows who leads. Outside a group this peer is a learner, and knows no leader.
+    /// Subscribes to the term, role and leader. Outside a group this peer is a learner, and knows no leader.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.subscribe()
     }
@@ -122,11 +128,11 @@ fn outside(term: u64) -> Leadership {
     }
 }
 
-/// Runs one group after the other.
+/// Runs one Raft group after the other, as the configuration changes.
 pub struct Groups {
-    /// Where the running group is shown.
+    /// The shared state in which the running group is published.
     pub ordering: Arc<Ordering>,
-    /// Holds one group's entries at a time.
+    /// The Raft log, which holds one group's entries at a time.
     pub log: RaftLog,
     /// This peer's Raft id.
     pub raft_id: u64,
@@ -135,7 +141,8 @@ pub struct Groups {
 }
 
 impl Groups {
-    /// Votes in each group whose configuration has this peer's key. Runs until the process ends. A failure stops the peer.
+    /// Votes in each group whose configuration has this peer's key. Runs until the process ends. A failure
+    /// stops the peer.
     pub async fn run(self) {
         loop {
             if let Err(error) = self.run_next().await {
@@ -170,7 +177,7 @@ impl Groups {
         Ok(())
     }
 
-    /// Waits until this peer may vote in a group, and has that group's log.
+    /// Waits until this peer may vote in a group, and assigns the Raft log to that group.
     async fn join(&self) -> Result<Group> {
         loop {
             let agreement = &self.ordering.chain.agreement;

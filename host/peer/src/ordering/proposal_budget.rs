@@ -1,7 +1,8 @@
-//! Limits the proposals that a peer appends before it knows whether a block comes of them.
+//! Limits the block proposals that a peer appends before it knows whether they become blocks.
 //!
-//! A malicious leader could fill the peer's Raft log with void ones, which Raft later reads into memory all at once. So each leader has a budget of
-//! bytes. An entry counts until it is applied and a block has come of it or of a later entry. If none comes, a pause must pass instead.
+//! A malicious leader could fill the peer's Raft log with void proposals, which Raft later reads into memory
+//! all at once. So each leader has a budget of bytes. An entry is released when it is applied and it or a
+//! later entry has become a block. If no block comes, it is released after a pause.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -15,11 +16,12 @@ const SECOND_HAND: usize = 2 * FIRST_HAND;
 /// How long void entries go on counting once a budget is used up.
 const FULL_FOR: Duration = Duration::from_secs(20);
 
-/// No limits allow a proposal to unpack to more. A larger claim is refused before anything is unpacked.
+/// Most bytes that a valid proposal can unpack to, under any limits. A larger claim is refused before
+/// anything is unpacked.
 const MAX_UNPACKED: u64 = 17 << 20;
 
-/// What a proposal counts: its `packed` bytes, or the bytes that its envelopes claim to unpack to, whichever is more.
-/// A peer unpacks a committed entry before it finds that the entry is void.
+/// Returns the bytes that a proposal is charged: `packed`, or the size that its envelopes claim to unpack to,
+/// whichever is more. A peer unpacks a committed entry before it finds that the entry is void.
 pub fn charged_bytes(packed: usize, unpacked: impl IntoIterator<Item = u64>) -> usize {
     let unpacked = unpacked.into_iter().fold(0, u64::saturating_add);
     // Without this cap, one inherited entry with a false claim would fit into no budget.
@@ -29,15 +31,15 @@ pub fn charged_bytes(packed: usize, unpacked: impl IntoIterator<Item = u64>) -> 
 /// An entry that a leader wants to append.
 #[derive(Clone, Copy)]
 pub struct Charge {
-    /// Its index in the Raft log.
+    /// The entry's index in the Raft log.
     pub index: u64,
-    /// What its proposal [counts](charged_bytes).
+    /// The bytes that the entry is [charged](charged_bytes).
     pub bytes: usize,
-    /// Whether it is of an earlier term.
+    /// Whether the entry is from an earlier term.
     pub is_inherited: bool,
 }
 
-/// How far this peer has come in the Raft log.
+/// This peer's position in the Raft log.
 #[derive(Clone, Copy)]
 pub struct Progress {
     /// Index of the newest block's entry.
@@ -52,7 +54,7 @@ pub struct ProposalBudgets(Mutex<BTreeMap<(u64, bool), Budget>>);
 
 #[derive(Default)]
 struct Budget {
-    /// Bytes by index.
+    /// The charged bytes, by log index.
     entries: BTreeMap<u64, usize>,
     full_since: Option<Instant>,
 }
@@ -64,14 +66,14 @@ impl Budget {
 }
 
 impl ProposalBudgets {
-    /// The log ends at this index. Entries above it were cut off, or never appended.
+    /// Releases the entries above the log's `last` index, which were truncated or never appended.
     pub fn release_above(&self, last: u64) {
         for budget in self.0.lock().values_mut() {
             budget.entries.split_off(&last.saturating_add(1));
         }
     }
 
-    /// Whether a leader's budget has room for an entry. If so, the entry is counted.
+    /// Charges `entry` to `leader`'s budget if it fits, and returns whether it did.
     pub fn has_room(&self, leader: u64, entry: Charge, progress: Progress, now: Instant) -> bool {
         let mut budgets = self.0.lock();
         let budget = budgets.entry((leader, entry.is_inherited)).or_default();
@@ -84,7 +86,8 @@ impl ProposalBudgets {
         {
             budget.release_up_to(progress.applied);
         }
-        // An entry that is sent again counts once. The smaller one may not have replaced the larger in the log.
+        // A resent entry is charged once, at its larger size: the smaller version may not have replaced the
+        // larger in the log.
         let bytes = entry
             .bytes
             .max(budget.entries.get(&entry.index).copied().unwrap_or(0));

@@ -1,5 +1,5 @@
-//! Proposals that were decoded and inspected when they were proposed, until they are executed: the costly part is done
-//! once, and not on the thread that executes.
+//! Caches block proposals from their validation until their execution, so that they are unpacked and hashed
+//! only once, and not on the executor thread.
 
 use bytes::Bytes;
 use e2l_ledger::{Envelope, InspectedProposal, Limits, SignedProposal};
@@ -9,15 +9,15 @@ use std::collections::VecDeque;
 /// Most bytes of proposals kept, unpacked and packed together.
 const MAX_BYTES: usize = 32 << 20;
 
-/// A proposal that was inspected.
+/// A block proposal that was unpacked and inspected.
 pub struct CachedProposal {
-    /// What was found.
+    /// The result of the inspection.
     pub inspected: InspectedProposal,
-    /// Under which limits.
+    /// The limits under which the proposal was inspected.
     pub limits: Limits,
 }
 
-/// Whether one of a proposal's envelopes is a request.
+/// Returns whether one of a proposal's envelopes is a request.
 pub fn has_request(proposal: &SignedProposal) -> bool {
     proposal
         .envelopes
@@ -25,20 +25,20 @@ pub fn has_request(proposal: &SignedProposal) -> bool {
         .any(|envelope| matches!(**envelope, Envelope::Request(_)))
 }
 
-/// What a proposal takes of them.
+/// Returns the bytes that a cache entry counts against [`MAX_BYTES`].
 fn size((bytes, kept): &(Bytes, CachedProposal)) -> usize {
     let envelopes = kept.inspected.proposal.envelopes.iter();
     bytes.len() + envelopes.map(|envelope| envelope.size()).sum::<usize>()
 }
 
-/// See the module. What is not found is decoded again: forgetting costs time only.
+/// A bounded cache of inspected block proposals. A miss costs only time: the proposal is decoded again.
 #[derive(Default)]
 pub struct ProposalCache {
     kept: Mutex<VecDeque<(Bytes, CachedProposal)>>,
 }
 
 impl ProposalCache {
-    /// Keeps a proposal under the bytes that are in the Raft log.
+    /// Caches a proposal. Its key is its encoding in the Raft log.
     pub fn keep(&self, bytes: Bytes, proposal: CachedProposal) {
         let mut kept = self.kept.lock();
         kept.push_back((bytes, proposal));
@@ -51,11 +51,11 @@ impl ProposalCache {
         }
     }
 
-    /// The proposal with exactly these bytes, which is forgotten.
+    /// Removes and returns the proposal with exactly this encoding.
     pub fn take(&self, bytes: &[u8]) -> Option<CachedProposal> {
         let mut kept = self.kept.lock();
         let place = kept.iter().position(|(known, _)| known == bytes)?;
-        // What was proposed before it will not be executed after it.
+        // Proposals are executed in order, so the earlier ones will never be needed.
         kept.drain(..place);
         kept.pop_front().map(|(_, proposal)| proposal)
     }

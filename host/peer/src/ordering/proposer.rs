@@ -1,4 +1,4 @@
-//! The leader's work: cuts proposals from the pool, signs them and hands them to Raft, a few at a time.
+//! The leader's loop: cuts block proposals from the pool, signs them and hands them to Raft, a few at a time.
 
 use super::Ordering;
 use super::backdating::would_be_backdated;
@@ -23,15 +23,15 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Proposals under way at once: one is executed while the next is replicated.
+/// Most proposals in flight, so that one is executed while the next is replicated.
 const IN_FLIGHT: usize = 3;
-/// How long events may wait for the last block to be final, so that they share the next one: each block costs three
-/// peers some milliseconds, whatever is in it.
+/// How long events may wait for the last block to become final, so that they share the next block. Every
+/// block costs each peer some milliseconds, whatever it holds.
 const PACE: Duration = Duration::from_millis(20);
-/// How often a leader that waits for finality looks again.
+/// How often a leader that waits for finality checks again.
 const RECHECK: Duration = Duration::from_millis(5);
 
-/// Proposes whenever this peer leads a group. Runs until that group's Raft node is gone.
+/// Proposes blocks whenever this peer leads `group`. Runs until the group's Raft node is gone.
 pub async fn propose(ordering: &Ordering, raft: &RaftNode, group: Group) {
     let (mut signed, mut leadership) = (Signed::default(), raft.leadership());
     loop {
@@ -53,21 +53,21 @@ pub async fn propose(ordering: &Ordering, raft: &RaftNode, group: Group) {
     }
 }
 
-/// The last proposal this peer signed. Two proposals of one term and height would be evidence against it. A
-/// peer leads no term twice, so the record need not outlive the group or the process.
+/// The last block proposal that this peer signed. Two proposals of one term and height would be evidence
+/// against it. A peer leads no term twice, so the record need not outlive the group or the process.
 #[derive(Default)]
 struct Signed {
     term: u64,
     height: u64,
 }
 
-/// Where the next proposal goes.
+/// The last block proposal, on which the next one builds.
 struct Head {
     height: u64,
     proposal: Digest,
     time_nano: i64,
-    /// Whether the block may change the configuration. What comes after it is cut when that is known: a proposal that breaks a
-    /// rule of its height becomes no block.
+    /// Whether the block may change the configuration. If so, the next proposal waits until it is executed,
+    /// because a proposal that breaks the rules of its height is void.
     decides: bool,
 }
 
@@ -81,17 +81,17 @@ impl Head {
         }
     }
 
-    /// Whether this peer has still to execute a block that may change the configuration.
+    /// Returns whether this peer has still to execute a block that may change the configuration.
     fn is_undecided(&self, chain: &Chain) -> bool {
         self.decides && chain.newest().header.height < self.height
     }
 }
 
-/// The proposal that is about to be cut.
+/// The position and time of the block proposal that is about to be cut.
 #[derive(Clone, Copy)]
 struct Next {
     term: u64,
-    /// Index that Raft will give its entry.
+    /// The log index that Raft will give the proposal.
     raft_index: u64,
     height: u64,
     time_nano: i64,
@@ -111,7 +111,7 @@ async fn lead(
         tracing::warn!(
             term,
             height = signed.height,
-            "a proposal became no block: another term begins, which tells the next one from it"
+            "a proposal became no block: this peer gives up the lead, so as not to sign two proposals for one term and height"
         );
         raft.give_up_lead().await;
         return;
@@ -145,7 +145,8 @@ async fn lead(
             // A block has closed the group.
             Cut::Wait
         } else {
-            // A proposal with a wrong time would stay in this peer's log, and a later leader could commit it here alone.
+            // A proposal with a wrong time would stay in this peer's log, and a later leader could commit it
+            // here alone.
             match check_time(
                 &ordering.peers,
                 ordering.chain.me.raft_id().unwrap_or_default(),
@@ -203,7 +204,7 @@ async fn lead(
         tokio::select! {
             Some((height, done)) = in_flight.next() => {
                 if let Err(error) = done {
-                    tracing::info!(term, %error, "a proposal did not get through; this peer proposes no more in this term's turn");
+                    tracing::info!(term, %error, "a proposal was not committed: this peer pauses proposing");
                     ordering.intake.pool.unpropose();
                     return;
                 }
@@ -217,7 +218,7 @@ async fn lead(
             _ = leadership.changed() => {
                 let now = leadership.borrow_and_update().clone();
                 if !now.is_leader() || now.term != term {
-                    tracing::info!(term, "this peer leads no more");
+                    tracing::info!(term, "this peer is no longer the leader");
                     return;
                 }
             }
@@ -226,7 +227,8 @@ async fn lead(
     }
 }
 
-/// Whether the others would still take a proposal of this peer. If the quota cannot be read, they decide.
+/// Returns whether this peer has enough quota for followers to accept its proposal. If the quota cannot be
+/// read, they decide.
 fn has_quota(chain: &Chain, next: Next) -> bool {
     let quota = chain.config().limits.actor_daily_bytes;
     chain
@@ -234,7 +236,7 @@ fn has_quota(chain: &Chain, next: Next) -> bool {
         .map_or(true, |used| used.may_propose(quota, next.time_nano))
 }
 
-/// Clocks that were ahead and have been put right leave the ledger ahead.
+/// Warns if the ledger's time is ahead of the clock, as after a fast clock was corrected.
 fn warn_of_time(head: &Head, now_nano: i64) {
     let ahead_s = head.time_nano.saturating_sub(now_nano) / 1_000_000_000;
     if ahead_s > 0 {
@@ -245,24 +247,27 @@ fn warn_of_time(head: &Head, now_nano: i64) {
     }
 }
 
-/// Whether a block may change the configuration: by a request, or by the step of a preparation that it takes.
+/// Returns whether a block may change the configuration, through a request or a step of a contract's
+/// preparation.
 fn may_decide(chain: &Chain, inspected: &InspectedProposal) -> bool {
     has_request(&inspected.proposal)
-        // What cannot be read is waited for.
+        // If the state cannot be read, assume that it may.
         || is_preparing(&chain.newest().view).unwrap_or(true)
 }
 
 enum Cut {
     Now(Vec<Pooled>),
-    /// Events are gathered until then.
+    /// Gather more events until this time.
     At(Instant),
-    /// There is something, and it must wait for finality or for the other peers' clocks.
+    /// Work is waiting for finality or for the other peers' clocks: check again soon.
     Soon,
     Wait,
 }
 
-/// Gathers events for `block_timeout_ms`, or until the block is full. While somebody waits for a request or an upgrade, a block
-/// is cut as soon as those before it are final.
+/// Decides whether to cut a block proposal now.
+///
+/// Gathers events for `block_timeout_ms`, or until the block is full. While a request or a contract upgrade
+/// waits, cuts as soon as the earlier blocks are final.
 fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut Option<Instant>) -> Cut {
     let chain = &intake.chain;
     let config = chain.config();
@@ -304,7 +309,7 @@ fn still_valid(intake: &Intake, next: Next, cut: Vec<Pooled>) -> Cut {
     if cut.is_empty() { Cut::Soon } else { Cut::Now(cut) }
 }
 
-/// Refuses the requests that no peer would accept in a block at this height.
+/// Refuses the requests that no peer would accept in a block at `height`.
 fn without_inadmissible(intake: &Intake, height: u64, mut cut: Vec<Pooled>) -> Vec<Pooled> {
     cut.retain(|pooled| {
         let Some(why) = inadmissible(&intake.chain, &pooled.envelope, height) else {
@@ -316,7 +321,8 @@ fn without_inadmissible(intake: &Intake, height: u64, mut cut: Vec<Pooled>) -> V
     cut
 }
 
-/// Why a request would be refused at this height. What is refused stays on the ledger, and counts against the leader's quota.
+/// Returns why a request would be refused at `height`. A refused envelope stays on the ledger, and counts
+/// against the leader's quota.
 fn inadmissible(chain: &Chain, envelope: &Envelope, height: u64) -> Option<&'static str> {
     let Envelope::Request(request) = envelope else {
         return None;
@@ -325,12 +331,13 @@ fn inadmissible(chain: &Chain, envelope: &Envelope, height: u64) -> Option<&'sta
         return Some("it is too large for a block: make it smaller");
     }
     if request.header.expires_at < height {
-        return Some("its last height has passed while it waited: sign it anew");
+        return Some("the request has expired while it waited: sign it again");
     }
     is_request_on_ledger(chain, envelope).then_some("it is already on the ledger")
 }
 
-/// With nothing to order the leader cuts a block only for the next step of a preparation, when all below is final.
+/// Decides whether to cut an empty block. One is needed only for the next step of a contract's preparation,
+/// once all earlier blocks are final.
 fn cut_empty(chain: &Chain, in_flight: usize, head: &Head) -> Cut {
     let newest = chain.newest();
     if in_flight > 0 || newest.header.height != head.height {

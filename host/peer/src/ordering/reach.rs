@@ -1,6 +1,8 @@
-//! Whether the other voting peers reach this one. One that calls them and that they cannot call would win elections, and then
-//! get none of the batches and votes that they have for their leader: its port is not the one that the configuration names, or
-//! a firewall closes it.
+//! Checks that the other voters can reach this peer.
+//!
+//! A peer that can call out but cannot be called would win elections, and then receive none of the batches
+//! and votes for the leader. Typical causes are a firewall, or a port that differs from the configured
+//! address.
 
 use super::Ordering;
 use crate::base::Cause;
@@ -9,12 +11,13 @@ use crate::sync::Peers;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Every peer calls every other one every second: who has not for so long does not reach this one.
+/// Time without a call after which a peer counts as unable to reach this one. Peers call each other every
+/// second.
 const SILENCE: Duration = Duration::from_secs(5);
-/// How long that may last before somebody has to look into it.
+/// Time without a call after which the alarm is raised.
 const ALARM_DELAY: Duration = Duration::from_secs(10);
 
-/// Whether so many of the voters, this peer besides, are a majority.
+/// Returns whether this peer and `calling` others are a majority of `voters`.
 fn is_majority(calling: usize, voters: usize) -> bool {
     2 * (calling + 1) > voters
 }
@@ -41,7 +44,7 @@ pub async fn watch_reach(ordering: Arc<Ordering>) {
         if let Some((_, raft)) = ordering.running() {
             raft.reached(is_reached).await;
         }
-        // Who does not answer either is away, which is another matter.
+        // A peer that does not answer either is down, which has its own alarm.
         let mut one_way = others;
         one_way.retain(|actor| does_not_call(&ordering.peers, actor));
         if one_way.is_empty() {
@@ -55,7 +58,7 @@ pub async fn watch_reach(ordering: Arc<Ordering>) {
     }
 }
 
-/// Whether an actor's peer has not called this one for a while, and answers it.
+/// Returns whether `actor`'s peer answers this peer's calls, but has not called it for [`ALARM_DELAY`].
 pub fn does_not_call(peers: &Peers, actor: &str) -> bool {
     peers.callers.silent_for(actor, ALARM_DELAY) && peers.heard.is_linked(actor)
 }

@@ -1,4 +1,4 @@
-//! Raft's messages over the links.
+//! Sends Raft's messages over the links to the other peers.
 
 use crate::sync::Peers;
 use bytes::Bytes;
@@ -12,9 +12,9 @@ use std::time::Duration;
 
 /// Carries the messages of one Raft group.
 pub struct GroupTransport {
-    /// To the group's other voters.
+    /// The links to the group's other voters.
     pub peers: Arc<Peers>,
-    /// Each message names it.
+    /// The group, whose id is sent with each message.
     pub group: Group,
 }
 

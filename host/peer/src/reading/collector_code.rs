@@ -1,4 +1,4 @@
-//! What collectors record by, with proof that the actors have approved it.
+//! Finds the approved collector component, and proves that the actors have approved it.
 
 use super::Reader;
 use super::proofs::{prove_receipt, prove_value};
@@ -10,18 +10,18 @@ use e2l_ledger::{COLLECTOR, Canonical, ChaincodeDefinition, Digest, Envelope, St
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// See the module.
+/// The collector component in force, with the proof of its approval.
 pub struct CollectorCode {
-    /// The proof; `None` where the genesis says what is in force.
+    /// The proof of approval, or `None` if the genesis defines the component.
     pub approval: Option<CollectorApproval>,
-    /// Whose component it is; `None` where none is in force.
+    /// The component's definition, or `None` if no component is in force.
     pub definition: Option<ChaincodeDefinition>,
 }
 
-/// What is in force now.
+/// Returns the collector component that is in force now.
 ///
 /// # Errors
-/// It cannot be read, or not be proven yet.
+/// The ledger cannot be read, or the approval cannot be proven yet.
 pub async fn collector_code(reader: &Arc<Reader>) -> Result<CollectorCode, Unsound> {
     let versions = reader.chain.anchor.versions();
     let newest = versions.last();
@@ -33,7 +33,8 @@ pub async fn collector_code(reader: &Arc<Reader>) -> Result<CollectorCode, Unsou
     Ok(CollectorCode { approval, definition })
 }
 
-/// The approval of a change that is in force from a height on. One of the calls in the block before has decided it.
+/// Proves the approval of the change that is in force from `from_height`. A call in the block below has
+/// decided it.
 async fn approval(
     reader: &Arc<Reader>,
     from_height: u64,
@@ -57,8 +58,8 @@ async fn approval(
     approval.await.map_err(|_| ChainError::Stopped)?.map(Some)
 }
 
-/// The proposal that has brought this component into force. Nothing is proven here, because a proof waits for a final block, and a
-/// leader can put a thousand refused approvals beside the true one.
+/// Finds the governance proposal that has put `component` in force. It builds no proofs, because each waits
+/// for a final block, and a leader can put a thousand refused approvals beside the true one.
 fn deciding_proposal(
     chain: &Chain,
     from_height: u64,
@@ -78,7 +79,7 @@ fn deciding_proposal(
     Ok(None)
 }
 
-/// Proposals that a block's calls have approved.
+/// Returns the governance proposals that the calls in the block at `height` approve.
 fn decided_at(chain: &Chain, height: u64) -> Result<BTreeSet<Digest>, Unsound> {
     let Some((block, _)) = sound_block(chain, height)? else {
         return Err(NoProof::NotFinal(height).into());

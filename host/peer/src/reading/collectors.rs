@@ -1,4 +1,4 @@
-//! Collectors, as the ledger has them.
+//! Reads the collectors' state from the ledger.
 
 use crate::chain::{Chain, Executed};
 use e2l_ledger::event::Event;
@@ -9,32 +9,33 @@ use e2l_store::{StoreError, View};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Most senders of one actor that are read. Each actor has its own count, so it cannot hide another's collectors.
+/// Most senders of one actor that are read. The limit is per actor, so one actor cannot hide another's
+/// collectors.
 pub const MOST_SENDERS: usize = 10_000;
 /// Keys read at a time.
 const STRIDE: usize = 1000;
-/// Most bytes of heartbeats that are read of one actor's collectors for an answer.
+/// Most bytes of heartbeats that one reply reads for one actor's collectors.
 const HEARTBEATS: usize = 8 << 20;
 
-/// One collector.
+/// One collector's state on the ledger.
 #[derive(Debug, Clone)]
 pub struct CollectorState {
-    /// Who.
+    /// The collector's member name.
     pub member: Member,
-    /// Its last batch.
+    /// The collector's last batch.
     pub head: SenderHead,
-    /// That batch's block: height, and time in nanoseconds since the Unix epoch.
+    /// The height of the last batch's block, and its time in nanoseconds since the Unix epoch.
     pub last: (u64, i64),
-    /// Statements of its own on the ledger.
+    /// The number of events that the collector has recorded about itself.
     pub statements: u64,
-    /// The canonical bytes of its newest heartbeat, and the time of that one's block.
+    /// The canonical encoding of the collector's newest heartbeat, and the time of its block.
     pub heartbeat: Option<(Vec<u8>, i64)>,
 }
 
-/// The collectors of an actor as of a height, in the order of their names. An empty `actor` means all actors.
+/// Returns `actor`'s collectors in the snapshot `at`, sorted by name. An empty `actor` means all actors.
 ///
 /// # Errors
-/// The store cannot be read, or what is read is damaged.
+/// The store cannot be read, or a record is damaged.
 pub fn collectors(chain: &Chain, at: &Executed, actor: &str) -> Result<Vec<CollectorState>, StoreError> {
     let (view, chaincodes) = (&at.view, chaincodes(chain));
     let mut heads = heads(view)?.collectors;
@@ -64,7 +65,7 @@ pub fn collectors(chain: &Chain, at: &Executed, actor: &str) -> Result<Vec<Colle
     seen.collect()
 }
 
-/// Names of the active chaincodes: a collector's events are in one of them.
+/// Returns the names of the active contracts. One of them has the collectors' events.
 pub fn chaincodes(chain: &Chain) -> Vec<String> {
     let config = chain.config();
     config.chaincodes.iter().map(|one| one.name.clone()).collect()
@@ -73,16 +74,16 @@ pub fn chaincodes(chain: &Chain) -> Vec<String> {
 /// The collectors' last batches.
 #[derive(Default)]
 pub struct Heads {
-    /// In the order of their names.
+    /// Each collector with its head, sorted by name.
     pub collectors: Vec<(Member, SenderHead)>,
-    /// The actors with more than [`MOST_SENDERS`]. Their further collectors are missing.
+    /// The actors with more than [`MOST_SENDERS`] senders, whose further collectors are left out.
     pub cut: Vec<String>,
 }
 
-/// Reads where each collector stands.
+/// Reads every collector's head.
 ///
 /// # Errors
-/// The store cannot be read, or what is read is damaged.
+/// The store cannot be read, or a record is damaged.
 pub fn heads(view: &View) -> Result<Heads, StoreError> {
     let mut heads = Heads::default();
     let (mut next, end) = (StateKey::senders(), StateKey::senders_end());
@@ -121,13 +122,13 @@ fn head(key: &StateKey, value: &[u8]) -> Result<(Member, SenderHead), StoreError
     Ok((member, head))
 }
 
-/// The first key after all senders of an actor: each begins with its name and `/`.
+/// Returns the first key after all senders of `actor`. Their keys start with the actor's name and `/`.
 fn after_actor(actor: &str) -> StateKey {
     let past = [actor.as_bytes(), &[b'/' + 1]].concat();
     StateKey::from_bytes([StateKey::senders().as_bytes(), &past].concat())
 }
 
-/// A collector's newest heartbeat, as a contract keeps it (docs/spec/event.md), and the time of its block.
+/// Returns a collector's newest heartbeat (docs/spec/event.md), and the time of its block.
 ///
 /// # Errors
 /// The store cannot be read.
@@ -142,7 +143,7 @@ pub fn heartbeat(
         let Some(kept) = view.get(&key)?.filter(|kept| kept.len() <= MAX_HEARTBEAT) else {
             continue;
         };
-        // Another contract may keep something else there.
+        // Another contract may use this key for something else.
         let Some((time, event)) = kept.split_first_chunk() else {
             continue;
         };
@@ -168,7 +169,7 @@ fn statements(view: &View, chaincodes: &[String], member: &Member) -> Result<u64
     Ok(count)
 }
 
-/// When the next heartbeat is promised; `None` where none is.
+/// Returns the interval to the next heartbeat, if `heartbeat` announces one.
 pub fn interval(heartbeat: &Event) -> Option<Duration> {
     let seconds = Heartbeat::from_attributes(&heartbeat.attributes).every_s?;
     (seconds > 0).then(|| Duration::from_secs(seconds))

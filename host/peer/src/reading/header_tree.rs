@@ -1,4 +1,5 @@
-//! Roots over runs of header digests, for proofs of ancestry: without them each proof would read every header.
+//! Caches Merkle roots over runs of header digests. Without them, each ancestry proof would read every
+//! header.
 
 use e2l_ledger::proof::perfect_root;
 use e2l_ledger::{Digest, StateKey};
@@ -7,19 +8,22 @@ use parking_lot::Mutex;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Headers under one kept root: 32 bytes of memory for so many blocks.
+/// Headers under one cached root of 32 bytes.
 const RUN: u64 = 1 << HEADER_RUN_LEVEL;
 
-/// Roots of complete runs from genesis on. Headers below a final height never change.
+/// The cached roots of complete runs of headers, from the genesis on. Headers below a final height never
+/// change.
 #[derive(Debug, Default)]
 pub struct HeaderTree {
     runs: Mutex<Vec<Digest>>,
-    /// Whether a proof has failed. The stored roots may be damaged then, and are computed from the headers instead.
+    /// Whether a proof has failed. The stored roots may be damaged then, and are computed from the headers
+    /// instead.
     has_failed: AtomicBool,
 }
 
 impl HeaderTree {
-    /// Root over the headers of a perfect subtree of heights: its length is a power of two and divides its start.
+    /// Returns the Merkle root over the headers at `heights`. The range's length must be a power of two that
+    /// divides its start.
     ///
     /// # Errors
     /// A header cannot be read.
@@ -39,21 +43,21 @@ impl HeaderTree {
                 },
             );
         }
-        // Below the number of runs, which are in memory.
+        // The casts are safe: both bounds are at most the length of `runs`.
         Ok(perfect_root(&runs[first as usize..end as usize]))
     }
 
-    /// Forgets what was read: the headers were not what they are now.
+    /// Clears the cache after a failed proof, which may have been caused by a damaged header or root.
     pub fn forget(&self) {
         self.has_failed.store(true, Ordering::Relaxed);
         self.runs.lock().clear();
     }
 }
 
-/// Digests of the headers of these heights.
+/// Returns the digests of the headers at `heights`.
 ///
 /// # Errors
-/// One cannot be read.
+/// A header cannot be read.
 pub fn digests(view: &View, heights: Range<u64>) -> Result<Vec<Digest>, StoreError> {
     heights
         .map(|height| {

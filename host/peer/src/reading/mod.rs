@@ -1,10 +1,11 @@
-//! Makes what callers read: proofs, and the answers of contracts. It owns no facts, only caches.
+//! Builds what callers read: proofs, and the results of contract queries. The [`Reader`] has no state but
+//! caches.
 //!
 //! ```text
-//!   snapshot of a final height ─► read ─► check as the receiver will ─► answer
+//!   snapshot of a final height ─► read ─► verify as the receiver will ─► reply
 //! ```
 //!
-//! So a damaged record ends in an error that names it, and never in a wrong answer.
+//! So a damaged record causes an error that names it, and never a wrong answer.
 
 mod collector_code;
 mod collectors;
@@ -34,21 +35,21 @@ use log_roots::LogRoots;
 use queries::QueryThreads;
 use std::sync::Arc;
 
-/// Reads this peer's chain.
+/// Builds proofs and runs queries on this peer's chain.
 pub struct Reader {
     process: Arc<Process>,
-    /// The chain.
+    /// The chain that is read.
     pub chain: Arc<Chain>,
-    /// Knows whether the indexes can be trusted.
+    /// Tracks whether the indexes are complete, and receives reports of damage.
     pub integrity: Arc<Integrity>,
-    /// Runs contracts.
+    /// Runs contract queries.
     pub queries: QueryThreads,
     headers: HeaderTree,
     log_roots: LogRoots,
 }
 
 impl Reader {
-    /// Begins with empty caches.
+    /// Creates a reader with empty caches.
     pub fn new(integrity: Arc<Integrity>, runner: QueryRunner) -> Arc<Self> {
         let chain = integrity.chain.clone();
         Arc::new(Self {

@@ -1,4 +1,4 @@
-//! What this peer can prove to others, from its store and the others' endorsements.
+//! Builds proofs of values, receipts, log pages and ancestry from the store and the endorsements.
 
 use super::Reader;
 use super::header_tree::digests;
@@ -17,16 +17,17 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a proven read waits for its block to become final. Clients give up after 10 s, so this is shorter: they then get the reason.
+/// How long a proven read waits for its block to become final. Clients give up after 10 s, so this is
+/// shorter: they then get the reason.
 const FINALITY_WAIT: Duration = Duration::from_secs(8);
 /// A page ends when its entries have this many bytes.
 const PAGE_BYTES: usize = 2 << 20;
 /// Most entries of a page.
 const PAGE_ENTRIES: usize = 1024;
-/// Most logs of one answer.
+/// Most logs in one reply.
 const MAX_LOGS: usize = 64;
 
-/// What the state holds under a key, proven as of the newest height, once that is final.
+/// Proves the value of `key` at the newest height. Waits until that height is final.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -56,7 +57,7 @@ pub fn damaged_log(key: &StateKey, why: &dyn std::fmt::Display) -> NoProof {
     }
 }
 
-/// The receipt of a transaction that is final; `None` if there is none of that id.
+/// Returns the receipt of the final transaction `id`, or `None` if there is no such transaction.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -67,7 +68,7 @@ pub fn prove_receipt(integrity: &Integrity, id: &Digest) -> Result<Option<Receip
     };
     let place = chain.store.view().transaction(id);
     let place = place.map_err(|error| match error {
-        // A block's damage is its own.
+        // Damage that belongs to a block is reported as that block's, not as the index's.
         error if error.is_damage() && error.damaged_height().is_none() => NoProof::DamagedIndex {
             id: *id,
             why: error.to_string(),
@@ -75,7 +76,7 @@ pub fn prove_receipt(integrity: &Integrity, id: &Digest) -> Result<Option<Receip
         error => error.into(),
     });
     let Some((height, index)) = place? else {
-        // An index that lacks an entry says the same as one of a ledger that lacks the transaction.
+        // A missing index entry proves nothing until the index is known to be complete.
         if !integrity.progress.index_is_whole() && finalized.at.header.height > 0 {
             return Err(NoProof::IndexUnchecked.into());
         }
@@ -93,7 +94,8 @@ pub fn prove_receipt(integrity: &Integrity, id: &Digest) -> Result<Option<Receip
     receipt.map(Some).ok_or_else(|| inconsistent.into())
 }
 
-/// The certificate of the sender of a block's transaction. A refused envelope may have none that is known.
+/// Returns the DER certificate of the sender of the transaction at `index`. It is empty for a refused
+/// envelope whose certificate is unknown.
 fn sender_certificate(chain: &Chain, block: &Block, index: usize) -> Result<Option<Vec<u8>>, StoreError> {
     let mut outcomes = block.outcomes();
     let Some(outcome) = outcomes.find(|outcome| index < outcome.first + outcome.results.len()) else {
@@ -116,8 +118,11 @@ fn certificate_of(chain: &Chain, block: &Block, envelope: &Envelope) -> Result<O
     Ok(known.map(|certificate| certificate.der().to_vec()))
 }
 
-/// At most `limit` entries of each of a chaincode's logs from a position on, proven as of the newest height, once that is final. All pages
-/// together are no larger than one may be, so later logs may be left out. The first never is.
+/// Proves up to `limit` entries of each of a contract's `logs`, starting at position `from`, at the newest
+/// height. Waits until that height is final.
+///
+/// All pages together stay within the limits of one page, so later logs may be left out. The first log never
+/// is.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -156,7 +161,7 @@ pub async fn prove_log_pages(
     made.await.map_err(|_| ChainError::Stopped)?
 }
 
-/// Where a sender of batches stands, proven as of the newest height, once that is final.
+/// Proves `sender`'s head at the newest height. Waits until that height is final.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -179,7 +184,7 @@ pub async fn prove_sender_head(reader: &Arc<Reader>, sender: Member) -> Result<S
     made.await.map_err(|_| ChainError::Stopped)?
 }
 
-/// The newest height, final or not, and the value of a key there.
+/// Returns the newest snapshot, final or not, and the value of `key` in it.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -191,7 +196,7 @@ pub async fn newest_value(reader: &Reader, key: StateKey) -> Result<(Executed, O
     Ok(read.await.map_err(|_| ChainError::Stopped)??)
 }
 
-/// Where a sender of batches stands at the newest height, final or not, and that height.
+/// Returns the newest height, final or not, and `sender`'s head at that height.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -201,7 +206,8 @@ pub async fn checked_head(reader: &Reader, sender: &Member) -> Result<(u64, Send
     Ok((at.header.height, head))
 }
 
-/// Headers of these heights, as many as lie below the newest, proven to do so once that is final.
+/// Proves that the headers in `ranges` are ancestors of the newest header. Waits until that header is final.
+/// Ranges are clipped to the heights below it.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -237,7 +243,7 @@ pub async fn prove_ancestry(reader: &Arc<Reader>, ranges: Vec<Range<u64>>) -> Re
     made.await.map_err(|_| ChainError::Stopped)?
 }
 
-/// The first header below an executed one that is not what the one above it names.
+/// Walks down from `at`, and returns the first header whose digest is not the parent digest in its child.
 fn broken_header(at: &Executed) -> Result<Option<NoProof>, StoreError> {
     let mut named = at.header.previous;
     for height in (1..at.header.height).rev() {
@@ -254,7 +260,7 @@ fn broken_header(at: &Executed) -> Result<Option<NoProof>, StoreError> {
     Ok(None)
 }
 
-/// Waits until the height that is the newest now is final.
+/// Returns the currently newest snapshot, after waiting until its height is final.
 async fn newest_once_final(chain: &Chain) -> Result<Executed, NoProof> {
     let at = chain.newest();
     let waited = tokio::time::timeout(FINALITY_WAIT, chain.until_final(at.header.height));
@@ -287,7 +293,7 @@ impl Page {
         }
         let key = self.key.clone();
         let failed = |error: StoreError| match error {
-            // A block that is damaged is repaired as such.
+            // Damage that belongs to a block is reported as that block's, not as the log's.
             error if error.is_damage() && error.damaged_height().is_none() => damaged_log(&key, &error),
             error => error.into(),
         };
@@ -309,7 +315,7 @@ impl Page {
             entries,
             finality,
         };
-        // References are under no checksum: what is sent is checked as its receiver will.
+        // No checksum covers the log's references, so verify the proof as its receiver will.
         match proof.verify(&reader.chain.anchor) {
             Ok(_) => {
                 reader
@@ -322,7 +328,7 @@ impl Page {
         }
     }
 
-    /// The entries of the page, as far as their values fit into so many bytes.
+    /// Reads the page's entries until their values would exceed `bytes`.
     fn read(&self, view: &View, bytes: usize) -> Result<Vec<PageEntry>, StoreError> {
         let read = view.log_read_within(&self.key, self.from, self.limit, bytes)?;
         let entries = read.into_iter().map(|entry| PageEntry {

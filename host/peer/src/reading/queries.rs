@@ -1,4 +1,4 @@
-//! Runs contract queries on threads with the stack they need, a few at a time.
+//! Runs contract queries, a few at a time, on threads with a large enough stack.
 
 use crate::chain::{Chain, Executed};
 use e2l_execution::{QueryCall, QueryError, QueryRunner, Reads};
@@ -11,10 +11,10 @@ use std::sync::Arc;
 use tokio::sync::{Semaphore, oneshot};
 use tonic::Status;
 
-/// Queries that run at once; more wait.
+/// Most queries that run at once. Further ones wait.
 const AT_ONCE: usize = 4;
 
-/// Hands queries to threads.
+/// Runs each query on a thread of its own, with bounded concurrency.
 #[derive(Clone)]
 pub struct QueryThreads {
     runner: Arc<QueryRunner>,
@@ -23,7 +23,7 @@ pub struct QueryThreads {
 }
 
 impl QueryThreads {
-    /// Queries run by `runner`.
+    /// Creates the query threads for `chain`.
     pub fn new(runner: Arc<QueryRunner>, chain: Arc<Chain>) -> Self {
         Self {
             runner,
@@ -32,11 +32,11 @@ impl QueryThreads {
         }
     }
 
-    /// Calls a query function at a height, under the configuration that is in force after it. What it answers is to be checked: see
-    /// [`check_reads`](super::check_reads).
+    /// Calls a query function on the snapshot `at`, under the configuration in force after that block. The
+    /// caller must verify the returned reads with [`check_reads`](super::check_reads).
     ///
     /// # Errors
-    /// The call is over a limit; this peer cannot run it.
+    /// The argument is too large, or this peer cannot run the query.
     pub async fn run(
         &self,
         at: Arc<Executed>,
@@ -50,7 +50,7 @@ impl QueryThreads {
                 format!("the argument has {length} bytes, at most {ARGUMENT_MAX_BYTES} are accepted");
             return Err(refusal_status(&refusal(Reason::Malformed, message)));
         }
-        // It ends soon after whoever waits for it has gone.
+        // The query holds a weak reference, and stops soon after this future is dropped.
         let asked = Arc::new(());
         let wanted = Arc::downgrade(&asked);
         let answer = self.on_thread(move |runner| {
@@ -61,10 +61,10 @@ impl QueryThreads {
         answer
     }
 
-    /// What a chaincode says of itself; `None` if its `describe` fails.
+    /// Returns a contract's description, or `None` if its `describe` function fails.
     ///
     /// # Errors
-    /// None of that name is active, or this peer cannot run it.
+    /// No contract of that name is active, or this peer cannot run it.
     pub async fn describe(&self, name: &str) -> Result<Option<e2l_runtime::Description>, Status> {
         let (name, config) = (name.to_owned(), self.chain.config());
         let view = self.chain.newest().view;
@@ -79,10 +79,10 @@ impl QueryThreads {
         described.await?.map_err(query_status)
     }
 
-    /// The bytes of a definition's component.
+    /// Returns the WebAssembly component of a contract definition.
     ///
     /// # Errors
-    /// They are not here, or not the signed ones.
+    /// The component is missing, or does not match the definition's digest.
     pub async fn component(&self, definition: ChaincodeDefinition) -> Result<Vec<u8>, Status> {
         let view = self.chain.newest().view;
         let component = self.on_thread(move |runner| runner.component(&definition, &view));
@@ -96,7 +96,7 @@ impl QueryThreads {
         work: impl FnOnce(&QueryRunner) -> T + Send + 'static,
     ) -> Result<T, Status> {
         let stopping = |_| Status::unavailable("this peer is stopping: ask another");
-        // First one of its caller's own: who asks for much waits for himself, and others find a thread.
+        // Take a thread from the caller's own share first, so that a busy caller only delays itself.
         let thread = Thread::for_call().await;
         let permit = self
             .permits
@@ -110,7 +110,7 @@ impl QueryThreads {
             .name("query".to_owned())
             .stack_size(e2l_runtime::REQUIRED_STACK_BYTES)
             .spawn(move || {
-                // A caller that has gone needs no answer.
+                // A caller that has hung up needs no answer.
                 let _ = sender.send(work(&runner));
                 drop((permit, thread));
             })
@@ -121,7 +121,8 @@ impl QueryThreads {
     }
 }
 
-/// Says whether the caller, the contract or this peer is at fault.
+/// Converts a query error to a gRPC status that shows whether the caller, the contract or this peer is at
+/// fault.
 pub fn query_status(error: QueryError) -> Status {
     match error {
         QueryError::UnknownChaincode(_) => Status::not_found(error.to_string()),

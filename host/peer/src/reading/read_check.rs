@@ -1,4 +1,4 @@
-//! What a query has read is compared with what the state commits to, before its answer leaves.
+//! Verifies what a query has read against the state root, before its result is returned.
 
 use super::Reader;
 use super::proofs::damaged_log;
@@ -10,10 +10,10 @@ use e2l_store::{StateCheck, StoreError, View};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Checks all that a query has read as of `at`, a final height.
+/// Verifies all `reads` of a query on the final snapshot `at`.
 ///
 /// # Errors
-/// Something is not what was executed; it cannot be checked now.
+/// A record is damaged, or cannot be checked now.
 pub async fn check_reads(reader: &Arc<Reader>, at: &Arc<Executed>, reads: Reads) -> Result<(), Unsound> {
     if reads.scanned {
         check_keys(reader, at).await?;
@@ -25,7 +25,7 @@ pub async fn check_reads(reader: &Arc<Reader>, at: &Arc<Executed>, reads: Reads)
     checked.await.map_err(|_| ChainError::Stopped)?
 }
 
-/// A damaged record that ended a query, as damage of what it belongs to.
+/// Attributes the store error that ended a query to the damaged block, state or `log`.
 pub fn damaged_read(error: StoreError, log: Option<StateKey>) -> Unsound {
     match (error.damaged_height(), log) {
         (None, Some(log)) if !error.is_state_damage() => damaged_log(&log, &error).into(),
@@ -33,7 +33,8 @@ pub fn damaged_read(error: StoreError, log: Option<StateKey>) -> Unsound {
     }
 }
 
-/// Checks that no key is missing. The map cannot say which keys lie in a range, so this reads the whole state.
+/// Checks that no state key is missing. The Merkle map cannot prove which keys lie in a range, so this reads
+/// the whole state.
 async fn check_keys(reader: &Reader, at: &Executed) -> Result<(), Unsound> {
     let mut check = StateCheck::new(View::clone(&at.view));
     loop {
@@ -46,13 +47,13 @@ async fn check_keys(reader: &Reader, at: &Executed) -> Result<(), Unsound> {
     }
 }
 
-/// The heads of these logs are those that the state commits to: so must the entries be.
+/// Verifies the log entries that a query has read against their logs' heads, which the state commits to.
 fn check_runs(chain: &Chain, view: &View, runs: &[ReadRun], heights: &BTreeSet<u64>) -> Result<(), Unsound> {
     for run in runs {
         if is_of_log(view, run)? {
             continue;
         }
-        // Entries read their values from blocks, whose damage is their own.
+        // Entries read their values from blocks, so first check whether a block is the real damage.
         for height in heights {
             if let Err(damaged @ Unsound::Damaged { .. }) = sound_block(chain, *height) {
                 return Err(damaged);

@@ -1,4 +1,5 @@
-//! Tells another peer this peer's votes and evidence, and hears its votes: one task per link.
+//! The client side of `Announce`: sends this peer's votes and evidence to another peer, and handles the
+//! replies. One task runs per link.
 
 use super::Peers;
 use super::link::{Announcements, Link};
@@ -13,24 +14,24 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Status;
 
-/// How often a peer says that it is there when it has nothing to say.
+/// Interval of keep-alive announcements when there is nothing new.
 const IDLE: Duration = Duration::from_secs(1);
-/// How long a peer that does not answer is left alone.
+/// Pause before a peer that has not answered is called again.
 const RETRY: Duration = Duration::from_millis(150);
-/// Most votes in the first message after a failure, about 3 KB. The number doubles with each answer. A backlog that is too large for
-/// the line would otherwise be sent again and again.
+/// Most votes in the first message after a failure, about 3 KB. The number doubles with each reply. Otherwise
+/// a backlog that is too large for a slow link would be resent for ever.
 const FIRST_VOTES: usize = 16;
 
-/// Runs until the process ends.
+/// Announces to the peer behind `link` until the process ends.
 pub async fn announce(peers: Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) {
     let chain = &peers.chain;
     let outbox = chain.agreement.outbox();
-    // The height of the last vote that was sent, and how many pieces of evidence were.
+    // The height of the last vote that was sent, and the number of pieces of evidence sent.
     let (mut sent_votes, mut sent_evidence) = (0, 0);
     let (mut line, mut most_votes) = (None, FIRST_VOTES);
     let mut connection = link.connection();
     loop {
-        // The line of an old certificate ends when that expires.
+        // Move to the renewed connection: the old one ends when the old certificate expires.
         if connection.has_changed().unwrap_or(false) {
             connection.mark_unchanged();
             line = None;
@@ -71,9 +72,11 @@ pub async fn announce(peers: Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) {
     }
 }
 
-/// The votes of a change's quorum certificate, if the other peer has executed that block and waits at the barrier.
+/// Returns the votes of a configuration change's quorum certificate, if the other peer has executed that
+/// block and waits for it to become final.
 ///
-/// It could fetch them only from the old voters, at their old addresses. The change may have taken those away.
+/// That peer could fetch them only from the old voters at their old addresses, which the change may have
+/// removed.
 fn awaited_certificate(peers: &Peers, link: &Link) -> Vec<Bytes> {
     let chain = &peers.chain;
     let (applied, last_final) = peers.heard.heights(&link.actor);
@@ -102,9 +105,10 @@ async fn say(
     line.announce(request, chain.sharing_peers()).await
 }
 
-/// What it says comes first: with the link up it counts as one that is heard.
+/// Handles a reply. The link is marked as up last, because the rollback check relies on the reply's votes
+/// being counted by then.
 fn hear(peers: &Peers, link: &Link, reply: &AnnounceReply) {
-    // An honest answer has one vote at most. Verifying more would occupy a thread that all links share.
+    // An honest reply has at most one vote. Verifying more would occupy a thread that all links share.
     let votes = reply.votes.get(..1).unwrap_or_default();
     if let Err(why) = take_votes(peers, votes) {
         tracing::warn!(peer = %link.actor, %why, "votes in an answer are not acceptable");

@@ -1,4 +1,4 @@
-//! Brings a peer that is far behind up to a height, by fetching final blocks from others and executing them.
+//! Catches up with the other peers by fetching their final blocks and executing them.
 
 use super::Peers;
 use super::certificates::fetch_certificates;
@@ -16,19 +16,22 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Streaming;
 
-/// Blocks asked for at once.
+/// Most blocks in one request.
 const PAGE: u32 = 256;
 
 /// During a long fetch, the progress is logged after this many blocks.
 const LOG_EVERY: u64 = 1024;
-/// Longest wait for one peer's blocks in all. Then it is the next peer's turn, so that one that sends slowly cannot hold this peer up.
+/// Longest total wait for one peer's blocks. Then the next peer is asked, so that a slow sender cannot stall
+/// this peer.
 const TURN: Duration = Duration::from_secs(20);
 
-/// Fetches and executes final blocks up to `height`, and says where that block was ordered. Asks the other peers in turn for as
-/// long as one of them has more. If this peer's store or engine fails, the peer stops.
+/// Fetches and executes final blocks up to `height`, and returns that block's position in the Raft log.
+///
+/// Asks the other peers in turn while any of them has more. If this peer's store or execution engine fails,
+/// the peer stops.
 ///
 /// # Errors
-/// Nobody proves the next block, or the last one has another header than `expected`.
+/// No peer proves the next block, or the last block's header digest is not `expected`.
 pub async fn catch_up(peers: &Arc<Peers>, height: u64, expected: Digest) -> Result<OrderedAt, String> {
     let chain = &peers.chain;
     while chain.newest().header.height < height {
@@ -66,7 +69,7 @@ pub async fn catch_up(peers: &Arc<Peers>, height: u64, expected: Digest) -> Resu
     Ok(ordered_at(&chain.anchor, &proposal.header))
 }
 
-/// The next block of a peer's page, or the same one from another peer, if that is here first.
+/// The next block of a requested page: from the peer that was asked, or from another peer that was faster.
 enum Next {
     OfPage(Block, FinalHeaderProof),
     Overtaken(Block, FinalHeaderProof),
@@ -74,7 +77,7 @@ enum Next {
     End,
 }
 
-/// Waits for the next block of a page, and asks the others besides when it does not come soon.
+/// Waits for the next block of a page, and also asks the other peers if it does not arrive soon.
 async fn next_block(
     peers: &Peers,
     link: &Arc<Link>,
@@ -102,8 +105,10 @@ async fn next_block(
     }
 }
 
-/// Executes one peer's blocks up to a height. Without a height it ends after the first page that is not full: on a busy ledger there is
-/// always one more block. The inner error is that peer's fault.
+/// Fetches and executes one peer's blocks up to the height `target`. The inner error is that peer's fault.
+///
+/// Without a target it stops after the first page that is not full, because a busy ledger always has one more
+/// block.
 pub async fn fetch_up_to(
     peers: &Arc<Peers>,
     link: &Arc<Link>,
@@ -114,7 +119,7 @@ pub async fn fetch_up_to(
     let mut time_left = TURN;
     while chain.newest().header.height < height {
         let asked = Instant::now();
-        // The window and the barrier hold for fetched blocks too.
+        // Fetch missing quorum certificates first: the window and the barrier also apply to fetched blocks.
         fetch_certificates(peers, link).await?;
         let from = chain.newest().header.height + 1;
         let mut blocks = match link.fetch(Fetch::Blocks, from, PAGE).await {
@@ -159,7 +164,8 @@ pub async fn fetch_up_to(
             if is_overtaken {
                 return Ok(Err("others send blocks sooner".to_owned()));
             }
-            // Only a block ends a turn. On a slow line every turn could otherwise end before its first one.
+            // Check the time only after a block. On a slow link, every turn could otherwise end before its
+            // first block.
             if time_left.is_zero() {
                 return Ok(Err("its blocks come slowly".to_owned()));
             }
@@ -174,7 +180,8 @@ pub async fn fetch_up_to(
     Ok(Ok(()))
 }
 
-/// Whether a block above the genesis has another parent than this peer's block at that height.
+/// Returns whether `block`'s parent differs from this peer's block at that height. `block` must be above the
+/// genesis.
 fn conflicts(chain: &Chain, block: &Block) -> bool {
     let parent = chain.header_at(block.header.height - 1);
     parent.is_some_and(|parent| parent != block.header.previous)

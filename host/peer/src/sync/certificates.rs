@@ -1,7 +1,9 @@
-//! Takes other peers' quorum certificates for blocks that this peer has executed, and halts it for one that conflicts.
+//! Fetches quorum certificates for blocks that this peer has executed, and halts this peer if one conflicts
+//! with its chain.
 //!
-//! Then a leader has forked the chain, or this peer computes wrong results. A conflicting vote alone only raises an alarm: otherwise
-//! every member could halt every peer (docs/decisions/0020-safety-by-counting.md).
+//! A conflict means that a leader has forked the chain, or that this peer computes wrong results. A
+//! conflicting vote alone only raises an alarm: otherwise every member could halt every peer
+//! (docs/decisions/0020-safety-by-counting.md).
 
 use super::Peers;
 use super::fetch::{block_of, checked_proof, fetch_proof};
@@ -18,7 +20,8 @@ use e2l_store::StoreError;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long blocks wait for votes before a peer is asked that says they are final.
+/// How long to wait for votes before fetching the quorum certificate from a peer that claims a higher final
+/// height.
 const VOTE_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Fetches the quorum certificates whose votes this peer has missed. Runs until the process ends.
@@ -39,7 +42,8 @@ pub async fn follow_finality(peers: Arc<Peers>, link: Arc<Link>) {
     }
 }
 
-/// Takes a peer's proofs of the executed blocks that are not final here, up to the first one that fails.
+/// Fetches another peer's proofs of the blocks that are executed but not final here. Stops at the first proof
+/// that fails.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -65,7 +69,7 @@ pub async fn fetch_certificates(peers: &Peers, link: &Link) -> Result<(), StoreE
     Ok(())
 }
 
-/// Watches one other peer's chain until the process ends.
+/// Watches another peer for a conflicting chain or a resume, until the process ends.
 pub async fn watch_for_fork(peers: Arc<Peers>, link: Arc<Link>) {
     let (actor, mut is_proven) = (&link.actor, false);
     let cause = Cause::Conflict(actor.clone());
@@ -89,7 +93,8 @@ pub async fn watch_for_fork(peers: Arc<Peers>, link: Arc<Link>) {
     }
 }
 
-/// Takes a verified proof from a peer. Returns whether it fits this peer's chain.
+/// Stores a verified proof from another peer, and reports a conflict. Returns whether the proof fits this
+/// peer's chain.
 async fn take_proof(peers: &Peers, link: &Link, proof: &FinalHeaderProof) -> Result<bool, StoreError> {
     let chain = &peers.chain;
     take_certificate(peers, proof)?;
@@ -110,7 +115,8 @@ async fn take_proof(peers: &Peers, link: &Link, proof: &FinalHeaderProof) -> Res
     Ok(false)
 }
 
-/// Raises the alarm if this peer has halted, and keeps the evidence. `theirs` proves a block that conflicts with this peer's.
+/// Raises the alarm if this peer has halted, and keeps the evidence. `theirs` proves a block that conflicts
+/// with this peer's.
 async fn report_conflict(peers: &Peers, link: &Link, theirs: &FinalHeaderProof) -> Result<(), StoreError> {
     let chain = &peers.chain;
     let (actor, height) = (&link.actor, theirs.header.height);

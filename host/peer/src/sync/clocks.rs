@@ -1,7 +1,8 @@
-//! What this peer knows of the other voters' clocks.
+//! This peer's estimates of the other voters' clocks.
 //!
-//! A peer whose clock is ahead accepts terms and block times that the others refuse. A liar could give it one, and ordering would stop until
-//! the other clocks have caught up. So peers tell each other the time, and raise an alarm when their clocks differ.
+//! A peer whose clock is ahead accepts terms and block times that the others refuse. A liar could send it
+//! one, and ordering would stop until the other clocks have caught up. So peers exchange their time, and
+//! raise an alarm when their clocks differ.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -9,10 +10,10 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a reading of a clock counts. A false reading must expire after the liar has gone.
+/// How long a clock reading stays valid. A false reading must expire after the liar has gone.
 const FRESH: Duration = Duration::from_secs(10);
 
-/// Another peer's clock showed `nano` at some moment between `asked` and `answered`.
+/// A reading of another peer's clock: it showed `nano` at some moment between `asked` and `answered`.
 #[derive(Debug, Clone, Copy)]
 struct Reading {
     nano: i64,
@@ -20,7 +21,8 @@ struct Reading {
     answered: Instant,
 }
 
-/// What another peer's clock can show now, in nanoseconds since the Unix epoch. A slow line widens the range.
+/// The bounds of another peer's current time, in nanoseconds since the Unix epoch. A slow link widens the
+/// range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClockRange {
     /// The earliest time.
@@ -37,7 +39,7 @@ pub struct Clocks {
 }
 
 impl Clocks {
-    /// Knows no clock yet.
+    /// Starts without any reading.
     pub fn new(now: Instant) -> Self {
         Self {
             started: now,
@@ -51,12 +53,13 @@ impl Clocks {
         self.accepted_nano.store(nano, Ordering::Release);
     }
 
-    /// The time that the operator has accepted, in nanoseconds since the Unix epoch; `i64::MIN` if none.
+    /// Returns the time that the operator has accepted, in nanoseconds since the Unix epoch; `i64::MIN` if
+    /// none.
     pub fn accepted_nano(&self) -> i64 {
         self.accepted_nano.load(Ordering::Acquire)
     }
 
-    /// Notes the time that an actor's peer has named in an answer. 0 means that the field is absent.
+    /// Records the time in a reply from `actor`'s peer. 0 means that the field is absent.
     pub fn on_answer(&self, actor: &str, nano: i64, asked: Instant, answered: Instant) {
         if nano != 0 {
             let reading = Reading {
@@ -68,7 +71,7 @@ impl Clocks {
         }
     }
 
-    /// An actor's clock; `None` if its peer has not answered lately.
+    /// Returns the estimate of `actor`'s clock, or `None` if its peer has not answered recently.
     pub fn of(&self, actor: &str, now: Instant) -> Option<ClockRange> {
         let reading = *self.readings.lock().get(actor)?;
         let advanced = |since: Instant| {
@@ -81,26 +84,26 @@ impl Clocks {
         })
     }
 
-    /// Whether the other peers may have had no time to answer since this one started.
+    /// Returns whether this peer started so recently that the others may not have answered yet.
     pub fn has_just_started(&self, now: Instant) -> bool {
         now.saturating_duration_since(self.started) < FRESH
     }
 
-    /// The slowest of these actors' clocks, or `i64::MAX` if none is known. Shortly after the start an unknown clock counts as 0, because
-    /// its peer has had no time to answer.
+    /// Returns the slowest clock of `actors`, or `i64::MAX` if none is known. Shortly after the start an
+    /// unknown clock counts as 0, because its peer has had no time to answer.
     pub fn slowest_nano<'a>(&self, actors: impl Iterator<Item = &'a str>, now: Instant) -> i64 {
         let unknown = if self.has_just_started(now) { 0 } else { i64::MAX };
         let clocks = actors.map(|actor| self.of(actor, now).map_or(unknown, |clock| clock.latest_nano));
         clocks.min().unwrap_or(i64::MAX)
     }
 
-    /// Those of these actors whose clocks certainly have not reached a time.
+    /// Returns the `actors` whose clocks are certainly before `nano`.
     pub fn before<'a>(&self, actors: impl Iterator<Item = &'a str>, nano: i64, now: Instant) -> Vec<&'a str> {
         let is_before = |actor: &&str| self.of(actor, now).is_some_and(|clock| clock.latest_nano < nano);
         actors.filter(is_before).collect()
     }
 
-    /// Those of these actors whose clocks certainly have passed a time.
+    /// Returns the `actors` whose clocks are certainly after `nano`.
     pub fn after<'a>(&self, actors: impl Iterator<Item = &'a str>, nano: i64, now: Instant) -> Vec<&'a str> {
         let is_after = |actor: &&str| {
             self.of(actor, now)

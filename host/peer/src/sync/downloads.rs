@@ -1,7 +1,7 @@
-//! Shares this peer's line among the large answers that other peers send.
+//! Shares this peer's bandwidth among large downloads from other peers.
 //!
-//! Several peers may send a large block at once. If each copy had to be fast by itself, all would be given up on a slow line.
-//! Each further copy also slows the others down, so a busy line gets only two at first.
+//! Several peers may send a large block at once. If each download had its own minimum speed, all would time
+//! out on a slow link. Each further copy also slows the others down, so a busy link gets only two at first.
 
 use e2l_transport::Target;
 use parking_lot::Mutex;
@@ -10,39 +10,40 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Bytes a second that must arrive from all peers together while an answer is awaited.
+/// Least bytes per second, from all peers together, for a download to count as making progress.
 const HARDLY_ANYTHING: u64 = 4 << 10;
-/// Periods for which a connection may pause once its answer has begun. On a full line, TCP can starve one connection for seconds.
+/// Periods for which a connection may stall once its reply has begun. On a saturated link, TCP can starve one
+/// connection for seconds.
 const SILENT_PERIODS: u32 = 3;
-/// How long two peers may send blocks over a busy line before a third one is asked. Both may be liars.
+/// How long two peers may send blocks over a busy link before a third is asked. Both may be liars.
 const HEAD_START: Duration = Duration::from_secs(120);
 
-/// The large answers that this peer gets.
+/// Tracks the large downloads from all other peers.
 #[derive(Default)]
 pub struct Downloads {
-    /// Their connections, by actor.
+    /// The connections for large messages, by actor.
     connections: Mutex<BTreeMap<String, Target>>,
     answers: Mutex<Vec<Weak<Awaited>>>,
 }
 
-/// An answer that an actor's peer was asked for.
+/// A download in progress from one actor's peer.
 pub struct Awaited {
     actor: String,
     since: Instant,
 }
 
 impl Downloads {
-    /// Counts what arrives from this target, in place of the actor's earlier one.
+    /// Counts the bytes from `target` from now on, in place of `actor`'s earlier connection.
     pub fn add(&self, actor: &str, target: &Target) {
         self.connections.lock().insert(actor.to_owned(), target.clone());
     }
 
-    /// Bytes that have arrived from all of them.
+    /// Returns the bytes received from all peers.
     pub fn received(&self) -> u64 {
         self.connections.lock().values().map(Target::received).sum()
     }
 
-    /// Notes that an answer is awaited from an actor's peer, until the result is dropped.
+    /// Registers a download from `actor`'s peer, until the result is dropped.
     pub fn begin(&self, actor: &str) -> Arc<Awaited> {
         let awaited = Arc::new(Awaited {
             actor: actor.to_owned(),
@@ -54,7 +55,8 @@ impl Downloads {
         awaited
     }
 
-    /// Waits for one `period`, and for further ones while another copy of a block would only slow down those that are arriving.
+    /// Waits for one `period`, and for further ones while another copy of a block would only slow down those
+    /// that are arriving.
     pub async fn pause_before_another_copy(&self, period: Duration) {
         loop {
             let before = self.received();
@@ -65,7 +67,8 @@ impl Downloads {
         }
     }
 
-    /// Whether answers are awaited from several actors, and one of these has not had its head start yet.
+    /// Returns whether downloads from several actors are running, and one of them is younger than
+    /// [`HEAD_START`].
     fn is_crowded(&self, now: Instant) -> bool {
         let answers = Vec::from_iter(self.answers.lock().iter().filter_map(Weak::upgrade));
         answers.iter().any(|answer| answer.actor != answers[0].actor)
@@ -77,15 +80,16 @@ fn is_busy(bytes: u64, period: Duration) -> bool {
     bytes >= period.as_secs() * HARDLY_ANYTHING
 }
 
-/// Follows the arrival of one answer.
+/// Decides whether one download is still making progress.
 #[derive(Default)]
 pub struct Arrival {
-    /// Periods for which its connection may still be silent.
+    /// The remaining periods for which the connection may stall.
     may_pause: u32,
 }
 
 impl Arrival {
-    /// Whether to wait for another period. `own` bytes have come over its connection in the last one, and `all` over all connections.
+    /// Returns whether to wait for another period. In the last one, `own` bytes arrived on this connection,
+    /// and `all` on all connections.
     pub fn goes_on(&mut self, own: u64, all: u64, period: Duration) -> bool {
         self.may_pause = match own {
             0 => self.may_pause.saturating_sub(1),

@@ -1,4 +1,4 @@
-//! Fetches single blocks and proofs from other peers, and checks what they send.
+//! Fetches single blocks and proofs from other peers, and verifies them.
 
 use super::Peers;
 use super::first_good::first_good;
@@ -10,10 +10,10 @@ use e2l_ledger::{Block, Canonical, Digest};
 use e2l_transport::wire::GetBlockReply;
 use std::sync::Arc;
 
-/// Fetches a block with its proof. The first valid answer is used. `except` is not asked.
+/// Fetches a block with its proof from any peer but `except`, and returns the first valid reply.
 ///
 /// # Errors
-/// No peer sends it. The message lists each peer's error.
+/// No peer sends the block. The message lists each peer's error.
 pub async fn fetch_block(
     peers: &Peers,
     except: Option<&Arc<Link>>,
@@ -41,7 +41,8 @@ pub async fn block_of(chain: &Chain, link: &Link, height: u64) -> Result<(Block,
     if block.header.height != height {
         return Err(format!("it sent block {}", block.header.height));
     }
-    // No proof covers the leader's signature. If the block is still to be executed, the chain checks it.
+    // No proof covers the leader's signature, so check it here. For a block that is still to be executed, the
+    // executor checks it.
     if height <= chain.newest().header.height {
         if let Some(why) = leader_fault(chain, &block).map_err(|error| error.to_string())? {
             return Err(why);
@@ -51,7 +52,8 @@ pub async fn block_of(chain: &Chain, link: &Link, height: u64) -> Result<(Block,
     Ok((block, proof))
 }
 
-/// A peer's verified proof that a height is final. The block is left out, because any member can make it large.
+/// Fetches and verifies one peer's proof that `height` is final. The block is left out, because any member
+/// can make it large.
 ///
 /// # Errors
 /// The peer sends no valid proof of that height.
@@ -64,10 +66,10 @@ pub async fn fetch_proof(chain: &Chain, link: &Link, height: u64) -> Result<Fina
     Ok(proof)
 }
 
-/// One answer of a peer about a height.
+/// Fetches one peer's unverified reply for `height`.
 ///
 /// # Errors
-/// It sends none.
+/// The peer sends no reply.
 pub async fn fetch_one(link: &Link, what: Fetch, height: u64) -> Result<GetBlockReply, String> {
     let replies = link.fetch(what, height, 1).await;
     let mut replies = replies.map_err(|status| status.message().to_owned())?;
@@ -88,7 +90,7 @@ pub async fn checked_proof(chain: &Chain, reply: &GetBlockReply) -> Result<Final
     .await
 }
 
-/// The block in a reply, with its verified proof.
+/// Decodes the block in a reply, and returns it with its verified proof.
 ///
 /// # Errors
 /// The proof is invalid, or the block does not match it.
@@ -101,10 +103,10 @@ pub async fn checked_block(
     Ok((block, proof))
 }
 
-/// Decodes a block that must have this header.
+/// Decodes a block whose header must have the digest `header`.
 ///
 /// # Errors
-/// It has another, or its content is not what the header commits to.
+/// The block has another header, or its content does not match the header.
 pub fn endorsed_block(bytes: &[u8], header: Digest) -> Result<Block, String> {
     let block = Block::decode(bytes).map_err(|error| error.to_string())?;
     check_certificates(block.proposal.certificates.len(), block.proposal.envelopes.len())?;

@@ -1,16 +1,18 @@
-//! Asks several peers for one thing, and lets none of them hold it up: one may be slow, or lie about being about to answer.
+//! Hedged requests: asks further peers while earlier ones have not answered, so that a slow or lying peer
+//! cannot stall the caller.
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use std::future::Future;
 
-/// Most sources that are asked at once. On a slow line their answers share it.
+/// Most sources that are asked at once, because their replies share this peer's bandwidth.
 const AT_ONCE: usize = 4;
 
-/// Returns the first good answer. If a source fails, the next one is asked. If a `pause` passes without an answer, the next one is asked too.
+/// Returns the first successful reply. Asks the next source whenever one fails, or a `pause` passes without a
+/// reply.
 ///
 /// # Errors
-/// Why each of them gave none.
+/// Every source has failed. Returns their errors.
 pub async fn first_good<S, T, E, A, P>(
     sources: impl IntoIterator<Item = S>,
     pause: impl Fn() -> P,

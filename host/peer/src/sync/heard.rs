@@ -1,4 +1,4 @@
-//! When the other actors' peers have last answered, and when they have last called.
+//! The last known state of the other actors' peers: when they answered and called, and what they reported.
 
 use e2l_transport::wire::Outlook;
 use parking_lot::Mutex;
@@ -7,46 +7,47 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long what a peer says of its work and its leader holds. It says it anew every second.
+/// How long a peer's announced status stays valid. It is repeated every second.
 const FRESH: Duration = Duration::from_secs(3);
 
-/// What is known of another actor's peer.
+/// The last known state of another actor's peer.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Heard {
-    /// Whether it answers now.
+    /// Whether the peer currently answers.
     pub linked: bool,
-    /// When it last answered or said something, nanoseconds since the Unix epoch; 0 for never.
+    /// When the peer was last heard, in nanoseconds since the Unix epoch; 0 for never.
     pub at_nano: i64,
-    /// The height that it says it has executed; 0 while it does not answer.
+    /// The executed height that the peer claims; 0 while it does not answer.
     pub applied_height: u64,
-    /// The height that it says is final; 0 while it does not answer.
+    /// The final height that the peer claims; 0 while it does not answer.
     pub final_height: u64,
-    /// What it last said of its work and its leader, and when.
+    /// The peer's last announced status (pending work and leader), and when it arrived.
     outlook: Option<(Instant, Outlook)>,
 }
 
-/// By actor.
+/// The last known state of each other peer, by actor.
 #[derive(Default)]
 pub struct HeardPeers(Mutex<BTreeMap<String, Heard>>);
 
 impl HeardPeers {
-    /// When an actor's peer was last heard; `None` before the first attempt.
+    /// Returns the state of `actor`'s peer, or `None` before the first contact or attempt.
     pub fn get(&self, actor: &str) -> Option<Heard> {
         self.0.lock().get(actor).copied()
     }
 
-    /// Whether an actor's peer answers now.
+    /// Returns whether `actor`'s peer currently answers.
     pub fn is_linked(&self, actor: &str) -> bool {
         self.get(actor).is_some_and(|heard| heard.linked)
     }
 
-    /// What an actor's peer says of its work and its leader; `None` if it has said nothing lately.
+    /// Returns the status that `actor`'s peer has announced, or `None` if it is not recent.
     pub fn outlook(&self, actor: &str, now: Instant) -> Option<Outlook> {
         let (at, said) = self.get(actor).and_then(|heard| heard.outlook)?;
         (now.saturating_duration_since(at) < FRESH).then_some(said)
     }
 
-    /// An actor's peer has said something. It may be one that does not answer.
+    /// Records the status that `actor`'s peer has announced. That peer may be one that calls but does not
+    /// answer.
     pub fn on_outlook(&self, actor: &str, said: Option<Outlook>, now_nano: i64) {
         let mut heard = self.0.lock();
         let entry = heard.entry(actor.to_owned()).or_default();
@@ -54,13 +55,15 @@ impl HeardPeers {
         entry.outlook = said.map(|said| (Instant::now(), said));
     }
 
-    /// What an actor's peer says of its heights, applied and final. Both are 0 while it does not answer.
+    /// Returns the executed and the final height that `actor`'s peer claims. Both are 0 while it does not
+    /// answer.
     pub fn heights(&self, actor: &str) -> (u64, u64) {
         let heard = self.get(actor).unwrap_or_default();
         (heard.applied_height, heard.final_height)
     }
 
-    /// An actor's peer has answered with its heights, applied and final. `None` if it does not answer.
+    /// Records the outcome of a call to `actor`'s peer: its executed and final heights, or `None` if it did
+    /// not answer.
     pub fn on_link(&self, actor: &str, heights: Option<(u64, u64)>, now_nano: i64) {
         let linked = heights.is_some();
         let mut heard = self.0.lock();
@@ -79,16 +82,17 @@ impl HeardPeers {
     }
 }
 
-/// When each actor's peer has last called. Only members call, so it is bounded.
+/// When each actor's peer has last called this one. Only members can call, so the map is bounded.
 #[derive(Default)]
 pub struct Callers {
-    /// When silence was first asked about. That is when this peer begins to listen, which may be hours after its start.
+    /// The time of the first call of `silent_for`. This peer starts to listen then, which may be hours after
+    /// its start.
     since: OnceLock<Instant>,
     calls: Mutex<BTreeMap<String, Instant>>,
 }
 
 impl Callers {
-    /// An actor's peer calls.
+    /// Records a call from `actor`'s peer.
     pub fn note(&self, actor: &str) {
         let now = Instant::now();
         let mut calls = self.calls.lock();
@@ -100,7 +104,7 @@ impl Callers {
         }
     }
 
-    /// Whether an actor's peer has not called for so long. This peer must have listened for that time.
+    /// Returns whether `actor`'s peer has not called for `limit`, while this peer was listening.
     pub fn silent_for(&self, actor: &str, limit: Duration) -> bool {
         let last = self.calls.lock().get(actor).copied();
         last.unwrap_or(*self.since.get_or_init(Instant::now)).elapsed() > limit

@@ -1,5 +1,7 @@
-//! Who is trusted, where the executed chain does not say yet. A peer that was away, or has an empty ledger, may not know the
-//! others' authorities, addresses or epoch. It asks them for the changes of the configuration, which prove themselves.
+//! Learns configuration changes ahead of the executed chain, and rotates this peer's certificate.
+//!
+//! A peer that was offline, or has an empty ledger, may not know the others' current authorities, addresses
+//! or epoch. It asks them for the configuration changes, which carry their own proofs.
 
 use super::Peers;
 use super::link::Link;
@@ -13,11 +15,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Between two attempts to learn why a peer is not trusted.
+/// Pause between two rounds of asking untrusted peers for configuration changes.
 const INTRODUCTION_PAUSE: Duration = Duration::from_secs(1);
 
-/// Takes every new identity that fits, until the process ends: what is signed and which connections are made from then on
-/// is with the new one. Connections that others have made go on.
+/// Switches to each valid new identity from `source`, until the process ends. New signatures and outgoing
+/// connections use it; incoming connections stay open.
 pub async fn rotate(peers: Arc<Peers>, source: IdentitySource) {
     let take = |candidate| {
         if peers.chain.take_identity(candidate)? {
@@ -28,8 +30,8 @@ pub async fn rotate(peers: Arc<Peers>, source: IdentitySource) {
     source.follow(take).await;
 }
 
-/// Asks for changes of the configuration where one side refuses the other's certificate, until the process ends.
-/// Otherwise a peer that has missed a change of authorities would stay cut off.
+/// Asks a peer for configuration changes whenever one side refuses the other's certificate, until the process
+/// ends. Otherwise a peer that has missed a change of authorities would stay cut off.
 pub async fn get_introduced(peers: Arc<Peers>, tls: IntroductionConfig) {
     let chain = &peers.chain;
     loop {
@@ -43,7 +45,9 @@ pub async fn get_introduced(peers: Arc<Peers>, tls: IntroductionConfig) {
                     chain.configs.on_proven();
                 }
                 Ok(false) => {}
-                Err(error) => tracing::debug!(peer = %link.actor, %error, "it does not introduce itself"),
+                Err(error) => {
+                    tracing::debug!(peer = %link.actor, %error, "cannot get configuration changes from this peer")
+                }
             }
         }
         tokio::time::sleep(INTRODUCTION_PAUSE).await;
@@ -53,8 +57,8 @@ pub async fn get_introduced(peers: Arc<Peers>, tls: IntroductionConfig) {
 /// Pause before a peer is asked again.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// Asks a peer that the setting `moved` names for changes of the configuration, until its actor is a known voter or the setting has
-/// lapsed. A peer with an empty ledger knows only the founders, and they may all be gone.
+/// Asks a peer from the setting `moved` for configuration changes, until its actor is a known voter or the
+/// setting has lapsed. A peer with an empty ledger knows only the founders, who may all be gone.
 pub async fn learn_from(peers: Arc<Peers>, tls: IntroductionConfig, peer: MovedPeer) {
     loop {
         let learning = async {
@@ -81,8 +85,10 @@ pub async fn learn_from(peers: Arc<Peers>, tls: IntroductionConfig, peer: MovedP
     }
 }
 
-/// Learns of a resume if a peer names a later epoch. Only a verifier that knows a resume can check its quorum certificate. If the resume has
-/// abandoned blocks of this peer, the peer stops and restores its ledger.
+/// Learns of a resume if the other peer announces a later epoch. Without the resume, its quorum certificate
+/// cannot be verified.
+///
+/// If the resume has abandoned blocks of this peer, the peer stops and restores its ledger.
 pub async fn follow_resume(peers: &Peers, link: &Link) {
     let chain = &peers.chain;
     let outlook = peers.heard.outlook(&link.actor, Instant::now());
@@ -96,7 +102,7 @@ pub async fn follow_resume(peers: &Peers, link: &Link) {
     }
 }
 
-/// Learns the changes of the configuration that a peer proves.
+/// Fetches and verifies the configuration changes that another peer has.
 pub async fn learn_changes(chain: &Chain, link: &Link) {
     let ask = |after, epoch| async move { anyhow::Ok(link.config_changes(after, epoch).await?) };
     if let Err(error) = off_workers(learn_changes_from(&chain.anchor, ask)).await {

@@ -1,5 +1,7 @@
-//! A peer that does not vote: before its actor is admitted, as long as it is an auditor's, and until it has caught up
-//! with those that vote. It takes blocks that are proven final from the others, and executes them itself.
+//! Keeps a peer without a vote up to date, by fetching and executing final blocks.
+//!
+//! A peer has no vote before its actor is admitted, while its actor is an auditor, and until it has caught up
+//! with the voters.
 
 use super::Peers;
 use super::catch_up::fetch_up_to;
@@ -15,19 +17,20 @@ use tokio::time::Instant;
 
 /// Pause before the others are asked again for new blocks.
 const PAUSE: Duration = Duration::from_millis(150);
-/// Pause before the others are asked again by a peer that they do not know yet.
+/// Pause between fetches while this peer is not admitted yet.
 const STRANGER_PAUSE: Duration = Duration::from_millis(500);
-/// First and longest pause before a peer without a vote says again that it is ready. The pause doubles each time.
+/// First and longest pause before a peer without a vote repeats its ready request. The pause doubles each
+/// time.
 const READY_PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(600));
-/// How often it says that it still waits.
+/// How often a peer logs that it is still waiting to be admitted.
 const REMINDER: Duration = Duration::from_secs(30);
-/// Blocks that a peer may be behind when it says that it has caught up: the others go on meanwhile.
+/// Most blocks that a peer may lag and still count as caught up, because the others keep adding blocks.
 const NEAR: u64 = 32;
 
-/// Waits until the configuration has this peer, executing on the way all that led there; returns its Raft id.
+/// Fetches and executes blocks until the configuration includes this peer. Returns its Raft id.
 ///
 /// # Errors
-/// A final block has removed this peer; `check_key` fails; its own store or engine fails.
+/// A final block has removed this peer, `check_key` fails, or the store or the execution engine fails.
 pub async fn join(peers: &Arc<Peers>, check_key: impl Fn() -> Result<()>) -> Result<u64> {
     let mut said: Option<Instant> = None;
     loop {
@@ -51,7 +54,7 @@ pub async fn join(peers: &Arc<Peers>, check_key: impl Fn() -> Result<()>) -> Res
     }
 }
 
-/// What a peer says that the network has no more since a height.
+/// Returns the message with which a peer stops that was removed at height `from`.
 pub fn no_peer_since(chain: &Chain, from: u64) -> String {
     format!(
         "{} is not a peer of the network any more since height {from}: its ledger up to there can be read with `e2l peer audit \
@@ -78,10 +81,10 @@ async fn refuse_if_removed(peers: &Peers) -> Result<()> {
     bail!(no_peer_since(chain, from));
 }
 
-/// Follows those that vote until this peer votes itself; an auditor's does so for ever.
+/// Follows the voters' final blocks until this peer has a vote. For an auditor's peer it never returns.
 ///
 /// # Errors
-/// This peer's own store or engine fails.
+/// This peer's own store or execution engine fails.
 pub async fn observe(peers: &Arc<Peers>) -> Result<(), ChainError> {
     let chain = &peers.chain;
     let (mut attempts, mut due, mut pause) = (0, Instant::now(), READY_PAUSES.0);
@@ -90,7 +93,7 @@ pub async fn observe(peers: &Arc<Peers>) -> Result<(), ChainError> {
         fetch_new(peers).await?;
         let newest = chain.newest().header;
         let height = newest.height;
-        // A request counts only under the configuration that it names.
+        // A ready request is valid only under the configuration that it names, so send a new one at once.
         if newest.next_config_root != before.next_config_root {
             (due, pause) = (Instant::now(), READY_PAUSES.0);
         }
@@ -114,7 +117,8 @@ pub async fn observe(peers: &Arc<Peers>) -> Result<(), ChainError> {
     Ok(())
 }
 
-/// Executes the final blocks that other peers have and prove. Returns, by actor, why a peer's next block was not taken.
+/// Fetches and executes the other peers' new final blocks. Returns the reason for each actor whose peer
+/// failed to deliver.
 pub async fn fetch_new(peers: &Arc<Peers>) -> Result<BTreeMap<String, String>, ChainError> {
     let mut failures = BTreeMap::new();
     for link in peers.links.quickest_first() {
@@ -126,7 +130,7 @@ pub async fn fetch_new(peers: &Arc<Peers>) -> Result<BTreeMap<String, String>, C
     Ok(failures)
 }
 
-/// Whether a majority of those that vote have hardly more than this peer.
+/// Returns whether a majority of the voters are at most [`NEAR`] blocks ahead of this peer.
 fn has_caught_up(peers: &Peers) -> bool {
     let height = peers.chain.newest().header.height.saturating_add(NEAR);
     let reached = peers
@@ -150,7 +154,7 @@ async fn check_callable(peers: &Peers) -> Result<(), String> {
     Err(Vec::from_iter(failures).join("; "))
 }
 
-/// Submits the request that says that this peer is ready. Each attempt begins with another peer.
+/// Submits the request that this peer is ready to vote. Each attempt starts with another peer.
 async fn say_ready(peers: &Peers, attempt: usize) -> Result<(), String> {
     check_callable(peers).await?;
     let envelope = own_request(

@@ -20,53 +20,54 @@ use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-/// A fetch fails if no data arrives for this long. If a block takes longer than this, another peer is asked too.
+/// A fetch fails if no data arrives for this long. If a block takes longer than this, another peer is asked
+/// too.
 pub const BLOCK_TIMEOUT: Duration = Duration::from_secs(5);
-/// Longest wait for an answer that needs no disk.
+/// Longest wait for a reply that needs no disk access.
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
-/// Bytes a second of the slowest line that is waited for.
+/// Bandwidth of the slowest supported link, in bytes per second.
 const SLOWEST_LINE: usize = 32 << 10;
-/// Longest time that an answer other than a block may take to arrive.
+/// Longest time that a reply other than a block may take to arrive.
 const LONG_ANSWER: Duration = Duration::from_secs(30);
 /// How long a peer that was slow is asked last.
 const SLOW_FOR: Duration = Duration::from_secs(600);
-/// Messages between Raft nodes up to this size go with those that must not wait.
+/// Raft messages up to this many bytes use the connection for urgent messages.
 const SMALL_MESSAGE: usize = 16 << 10;
-/// Longest answer to an announcement, bytes. It holds two votes.
+/// Largest reply to an announcement, in bytes. It holds two votes.
 const MAX_SHORT_ANSWER: usize = 64 << 10;
 
-/// Longest wait until what was submitted is final.
+/// Longest wait for a submitted envelope to become final.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Pause between two attempts to move to new connections.
+/// Pause between two attempts to reconnect with a new certificate.
 const RENEWAL_PAUSE: Duration = Duration::from_millis(250);
-/// Longest time of one such attempt. It includes the handshakes.
+/// Longest time for one attempt to reconnect, including the handshakes.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Longest wait for the answer to a message of so many bytes. `sharing` peers may send such a message over the same line. If they
-/// gave up too early and sent it again, the line would stay full for ever.
+/// Returns the timeout for a message of `bytes` bytes, if `sharing` peers may send one over the same link at
+/// once. If they gave up too early and resent, the link would stay saturated for ever.
 fn answer_timeout(bytes: usize, sharing: usize) -> Duration {
     CALL_TIMEOUT + Duration::from_millis((bytes * sharing / (SLOWEST_LINE / 1000)) as u64)
 }
 
-/// What [`Link::fetch`] asks for.
+/// The kind of data that [`Link::fetch`] asks for.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Fetch {
     /// Final blocks with their proofs.
     Blocks,
-    /// Also blocks that are not final, without proofs.
+    /// All executed blocks. Those that are not final come without a proof.
     Executed,
     /// Only the proofs of final blocks.
     Proofs,
 }
 
-/// Two connections to one peer. On a slow line a block or a contract takes seconds: elections, heartbeats and votes must not
-/// wait behind it.
+/// The two connections to one peer. On a slow link a block or a contract takes seconds, and elections,
+/// heartbeats and votes must not queue behind it.
 #[derive(Clone)]
 pub struct Lines {
-    /// For what is small and must come soon.
+    /// The connection for small, urgent messages.
     quick: Connection,
-    /// For everything else.
+    /// The connection for everything else.
     bulk: Connection,
 }
 
@@ -79,32 +80,33 @@ impl Lines {
     }
 }
 
-/// Another actor's peer.
+/// The connections to another actor's peer, and the calls to it.
 pub struct Link {
-    /// The actor.
+    /// The other actor's name.
     pub actor: String,
-    /// Its peer.
+    /// The other peer's entry in the configuration.
     pub peer: PeerConfig,
     platform: Arc<dyn Platform>,
     target: Target,
-    /// How the connection for large messages is opened.
+    /// The target of the connection for large messages.
     bulk: Target,
-    /// Shared by all links.
+    /// The downloads of all links.
     downloads: Arc<Downloads>,
     lines: watch::Sender<Lines>,
     /// Notified when this peer has a new certificate.
     renewal: Notify,
-    /// When it last let somebody wait for a block.
+    /// When the other peer last let a download time out.
     slow: Mutex<Option<Instant>>,
-    /// Runs both connections. On a shared thread, one peer could keep the others' answers from being read.
+    /// The thread that drives both connections. On a shared thread, one peer could keep the others' replies
+    /// from being read.
     _thread: Threads,
 }
 
 impl Link {
-    /// To an actor's peer; connects when it is first used.
+    /// Creates a link to an actor's peer, which connects on first use.
     ///
     /// # Errors
-    /// The system gives no thread.
+    /// The link's thread cannot be spawned.
     pub fn to(
         actor: &ActorConfig,
         peer: &PeerConfig,
@@ -130,38 +132,42 @@ impl Link {
         })
     }
 
-    /// Whether it leads to this peer of this actor.
+    /// Returns whether this link leads to `peer` of `actor`.
     pub fn is_to(&self, actor: &ActorConfig, peer: &PeerConfig) -> bool {
         self.actor == actor.name && self.peer == *peer
     }
 
-    /// Whether it has lately let somebody wait for a block.
+    /// Returns whether the other peer has recently let a download time out.
     pub fn is_slow(&self) -> bool {
         self.slow.lock().is_some_and(|at| at.elapsed() < SLOW_FOR)
     }
 
-    /// Where and how it is reached.
+    /// Returns the other peer's address and TLS settings.
     pub fn target(&self) -> &Target {
         &self.target
     }
 
-    /// Whether its certificate was refused when it was last connected to.
+    /// Returns whether the other peer's certificate was refused at the last connection attempt.
     pub fn is_untrusted(&self) -> bool {
         self.target.is_untrusted()
     }
 
-    /// Changes when what is called from now on goes over new connections.
+    /// Subscribes to the connections, which are replaced when this peer's certificate is renewed.
     pub fn connection(&self) -> watch::Receiver<Lines> {
         self.lines.subscribe()
     }
 
-    /// Asks [`keep_renewed`](Self::keep_renewed) to move to new connections, which show this peer's new certificate.
+    /// Asks [`keep_renewed`](Self::keep_renewed) to open new connections, which present this peer's new
+    /// certificate.
     pub fn renew(&self) {
         self.renewal.notify_one();
     }
 
-    /// Moves to new connections whenever that is asked for, as soon as the other side answers on them. It may first have to execute the
-    /// block that makes it trust the new certificate. Calls under way end on the old connections. It never returns.
+    /// Switches to new connections after each [`renew`](Self::renew), as soon as the other peer accepts them.
+    /// Never returns.
+    ///
+    /// The other peer may first have to execute the block that makes it trust the new certificate. Running
+    /// calls finish on the old connections.
     pub async fn keep_renewed(self: Arc<Self>) {
         loop {
             self.renewal.notified().await;
@@ -188,7 +194,7 @@ impl Link {
         peering(&self.lines.borrow().bulk)
     }
 
-    /// The service that every member sees.
+    /// Returns a client for the `Ledger` service, which all members use.
     fn ledger(&self) -> LedgerClient<Connection> {
         LedgerClient::new(self.lines.borrow().bulk.clone()).max_decoding_message_size(MAX_MESSAGE_BYTES)
     }
@@ -201,10 +207,10 @@ fn peering(channel: &Connection) -> PeeringClient<Connection> {
 }
 
 impl Link {
-    /// Begins to tell votes.
+    /// Opens an `Announce` stream.
     ///
     /// # Errors
-    /// No link, or the other side refuses.
+    /// The other peer is unreachable, or refuses the call.
     pub async fn announcements(&self) -> Result<Announcements, Status> {
         let (requests, sent) = mpsc::channel(1);
         let mut stub = self.quick().max_decoding_message_size(MAX_SHORT_ANSWER);
@@ -212,10 +218,10 @@ impl Link {
         Ok(Announcements { requests, replies })
     }
 
-    /// Sends a message of one Raft node to another, and waits at most `limit` for its answer.
+    /// Sends a Raft message, and waits at most `limit` for the reply.
     ///
     /// # Errors
-    /// No link, or the other side refuses.
+    /// The other peer is unreachable, or refuses the call.
     pub async fn raft(&self, request: RaftRequest, limit: Duration) -> Result<RaftReply, Status> {
         let mut stub = if request.body.len() <= SMALL_MESSAGE {
             self.quick()
@@ -225,10 +231,11 @@ impl Link {
         within(limit, stub.raft(request)).await
     }
 
-    /// Sends envelopes to the leader. `sharing` is the number of peers that may share the leader's line.
+    /// Forwards envelopes to the leader. `sharing` is the number of peers that may share the leader's
+    /// bandwidth.
     ///
     /// # Errors
-    /// No link, or the other side refuses.
+    /// The other peer is unreachable, or refuses the call.
     pub async fn forward(&self, request: ForwardRequest, sharing: usize) -> Result<ForwardReply, Status> {
         let bytes: usize = request
             .envelopes
@@ -238,10 +245,10 @@ impl Link {
         within(answer_timeout(bytes, sharing), self.bulk().forward(request)).await
     }
 
-    /// Asks for at most `limit` blocks, or for their proofs.
+    /// Requests at most `limit` blocks, or their proofs.
     ///
     /// # Errors
-    /// No link, or the other side refuses.
+    /// The other peer is unreachable, or refuses the call.
     pub async fn fetch(
         &self,
         what: Fetch,
@@ -254,15 +261,15 @@ impl Link {
             proofs_only: what == Fetch::Proofs,
             unfinal: what == Fetch::Executed,
         };
-        // The answer waits behind what the other side has already sent of an abandoned one.
+        // The reply queues behind what the other peer has already sent for an abandoned request.
         self.long_answer(self.bulk().fetch_blocks(request)).await
     }
 
-    /// The next block of an answer; `None` at its end. A large block is awaited while it arrives. A caller that cannot wait so long
-    /// should ask another peer too.
+    /// Returns the next block of a stream, or `None` at its end. Keeps waiting for a large block while data
+    /// arrives, so a caller in a hurry should ask another peer too.
     ///
     /// # Errors
-    /// Hardly anything arrives within `limit`, or the other side fails.
+    /// Almost nothing arrives within `limit`, or the other peer fails.
     pub async fn next_block(
         &self,
         blocks: &mut Streaming<GetBlockReply>,
@@ -274,7 +281,7 @@ impl Link {
         block.map_err(|status| status.message().to_owned())
     }
 
-    /// Waits for an answer whose size a third actor may have chosen, or that waits behind such an answer.
+    /// Waits for a reply whose size a third actor may have chosen, or that queues behind such a reply.
     async fn long_answer<T>(
         &self,
         call: impl Future<Output = Result<tonic::Response<T>, Status>>,
@@ -283,7 +290,7 @@ impl Link {
         Ok(answer.map_err(Status::deadline_exceeded)??.into_inner())
     }
 
-    /// Waits for `first`, and then while bytes arrive, for about `further` at most.
+    /// Waits for `answer` for the time `first`, and then while data arrives, for about `further` at most.
     async fn download<T>(
         &self,
         first: Duration,
@@ -309,10 +316,10 @@ impl Link {
         }
     }
 
-    /// Submits an envelope, and waits until the peer calls it final or refuses it.
+    /// Submits an envelope, and waits until the other peer reports it as final.
     ///
     /// # Errors
-    /// No link, or the other side refuses.
+    /// The other peer is unreachable, or refuses the envelope.
     pub async fn submit(&self, envelope: Bytes) -> Result<(), Status> {
         let request = SubmitRequest {
             tag: 1,
@@ -332,10 +339,11 @@ impl Link {
         }
     }
 
-    /// Asks whether the other side can call this peer, which waits for its vote. The other side tries that at the start of each `Submit`.
+    /// Checks that the other peer can call this one, which is waiting for its vote. The other peer probes
+    /// such a caller at the start of each `Submit`.
     ///
     /// # Errors
-    /// Why it cannot, or why it does not answer.
+    /// The other peer cannot call this one, or does not answer.
     pub async fn calls_back(&self) -> Result<(), String> {
         let opened = within(
             CALL_TIMEOUT,
@@ -346,10 +354,10 @@ impl Link {
         next_within(&mut replies, SETTLE_TIMEOUT).await.map(drop)
     }
 
-    /// Asks for the next changes of the configuration after a height, or of later epochs.
+    /// Requests the next configuration changes after the height `after`, or in epochs after `epoch`.
     ///
     /// # Errors
-    /// No link, or the other side refuses.
+    /// The other peer is unreachable, or refuses the call.
     pub async fn config_changes(&self, after: u64, epoch: u64) -> Result<Vec<Bytes>, Status> {
         let mut stub = self.ledger();
         Ok(self
@@ -358,10 +366,10 @@ impl Link {
             .changes)
     }
 
-    /// Asks what entries of a log refer to.
+    /// Requests up to `limit` references of a contract's log, starting at position `from`.
     ///
     /// # Errors
-    /// No link, or the other side refuses.
+    /// The other peer is unreachable, or refuses the call.
     pub async fn fetch_log(&self, log: &StateKey, from: u64, limit: u32) -> Result<FetchLogReply, Status> {
         let log = log.as_bytes().to_vec().into();
         let request = FetchLogRequest { log, from, limit };
@@ -369,17 +377,18 @@ impl Link {
     }
 }
 
-/// Votes told to one peer: one message, one answer.
+/// An open `Announce` stream to one peer, with one reply for each message.
 pub struct Announcements {
     requests: mpsc::Sender<AnnounceRequest>,
     replies: Streaming<AnnounceReply>,
 }
 
 impl Announcements {
-    /// Sends votes, as `sharing` peers may do at the same time. Nothing more can be sent after an error.
+    /// Sends an announcement, and waits for its reply. `sharing` peers may be sending to the same peer. After
+    /// an error the stream is unusable.
     ///
     /// # Errors
-    /// The link is gone, or the other side refuses.
+    /// The connection is lost, or the other peer refuses the message.
     pub async fn announce(
         &mut self,
         request: AnnounceRequest,
@@ -388,10 +397,10 @@ impl Announcements {
         let signed = request.evidence.iter().chain(&request.votes);
         let limit = answer_timeout(signed.map(Bytes::len).sum(), sharing);
         let answer = async {
-            // Why nothing can be sent stands in the answer.
+            // If sending fails, the reply stream gives the reason.
             let _ = self.requests.send(request).await;
             let reply = self.replies.message().await?;
-            reply.ok_or_else(|| Status::unavailable("it hears no more"))
+            reply.ok_or_else(|| Status::unavailable("the other peer has closed the stream"))
         };
         tokio::time::timeout(limit, answer)
             .await
@@ -399,10 +408,10 @@ impl Announcements {
     }
 }
 
-/// The next message of a stream; `None` at its end.
+/// Returns the next message of a stream, or `None` at its end.
 ///
 /// # Errors
-/// None comes within `limit`, or the other side fails.
+/// No message arrives within `limit`, or the other peer fails.
 async fn next_within<T>(stream: &mut Streaming<T>, limit: Duration) -> Result<Option<T>, String> {
     match tokio::time::timeout(limit, stream.message()).await {
         Ok(Ok(message)) => Ok(message),

@@ -12,12 +12,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
 
-/// Longest attempt to call a peer that waits for its vote. That peer waits 10 s for the answer.
+/// Timeout for probing a peer that is waiting for its vote. That peer waits 10 s for the result.
 const STAGING_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Links to the voting peers of the other actors. They follow the configuration.
 pub struct Links {
-    /// Each fetch of blocks holds a clone.
+    /// Counts the running fetches of blocks: each holds a clone.
     fetches: Arc<()>,
     downloads: Arc<Downloads>,
     chain: Arc<Chain>,
@@ -28,11 +28,11 @@ pub struct Links {
 
 #[derive(Clone, Default)]
 struct Table {
-    /// By Raft id.
+    /// The links, by Raft id.
     links: BTreeMap<u64, Arc<Link>>,
     /// How many other peers have no link, for example because their addresses cannot be used.
     without_link: usize,
-    /// The actors whose links go where the operator has said, and not where the ledger says.
+    /// The actors whose links use an address from the setting `moved`, instead of the ledger's.
     moved: BTreeSet<String>,
 }
 
@@ -51,8 +51,8 @@ impl Links {
         links
     }
 
-    /// Links to the peers that vote. Those that stay where they are
-    /// are kept. One whose address cannot be used is as good as away: an alarm says so, and everything else goes on.
+    /// Updates the links to match the configuration's voters, and keeps those that are unchanged. A peer with
+    /// an unusable address only raises an alarm, and counts as down.
     pub fn follow_configuration(&self) {
         let (mut links, mut unusable) = (BTreeMap::new(), BTreeMap::new());
         let old = self.table.read().clone();
@@ -60,11 +60,13 @@ impl Links {
         let config = self.chain.config();
         let proven = self.chain.anchor.newest();
         let voters = || config.voters();
-        // While `moved` applies, also link to voters that joined after this peer's newest block. The earlier voters may all have left.
+        // While `moved` applies, also link to voters that joined after this peer's newest block. The earlier
+        // voters may all have left.
         let later = proven
             .voters()
             .filter(|(actor, _)| !moves.is_empty() && voters().all(|(known, _)| known.name != actor.name));
-        // A named actor may have had no vote at this peer's height. Until this peer takes part, it fetches blocks from that one too.
+        // An actor in `moved` may have had no vote at this peer's height. Until this peer is admitted, it
+        // fetches blocks from that actor too.
         let named = proven
             .actors
             .iter()
@@ -88,7 +90,7 @@ impl Links {
                 }
             }
         }
-        // A named peer is tried twice.
+        // A peer in `moved` is tried twice, and one success is enough.
         unusable.retain(|raft_id, _| !links.contains_key(raft_id));
         if unusable.is_empty() {
             self.chain.process.alarms.clear(&Cause::UnusableAddress);
@@ -106,7 +108,7 @@ impl Links {
         };
     }
 
-    /// The error is a sentence for the alarm.
+    /// Creates a link to an actor's peer. The error is the message for the alarm.
     fn link(
         &self,
         actor: &ActorConfig,
@@ -128,16 +130,16 @@ impl Links {
             .following(self.chain.configs.clone());
         Link::to(actor, peer, target, self.downloads.clone(), self.chain.process.platform.clone()).map(Arc::new).map_err(|error| {
             cannot(format!(
-                "the system gives no thread for it: {error}; raise this process's limits of threads and open files"
+                "no thread can be started for its link: {error}; raise this process's limits of threads and open files"
             ))
         })
     }
 
-    /// Checks that a peer which waits for its vote can be called. A voter with a wrong address could stop the ledger.
-    /// Returns `Ok` for all other members.
+    /// Checks that a peer that is waiting for its vote can be called, because a voter with a wrong address
+    /// could stop the ledger. Returns `Ok` for all other members.
     ///
     /// # Errors
-    /// A sentence for that peer's log.
+    /// A message for that peer's log.
     pub async fn check_staging(&self, member: &Member) -> Result<(), String> {
         let config = self.chain.config();
         let Some((_, peer)) = config.peer_of(member).filter(|_| config.is_staging_peer(member)) else {
@@ -162,14 +164,14 @@ impl Links {
         ))
     }
 
-    /// Where the operator says that peers are, while this peer's ledger is too old to know. By actor.
+    /// Returns, by actor, the entries of the setting `moved` that still apply at this peer's height.
     fn unexecuted_moves(&self) -> BTreeMap<String, &MovedPeer> {
         let height = self.chain.newest().header.height;
         let moves = self.moved.iter().filter(|moved| height < moved.until_height);
         moves.map(|moved| (moved.actor.clone(), moved)).collect()
     }
 
-    /// The peers that the operator has named, and whose actors vote in no known configuration.
+    /// Returns the entries of `moved` whose actors vote in no known configuration.
     pub fn unknown_peers(&self) -> Vec<&MovedPeer> {
         let (mut named, versions) = (self.unexecuted_moves(), self.chain.anchor.versions());
         for (actor, _) in versions.iter().flat_map(|version| version.config.voters()) {
@@ -178,56 +180,57 @@ impl Links {
         named.into_values().collect()
     }
 
-    /// Whether a link goes where the operator has said. A later block ends that.
+    /// Returns whether any link uses an address from `moved`. That ends at the entry's `until_height`.
     pub fn follows_operator(&self) -> bool {
         !self.table.read().moved.is_empty()
     }
 
-    /// The link to a Raft id.
+    /// Returns the link to the peer with `raft_id`.
     pub fn get(&self, raft_id: u64) -> Option<Arc<Link>> {
         self.table.read().links.get(&raft_id).cloned()
     }
 
-    /// The link to an actor's newest peer.
+    /// Returns the link to `actor`'s newest peer.
     pub fn of_actor(&self, actor: &str) -> Option<Arc<Link>> {
         self.all().into_iter().rfind(|link| link.actor == actor)
     }
 
-    /// Moves every link to a new connection, each as soon as the other side takes one.
+    /// Reconnects every link with this peer's new certificate, as soon as the other peer accepts it.
     pub fn renew(&self) {
         for link in self.all() {
             link.renew();
         }
     }
 
-    /// Every link.
+    /// Returns all links.
     pub fn all(&self) -> Vec<Arc<Link>> {
         self.table.read().links.values().cloned().collect()
     }
 
-    /// Every link, those last that were slow lately.
+    /// Returns all links, with the recently slow ones last.
     pub fn quickest_first(&self) -> Vec<Arc<Link>> {
         let mut links = self.all();
         links.sort_by_key(|link| link.is_slow());
         links
     }
 
-    /// Waits until another peer should be asked for a block that has not come: for [`BLOCK_TIMEOUT`], or longer on a busy line.
+    /// Waits until another peer should be asked for a missing block: for [`BLOCK_TIMEOUT`], or longer if the
+    /// bandwidth is in use.
     pub async fn pause_before_another_copy(&self) {
         self.downloads.pause_before_another_copy(BLOCK_TIMEOUT).await;
     }
 
-    /// Notes that blocks are being fetched, until the result is dropped.
+    /// Marks blocks as being fetched, until the result is dropped.
     pub fn begin_fetch(&self) -> Arc<()> {
         self.fetches.clone()
     }
 
-    /// Whether blocks are being fetched.
+    /// Returns whether blocks are being fetched.
     pub fn is_fetching(&self) -> bool {
         Arc::strong_count(&self.fetches) > 1
     }
 
-    /// How many other peers there are, those among them that cannot be called.
+    /// Returns the number of other peers, including those without a usable address.
     pub fn count(&self) -> usize {
         let table = self.table.read();
         table.links.len() + table.without_link

@@ -1,4 +1,5 @@
-//! Follows the configuration: links to the peers that vote, whether this peer votes, and whether it is still a member.
+//! Tasks that follow the configuration: they maintain the links, fetch missed blocks, and stop a removed
+//! peer.
 
 use super::Peers;
 use super::announcer::announce;
@@ -15,18 +16,18 @@ use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
-/// How often a peer checks whether it knows a leader.
+/// Pause between two rounds of this module's polling loops.
 const TICK: Duration = Duration::from_millis(250);
 /// How long a removed peer keeps running after the others last needed it.
 const LINGER: Duration = Duration::from_secs(5);
-/// How long it waits to hear that its removal is final.
+/// How long a removed peer waits for its removal to become final.
 const FAREWELL: Duration = Duration::from_secs(30);
-/// How long a peer knows no leader before it asks the others for what became final without it.
+/// How long a peer may know no leader before it fetches the blocks that became final without it.
 const LEADERLESS: Duration = Duration::from_secs(2);
 /// Pause before a link that could not be made is tried again.
 const RELINK: Duration = Duration::from_secs(5);
 
-/// The tasks that one link has. A peer that answers slowly holds up only its own.
+/// The tasks of one link, aborted on drop. A slow peer stalls only its own link's tasks.
 struct LinkTasks {
     link: Arc<Link>,
     tasks: [AbortHandle; 4],
@@ -57,7 +58,7 @@ impl Drop for LinkTasks {
     }
 }
 
-/// Talks to the peers that vote, whoever they are. Runs until the process ends.
+/// Keeps a link with its tasks to each voter, as the configuration changes. Runs until the process ends.
 pub async fn maintain_links(peers: Arc<Peers>, outlook: OwnOutlook) {
     let mut config = peers.chain.configs.watch_next();
     let mut finalized = peers.chain.watch_finalized();
@@ -99,7 +100,8 @@ pub async fn maintain_links(peers: Arc<Peers>, outlook: OwnOutlook) {
     }
 }
 
-/// Fetches the final blocks whenever the configuration gives this peer no vote. Runs until the process ends. A failure stops the peer.
+/// Fetches the final blocks whenever the configuration gives this peer no vote. Runs until the process ends.
+/// A failure stops the peer.
 pub async fn observe_without_vote(peers: Arc<Peers>) {
     let mut config = peers.chain.configs.watch_next();
     loop {
@@ -117,7 +119,8 @@ pub async fn observe_without_vote(peers: Arc<Peers>) {
 /// Stops a peer that was removed or replaced, once the others do not need it any more.
 pub async fn leave_when_removed(peers: Arc<Peers>) {
     let chain = &peers.chain;
-    // The others hang up when the removal is final for them, so this peer may never learn that it is.
+    // Watch the executed configuration: the others hang up once the removal is final for them, so this peer
+    // may never see it become final.
     while chain.me.raft_id_in(&chain.agreement.executed_config()) == chain.me.raft_id() {
         peers.process.tick().await;
     }
@@ -126,7 +129,8 @@ pub async fn leave_when_removed(peers: Arc<Peers>) {
     peers.process.shutdown.demand(no_peer_since(chain, removal + 1));
 }
 
-/// Waits until the other voters do not need this peer's signature on the block that removes it. Its announcers must run meanwhile.
+/// Waits until the other voters do not need this peer's signature on the block that removes it. Its
+/// announcers must run meanwhile.
 pub async fn hand_on_removal(peers: &Peers, removal: u64) {
     let chain = &peers.chain;
     if !chain.anchor.config_at(removal).is_voting_peer(chain.me.member()) {
@@ -146,10 +150,10 @@ pub async fn hand_on_removal(peers: &Peers, removal: u64) {
     }
 }
 
-/// Whether another voter may still need this removed peer.
+/// Returns whether another voter may still need this removed peer.
 ///
-/// A voter answers it until the removal is final there, and refuses it afterwards. It waits for an unreachable voter until two others
-/// refuse it: a single one could be a liar who withholds the block.
+/// A voter answers this peer until the removal is final there, and refuses it afterwards. This peer waits for
+/// an unreachable voter until two others refuse it: a single one could be a liar who withholds the block.
 fn is_needed(peers: &Peers) -> bool {
     let links = peers.links.all();
     let unreachable = links.iter().filter(|link| link.target().is_unreachable()).count();
@@ -157,7 +161,8 @@ fn is_needed(peers: &Peers) -> bool {
     is_answered || (unreachable > 0 && links.len() - unreachable < 2)
 }
 
-/// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends. A failure stops the peer.
+/// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends. A failure stops
+/// the peer.
 pub async fn keep_up(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>) {
     loop {
         tokio::select! {
@@ -173,7 +178,7 @@ pub async fn keep_up(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>)
                 .shutdown
                 .demand(format!("a fetched block cannot be executed: {error}"));
         }
-        // A liar can name an unknown group in every message.
+        // Limit the rate, because a liar can name an unknown group in every message.
         tokio::time::sleep(TICK).await;
     }
 }
@@ -189,7 +194,7 @@ async fn until_leaderless(leadership: &watch::Receiver<Leadership>) {
     }
 }
 
-/// Waits until another peer has had the next block for so long that Raft should have brought it.
+/// Waits until another peer has had the next block for so long that Raft should have delivered it.
 async fn until_left_behind(peers: &Peers) {
     loop {
         let height = peers.chain.newest().header.height;

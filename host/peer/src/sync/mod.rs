@@ -1,13 +1,15 @@
-//! Owns the links to the other peers, and what they have said: their heights, their clocks and their leader.
+//! The links to the other peers, and their reported heights, clocks and leader.
 //!
 //! ```text
 //!   for each link:  announce ◄──► votes, evidence, heights, clock
-//!                   fetch ◄────── quorum certificates that were missed, and proofs of conflicting blocks
+//!                   fetch ◄────── missed quorum certificates, proofs of conflicting blocks
 //!   when behind:    fetch ◄────── final blocks ─► executor
 //! ```
 //!
-//! Nothing that another peer says is trusted. Signatures and proofs are verified before the chain sees them. Heights are only
-//! claims, which decide whom to ask. A peer without a vote gets all its blocks here.
+//! [`Peers`] is the room's state. Its [`Links`] has one [`Link`] for each other voter.
+//!
+//! Nothing that another peer says is trusted. Signatures and proofs are verified before the chain sees them.
+//! Heights are only claims, which decide whom to ask. A peer without a vote gets all its blocks here.
 
 mod announcer;
 mod catch_up;
@@ -48,23 +50,23 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-/// The other peers, as this one knows them.
+/// This peer's links to the other peers, and its knowledge of them.
 pub struct Peers {
-    /// The process that it runs in.
+    /// The process-wide services.
     pub process: Arc<Process>,
     /// This peer's own chain.
     pub chain: Arc<Chain>,
-    /// Keeps their contradictions.
+    /// The evidence against other members.
     pub evidence_pool: Arc<EvidencePool>,
-    /// Executes the blocks that they send.
+    /// Executes fetched blocks.
     pub executor: ExecutorThread,
-    /// Connections to them.
+    /// The connections to the other peers.
     pub links: Links,
-    /// What each has last answered.
+    /// The last known state of each other peer.
     pub heard: HeardPeers,
-    /// What their clocks show.
+    /// Estimates of the other peers' clocks.
     pub clocks: Clocks,
-    /// When each has last called.
+    /// When each other peer has last called.
     pub callers: Callers,
     /// Held while a vote is compared with its signer's earlier ones, and until it is stored.
     storing_votes: Mutex<()>,
@@ -72,7 +74,7 @@ pub struct Peers {
 }
 
 impl Peers {
-    /// Has heard nobody yet.
+    /// Starts without any knowledge of the other peers.
     pub fn new(
         chain: Arc<Chain>,
         evidence_pool: Arc<EvidencePool>,
@@ -93,12 +95,12 @@ impl Peers {
         })
     }
 
-    /// A Raft message has named a group that no executed block opens. So this peer may lack blocks.
+    /// Triggers a fetch, because a Raft message has named a group that no executed block opens.
     pub fn on_unknown_group(&self) {
         self.unknown_group.notify_one();
     }
 
-    /// The final height that each answering peer claims, by actor.
+    /// Returns the final height that each answering peer claims, by actor.
     pub fn claimed_heights(&self) -> BTreeMap<String, u64> {
         let claim = |link: Arc<Link>| {
             let heard = self.heard.get(&link.actor).filter(|heard| heard.linked)?;

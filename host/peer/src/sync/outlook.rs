@@ -1,5 +1,7 @@
-//! What peers tell each other of their work and of who leads. A peer that does not hear the leader itself learns from the
-//! others who it is: the ledger goes on without it, and it must not say that nobody leads.
+//! Finds the leader from the other peers' announcements.
+//!
+//! A peer that does not hear the leader itself still needs to know it: to forward envelopes, and to avoid a
+//! false alarm that nobody leads.
 
 use super::Peers;
 use e2l_transport::wire::Outlook;
@@ -7,21 +9,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// Gives what this peer tells now.
+/// A callback that returns the status that this peer announces now.
 pub type OwnOutlook = Arc<dyn Fn() -> Outlook + Send + Sync>;
 
-/// A leader, as others name it.
+/// A leader that other peers report.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NamedLeader {
-    /// Its Raft id.
+    /// The leader's Raft id.
     pub raft_id: u64,
-    /// The term that it leads.
+    /// The leader's term.
     pub term: u64,
-    /// Actors whose peers say so. It may be one of them.
+    /// The actors whose peers report this leader, possibly including its own.
     pub by: BTreeSet<String>,
 }
 
-/// The leader that most of the other voters name now.
+/// Returns the leader that most of the other voters currently report.
 pub fn named_by_others(peers: &Peers, now: Instant) -> Option<NamedLeader> {
     let (config, me) = (peers.chain.config(), &peers.chain.me.member().actor);
     let others = config.voters().filter(|(actor, _)| actor.name != *me);
@@ -30,7 +32,7 @@ pub fn named_by_others(peers: &Peers, now: Instant) -> Option<NamedLeader> {
     )
 }
 
-/// Whom most name, or, if several are named as often, the one of the newest term; `None` if nobody is.
+/// Returns the leader that is reported most often. The newest term wins a tie.
 fn most_named(said: impl IntoIterator<Item = (String, Outlook)>) -> Option<NamedLeader> {
     let mut named: BTreeMap<(u64, u64), BTreeSet<String>> = BTreeMap::new();
     for (actor, outlook) in said.into_iter().filter(|(_, outlook)| outlook.leader > 0) {

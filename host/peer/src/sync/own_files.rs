@@ -1,16 +1,18 @@
-//! Checks at a start whether this peer's files are an old copy.
+//! Detects at a start whether this peer's files were rolled back to an old copy.
 //!
-//! Each other peer shows the newest signature of this key that it has. One above the signer file halts this peer. This is best effort:
-//! a rollback that nobody shows counts as one faulty peer (docs/decisions/0020-safety-by-counting.md).
+//! Each other peer reports the newest signature that it has of this peer's key. A signature above the signer
+//! file halts this peer. This is best effort: a rollback that nobody reveals counts as one faulty peer
+//! (docs/decisions/0020-safety-by-counting.md).
 
 use super::Peers;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Pause between two looks at who has answered.
+/// Pause between two checks of how many peers have answered.
 const TICK: Duration = Duration::from_millis(50);
 
-/// Lets this peer sign and vote when it has heard a majority of the voters, itself included. Without them nothing is ordered anyway.
+/// Lets this peer sign and vote once a majority of the voters, itself included, has answered. Without a
+/// majority nothing is ordered anyway.
 pub async fn check_own_files(peers: Arc<Peers>) {
     let answered = || {
         let config = peers.chain.config();
@@ -30,6 +32,6 @@ pub async fn check_own_files(peers: Arc<Peers>) {
             owned.process.shutdown.demand(error.to_string());
         }
     });
-    // It is cut off only when the process ends.
+    // The job fails only when the process ends.
     let _ = signed.await;
 }

@@ -1,4 +1,5 @@
-//! Signatures of other peers: verified, compared with their earlier ones, stored, and only then counted.
+//! Handles other peers' votes: verifies them, checks them for contradictions, stores them, and only then
+//! counts them.
 
 use super::Peers;
 use crate::chain::Chain;
@@ -12,34 +13,38 @@ use e2l_store::{ActorVote, StoreError};
 pub const MAX_VOTES: usize = 1024;
 /// Most votes that are stored under one hold of the lock.
 const AT_ONCE: usize = 32;
-/// How far above the newest executed height votes are stored. A peer that is further behind fetches quorum certificates.
+/// How far above the newest executed height votes are stored. A peer that is further behind fetches quorum
+/// certificates.
 const AHEAD: u64 = 1024;
 
-/// Why votes are not acceptable. None of the message's further votes is counted.
+/// Why a message's votes are refused. None of its remaining votes is counted.
 #[derive(Debug, thiserror::Error)]
 pub enum VotesError {
-    /// A vote's bytes.
+    /// A vote cannot be decoded.
     #[error(transparent)]
     Encoding(#[from] DecodeError),
-    /// A vote's signature.
+    /// A vote's signature is invalid.
     #[error("the signature of the vote for height {0} does not match")]
     Signature(u64),
-    /// A vote for another network.
+    /// A vote is for another network.
     #[error("a vote is for network {0}")]
     OtherNetwork(Digest),
-    /// Too many at once.
+    /// The message has too many votes.
     #[error("{0} votes in one message, at most {MAX_VOTES} are accepted")]
     TooMany(usize),
-    /// They cannot be kept.
+    /// The votes cannot be stored.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-/// Takes votes that another peer has sent, its own or those of a quorum certificate. A vote is ignored if it is too far ahead, or if its key
-/// is no voter's as far as this peer knows: the sender may have executed more changes of the configuration.
+/// Verifies, stores and counts the votes that another peer has sent: its own, or those of a quorum
+/// certificate.
+///
+/// A vote is ignored if it is too far ahead, or if its key belongs to no known voter: the sender may have
+/// executed more configuration changes.
 ///
 /// # Errors
-/// The first vote that is not acceptable. Some of those before it may count.
+/// The first vote that is refused. Some of the earlier ones may have been counted.
 pub fn take_votes(peers: &Peers, votes: &[Bytes]) -> Result<(), VotesError> {
     let chain = &peers.chain;
     if votes.len() > MAX_VOTES {
@@ -62,7 +67,8 @@ pub fn take_votes(peers: &Peers, votes: &[Bytes]) -> Result<(), VotesError> {
     Ok(())
 }
 
-/// Takes what another peer shows as this peer's newest vote. One above the signer file halts this peer. Anything else is ignored.
+/// Handles another peer's copy of this peer's newest vote. A vote above the signer file halts this peer;
+/// anything else is ignored.
 pub fn take_own_vote(chain: &Chain, bytes: &[u8]) {
     if let Ok(vote) = verify(chain, bytes)
         && vote.key == chain.agreement.key().public_key()
@@ -83,7 +89,7 @@ fn verify(chain: &Chain, bytes: &[u8]) -> Result<SignedVote, VotesError> {
     }
 }
 
-/// Takes the signatures of a verified proof, so that this peer can prove its blocks to others.
+/// Stores and counts the votes of a verified proof, so that this peer can prove its blocks to others.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -95,7 +101,8 @@ pub fn take_certificate(peers: &Peers, proof: &FinalHeaderProof) -> Result<(), S
     )
 }
 
-/// Stores and counts verified votes. Those of a quorum certificate are stored however many false votes their signers have sent.
+/// Stores and counts verified votes. A quorum certificate's votes are always stored, however many false votes
+/// their signers have sent.
 fn keep(peers: &Peers, votes: &[ActorVote], is_certificate: bool) -> Result<(), StoreError> {
     let chain = &peers.chain;
     let keeping = peers.storing_votes.lock();

@@ -1,4 +1,5 @@
-//! Looks every second how the network stands, and raises an alarm when somebody is away, clocks differ or the ledger stands still.
+//! Checks the network's health every second, and raises alarms for unreachable peers, differing clocks and a
+//! standstill.
 
 use super::Monitor;
 use super::situation::{ALARM_DELAY, Leaderless, Observation};
@@ -13,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Runs until the peer stops.
+/// Observes the network and updates the alarms every second, until the peer stops.
 pub async fn look_out(monitor: Arc<Monitor>) {
     let mut stopping = monitor.process.shutdown.begun();
     loop {
@@ -60,7 +61,7 @@ fn observation(monitor: &Monitor, now: Instant) -> Observation {
     }
 }
 
-/// Why this peer, which takes part in ordering, has no leader that it could follow, or that could take its work.
+/// Returns why this voter has no usable leader, or `None` if it has one.
 fn leaderless(monitor: &Monitor, away: &BTreeSet<String>, now: Instant) -> Option<Leaderless> {
     let (config, me) = (monitor.chain.config(), &monitor.chain.me.member().actor);
     let leader = monitor.ordering.leadership().borrow().leader;
@@ -76,14 +77,14 @@ fn leaderless(monitor: &Monitor, away: &BTreeSet<String>, now: Instant) -> Optio
     (voters - away.len() <= voters / 2).then_some(Leaderless::Alone)
 }
 
-/// Who leads is what the others say when this peer does not hear it.
+/// Determines the leader's state from the other peers' reports, when this peer hears no leader.
 fn as_others_say(peers: &Peers, away: &BTreeSet<String>, now: Instant) -> Leaderless {
     let (config, me) = (peers.chain.config(), &peers.chain.me.member().actor);
     let Some(named) = named_by_others(peers, now) else {
         return Leaderless::Nobody;
     };
     match config.actor_of_raft_id(named.raft_id) {
-        // It does so no more: they have not heard it yet.
+        // The others still report this peer, which has since lost the lead.
         Some((actor, _)) if actor.name == *me => Leaderless::Nobody,
         Some((actor, _)) if away.contains(&actor.name) => Leaderless::OutOfReach(actor.name.clone()),
         Some((actor, _)) => Leaderless::Unheard(actor.name.clone(), named),
@@ -91,15 +92,16 @@ fn as_others_say(peers: &Peers, away: &BTreeSet<String>, now: Instant) -> Leader
     }
 }
 
-/// Raises and ends the alarms about a standstill and about peers that are away. Ends all alarms about removed actors.
+/// Raises and clears the alarms about a standstill and about unreachable peers. Clears all alarms about
+/// removed actors.
 fn update_alarms(monitor: &Monitor, now: Instant) {
     let situation = monitor.situation.lock().clone();
-    // A leader that cannot call this peer is told of there.
+    // A leader that cannot call this peer is covered by the `NotReached` alarm.
     let uncalled = situation
         .unheard(ALARM_DELAY, now)
         .is_some_and(|(leader, _)| does_not_call(&monitor.peers, leader));
     let rumour = || situation.rumour(now).filter(|_| !uncalled);
-    // What stops finality for good has an alarm of its own.
+    // A halted peer has an alarm of its own.
     match situation
         .trouble(now)
         .or_else(rumour)
@@ -125,7 +127,7 @@ fn update_alarms(monitor: &Monitor, now: Instant) {
     }
 }
 
-/// Why this peer has no link to an actor's peer, and what to do.
+/// Returns why this peer has no link to `actor`'s peer, and what to do.
 fn why_away(peers: &Peers, actor: &str, address: &str) -> String {
     let link = peers.links.of_actor(actor);
     if let Some(why) = link.as_ref().and_then(|link| link.target().refusal()) {
@@ -139,7 +141,8 @@ fn why_away(peers: &Peers, actor: &str, address: &str) -> String {
     }
 }
 
-/// Says when this peer's certificate should be replaced, and raises an alarm when little time is left. Until the process ends.
+/// Logs when this peer's certificate is due for renewal, and raises an alarm when it expires soon. Runs until
+/// the process ends.
 pub async fn tell_expiry(chain: Arc<Chain>) {
     let identity = chain.me.identity.clone();
     let tell = move |expiry: Expiry| {

@@ -1,4 +1,4 @@
-//! What a peer tells those who monitor it.
+//! The peer's Prometheus metrics and health check.
 
 use super::Monitor;
 use super::status::status;
@@ -10,13 +10,13 @@ use e2l_transport::wire::{PeerStatus, Storage, StorageShare};
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// What metrics tell of.
+/// The sources of the metrics and the health check.
 pub struct Watched {
-    /// Knows the state of the peer.
+    /// The peer's observed state.
     pub monitor: Arc<Monitor>,
-    /// Counts connections.
+    /// The count of open connections.
     pub connections: OpenConnections,
-    /// Bounds, which are shown beside what they bound.
+    /// The configured limits, which are exported beside the current values.
     pub limits: (ConnectionOptions, PoolOptions),
 }
 
@@ -25,12 +25,12 @@ impl Monitored for Watched {
         gather(self)
     }
 
-    /// Whether it takes part, and can bring work to the ledger. What others say has no influence: whoever restarts what is
-    /// not healthy must not do so because a liar wants it.
+    /// Checks that this peer takes part in ordering and can get work onto the ledger. Other peers' claims are
+    /// ignored, so that a liar cannot make a supervisor restart this peer.
     fn health(&self) -> Result<(), String> {
         let chain = &self.monitor.chain;
         let (config, me) = (chain.config(), chain.me.member());
-        // An auditor's peer never does.
+        // An auditor's peer never takes part in ordering.
         let votes = config.is_voting_peer(me) || config.is_staging_peer(me);
         if chain.agreement.is_halted() {
             return Err("this peer finalizes nothing more: see its alarms with `e2l status peer`".to_owned());
@@ -42,7 +42,7 @@ impl Monitored for Watched {
         trouble.map_or(Ok(()), Err)
     }
 
-    /// Whether the ledger moves, who leads, and who is away.
+    /// Returns lines on the ledger's progress, the leader and the unreachable peers.
     fn notes(&self) -> Vec<String> {
         let status = status(&self.monitor);
         let away: Vec<&str> = status

@@ -1,11 +1,11 @@
-//! Owns what the operator is told: whether the ledger moves, who is away, which collectors are silent, when the disk is full, and
-//! the metrics.
+//! Reports to the operator: whether the ledger advances, which peers are down, which collectors are silent,
+//! when the disk will be full, and the metrics.
 //!
 //! ```text
-//!   the other rooms ─► observation, every second ─► situation: since when ─► alarms, status, metrics, health
+//!   other rooms ─► Observation, every second ─► Situation ─► alarms, status, metrics, health check
 //! ```
 //!
-//! It only looks. Nothing that it finds changes what the peer does.
+//! The [`Monitor`] only observes. Nothing that it finds changes what the peer does.
 
 mod lookout;
 mod metrics;
@@ -32,7 +32,7 @@ use silence::SilentCollectors;
 use situation::Situation;
 use std::sync::Arc;
 
-/// Observes the other rooms.
+/// The observed state of the other rooms, for alarms, status and metrics.
 pub struct Monitor {
     process: Arc<Process>,
     /// The chain that is observed.
@@ -49,7 +49,7 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Has observed nothing yet.
+    /// Creates a monitor without any observation.
     pub fn new(
         peers: Arc<Peers>,
         intake: Arc<Intake>,

@@ -1,4 +1,4 @@
-//! Collectors that have fallen silent: what happens on their hosts is on nobody's books.
+//! Detects collectors whose heartbeats have stopped. Events on their hosts are not being recorded.
 
 use super::Monitor;
 use crate::base::Cause;
@@ -12,47 +12,47 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How often it is owned who is silent.
+/// How often the collectors are checked.
 const LOOK: Duration = Duration::from_secs(5);
-/// Names in an alarm.
+/// Most collectors that an alarm names.
 const NAMED: usize = 3;
 
-/// Who is silent now, for those who ask.
+/// The collectors that are currently silent.
 #[derive(Debug, Default)]
 pub struct SilentCollectors(Mutex<BTreeSet<Member>>);
 
 impl SilentCollectors {
-    /// Whether this one is.
+    /// Returns whether `member` is silent.
     pub fn contains(&self, member: &Member) -> bool {
         self.0.lock().contains(member)
     }
 }
 
-/// One collector, as this peer has heard it since its own start.
+/// One collector's last activity, as observed since this peer's start.
 #[derive(Debug)]
 struct Heard {
     head: SenderHead,
     at: Instant,
     every: Option<Duration>,
-    /// Digest of the key that has signed its last batch, once it was found.
+    /// Digest of the key that has signed the collector's last batch, once it was looked up.
     key: Option<Digest>,
 }
 
 impl Heard {
-    /// Whether two heartbeats that it promised have stayed away, and everything else of it too.
+    /// Returns whether the collector has sent nothing for two and a half heartbeat intervals.
     fn is_silent(&self, now: Instant) -> bool {
         let timeout = self.every.map(|every| every.saturating_mul(5) / 2);
         timeout.is_some_and(|timeout| now.saturating_duration_since(self.at) > timeout)
     }
 }
 
-/// Everybody who was heard.
+/// The last activity of every known collector.
 #[derive(Debug, Default)]
 struct Watch(BTreeMap<Member, Heard>);
 
 impl Watch {
-    /// Notes who has brought something since the last look. Time is this peer's own and runs from its own start: a
-    /// leader's clock, or having been away, makes nobody silent.
+    /// Records which collectors have new batches since the last check. It uses this peer's monotonic clock,
+    /// so neither a leader's clock nor this peer's downtime makes a collector silent.
     fn look(&mut self, chain: &Chain, at: &Executed, now: Instant) -> Result<(), StoreError> {
         let names = chaincodes(chain);
         let Heads { collectors, cut } = heads(&at.view)?;
@@ -75,14 +75,15 @@ impl Watch {
         Ok(())
     }
 
-    /// Nothing gets onto the ledger, whoever brings it: who is not silent yet does not become so meanwhile.
+    /// Restarts the timers of the collectors that are not silent yet. Used during a standstill, when no
+    /// collector can get a batch onto the ledger.
     fn excuse(&mut self, now: Instant) {
         for heard in self.0.values_mut().filter(|heard| !heard.is_silent(now)) {
             heard.at = now;
         }
     }
 
-    /// Who is silent, unless its key is revoked or its actor removed.
+    /// Returns the silent collectors, except those with a revoked key or a removed actor.
     fn silent(&mut self, chain: &Chain, at: &Executed, now: Instant) -> Result<BTreeSet<Member>, StoreError> {
         let config = chain.config();
         let all = self.0.iter_mut();
@@ -95,7 +96,8 @@ impl Watch {
     }
 }
 
-/// Finds out which keys have signed these collectors' last batches. A block may have a thousand of them, so they are owned up by height.
+/// Looks up the keys that have signed these collectors' last batches. One block may hold a thousand of them,
+/// so the lookups are sorted by height.
 fn find_keys(view: &View, collectors: &mut [(&Member, &mut Heard)]) -> Result<(), StoreError> {
     let mut places = Vec::new();
     for (member, heard) in collectors.iter_mut().filter(|(_, heard)| heard.key.is_none()) {
@@ -112,8 +114,8 @@ fn find_keys(view: &View, collectors: &mut [(&Member, &mut Heard)]) -> Result<()
     Ok(())
 }
 
-/// Raises an alarm for each actor whose collectors fall silent, and ends it when they are heard again. Until the peer
-/// stops.
+/// Raises an alarm for each actor with silent collectors, and clears it when they are heard again. Runs until
+/// the peer stops.
 pub async fn watch_silence(monitor: Arc<Monitor>) {
     let mut stopping = monitor.process.shutdown.begun();
     let mut watch = Watch::default();
@@ -145,12 +147,13 @@ pub async fn watch_silence(monitor: Arc<Monitor>) {
                 *monitor.silent.0.lock() = silent;
             }
             // The `integrity` room reports damage.
-            Err(error) => tracing::debug!(%error, "it cannot be told which collectors are silent"),
+            Err(error) => tracing::debug!(%error, "cannot determine which collectors are silent"),
         }
     }
 }
 
-/// Raises an alarm for an actor that has too many senders. Senders stay for ever, so only the actor's removal ends it.
+/// Raises an alarm for an actor that has too many senders. Senders are never deleted, so only the actor's
+/// removal clears it.
 fn report_unwatched(chain: &Chain, actor: &str) {
     if chain.config().actor(actor).is_some() {
         let alarm = format!(
@@ -163,7 +166,7 @@ fn report_unwatched(chain: &Chain, actor: &str) {
     }
 }
 
-/// Raises one alarm for each actor with silent collectors, and ends the others.
+/// Raises one alarm for each actor with silent collectors, and clears the others.
 fn update_alarms(chain: &Chain, silent: &BTreeSet<Member>) {
     let mut of_actor: BTreeMap<&str, Vec<&Member>> = BTreeMap::new();
     for member in silent {

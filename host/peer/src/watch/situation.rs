@@ -1,5 +1,7 @@
-//! How the network stands, as one peer sees it: whether the ledger moves, who is away, and who leads. Pure: what is seen and
-//! the time are arguments.
+//! Derives the network's health from one peer's observations: whether the ledger advances, which peers are
+//! down, and who leads.
+//!
+//! This module is pure: observations and the time are arguments.
 
 use crate::sync::NamedLeader;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,18 +9,17 @@ use std::fmt;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long something must last before it is trouble. Elections, restarts and large blocks take less.
+/// How long a condition must last before it raises an alarm. Elections, restarts and large blocks take less.
 pub const ALARM_DELAY: Duration = Duration::from_secs(10);
 
-/// What the ledger does.
+/// Whether the ledger advances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Motion {
     /// Blocks become final, or the next one will soon.
     Moves,
-    /// There is nothing to do.
+    /// No work is pending.
     Idle,
-    /// There is something to do, or nobody who could, and no block has become final for [`ALARM_DELAY`], or for so much longer than
-    /// work may wait.
+    /// There has been no leader for [`ALARM_DELAY`], or work is overdue by that long without a final block.
     StandsStill,
 }
 
@@ -32,22 +33,22 @@ impl fmt::Display for Motion {
     }
 }
 
-/// Why a peer hears no leader that it could follow, or that could take its work.
+/// Why a peer has no leader that it can follow or forward envelopes to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Leaderless {
-    /// It knows of none.
+    /// No leader is known.
     Nobody,
-    /// It leads itself, and too few of the others answer it.
+    /// This peer leads, but too few of the others answer it.
     Alone,
-    /// This actor's peer leads, and does not answer it.
+    /// This actor's peer leads, but does not answer this peer.
     OutOfReach(String),
-    /// This actor's peer leads, as others say, and answers it; it does not hear that peer itself. Its work goes there, and
-    /// blocks come from all.
+    /// The others report that this actor's peer leads. It answers this peer's calls, but this peer does not
+    /// follow it in Raft. Envelopes are forwarded to it, and blocks are fetched from all peers.
     Unheard(String, NamedLeader),
 }
 
 impl Leaderless {
-    /// Whether nothing can be ordered then, by anybody.
+    /// Returns whether no peer at all can order blocks in this state.
     fn stops_ledger(&self) -> bool {
         matches!(self, Self::Nobody | Self::Alone)
     }
@@ -80,18 +81,18 @@ impl fmt::Display for Leaderless {
     }
 }
 
-/// What a peer sees at one moment.
+/// A snapshot of the network's state, as this peer sees it.
 #[derive(Debug, Clone, Default)]
 pub struct Observation {
     /// Newest final height.
     pub final_height: u64,
-    /// How long work may wait for company before a block is cut, as the actors have agreed.
+    /// How long the leader may gather events before it cuts a block: the limit `block_timeout_ms`.
     pub block_timeout: Duration,
     /// Whether this peer has work that is not final.
     pub work: bool,
-    /// Actors whose peers say that they have such work.
+    /// Actors whose peers claim to have work that is not final.
     pub work_of_others: BTreeSet<String>,
-    /// Why no leader is of use to this peer; `None` if one is, or if it needs none.
+    /// Why this peer has no usable leader; `None` if it has one or needs none.
     pub leaderless: Option<Leaderless>,
     /// Actors whose voting peers do not answer.
     pub away: BTreeSet<String>,
@@ -99,7 +100,7 @@ pub struct Observation {
     pub awaited: BTreeSet<String>,
 }
 
-/// What a peer has seen so far, and since when.
+/// The latest observation, and since when each of its conditions has held.
 #[derive(Debug, Clone, Default)]
 pub struct Situation {
     now: Observation,
@@ -111,12 +112,12 @@ pub struct Situation {
 }
 
 impl Situation {
-    /// Takes what is seen now.
+    /// Records a new observation.
     pub fn see(&mut self, observation: Observation, now: Instant) {
         if observation.final_height != self.now.final_height {
             self.work = None;
             self.work_of_others.clear();
-            // Somebody orders, whatever this peer hears.
+            // A new final block shows that some peer leads, whatever this peer hears.
             if observation
                 .leaderless
                 .as_ref()
@@ -132,7 +133,7 @@ impl Situation {
         self.now = observation;
     }
 
-    /// What the ledger does.
+    /// Returns whether the ledger advances.
     pub fn motion(&self, now: Instant) -> Motion {
         let stopped = self.now.leaderless.as_ref().is_some_and(Leaderless::stops_ledger);
         let cannot_move = stopped && lasts(self.leaderless, now);
@@ -145,8 +146,8 @@ impl Situation {
         }
     }
 
-    /// How long work has waited without a block becoming final, here or, as they say, at the other peers, beyond the time that
-    /// it may wait; zero if none does.
+    /// Returns how long work has waited for a final block beyond the block timeout, here or according to
+    /// other peers. Zero if no work is overdue.
     pub fn waits(&self, now: Instant) -> Duration {
         let since = self.work_of_others.values().copied().chain(self.work).min();
         self.overdue(since, now)
@@ -157,7 +158,8 @@ impl Situation {
         waits.saturating_sub(self.now.block_timeout)
     }
 
-    /// What keeps this peer from bringing work to the ledger, as far as it knows that itself.
+    /// Returns an alarm message if this peer cannot get work onto the ledger. It relies only on this peer's
+    /// own observations.
     pub fn trouble(&self, now: Instant) -> Option<String> {
         match &self.now.leaderless {
             Some(why) if !matches!(why, Leaderless::Unheard(..)) && lasts(self.leaderless, now) => {
@@ -171,7 +173,7 @@ impl Situation {
         }
     }
 
-    /// Where to look when the ledger stands still.
+    /// Returns advice on where to look when the ledger stands still.
     fn advice(&self) -> String {
         if self.now.awaited.is_empty() {
             return "see the alarms and logs of all peers, the leader's first".to_owned();
@@ -184,7 +186,7 @@ impl Situation {
         )
     }
 
-    /// Who leads by what others say, if this peer has not followed a leader for `least`.
+    /// Returns the leader that the others report, if this peer has not followed any leader for `least`.
     pub fn unheard(&self, least: Duration, now: Instant) -> Option<(&str, &NamedLeader)> {
         match &self.now.leaderless {
             Some(Leaderless::Unheard(actor, named)) if lasts_for(least, self.leaderless, now) => {
@@ -194,8 +196,8 @@ impl Situation {
         }
     }
 
-    /// What only others say: that somebody leads, or that the ledger stands still. A liar among them can say so at any time,
-    /// so that nothing but words may follow from it.
+    /// Returns an alarm message that rests only on other peers' claims: that some peer leads, or that the
+    /// ledger stands still. A liar can claim this at any time, so it must cause nothing but a message.
     pub fn rumour(&self, now: Instant) -> Option<String> {
         if let Some(why) = self
             .now
@@ -212,7 +214,7 @@ impl Situation {
         ))
     }
 
-    /// Actors whose voting peers have not answered for [`ALARM_DELAY`].
+    /// Returns the actors whose voting peers have not answered for [`ALARM_DELAY`].
     pub fn away(&self, now: Instant) -> BTreeSet<&str> {
         let away = self.away.iter().filter(|(_, since)| lasts(Some(**since), now));
         away.map(|(actor, _)| actor.as_str()).collect()

@@ -1,4 +1,4 @@
-//! What a peer says about itself and the others.
+//! Builds the reply to the `Status` call.
 
 use super::Monitor;
 use super::situation::ALARM_DELAY;
@@ -8,7 +8,7 @@ use e2l_ledger::Signer;
 use e2l_transport::wire::{PeerStatus, StatusReply};
 use tokio::time::Instant;
 
-/// The status now.
+/// Returns this peer's current status, including its view of the other peers.
 pub fn status(monitor: &Monitor) -> StatusReply {
     let chain = &monitor.chain;
     let newest = chain.newest().header;
@@ -69,7 +69,8 @@ pub fn status(monitor: &Monitor) -> StatusReply {
     }
 }
 
-/// Transactions of all final blocks. After a start with unfinal blocks there is no final state yet, so those blocks are subtracted.
+/// Returns the number of transactions in all final blocks. After a start with unfinal blocks there is no
+/// final snapshot yet, so those blocks are subtracted.
 fn final_transactions(chain: &Chain) -> u64 {
     if let Some(finalized) = chain.finalized() {
         return finalized.at.transactions;

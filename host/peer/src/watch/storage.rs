@@ -1,4 +1,4 @@
-//! Measures what the ledger takes on its disk, and warns before that is full.
+//! Measures the ledger's disk use, and warns before the disk is full.
 
 use super::Monitor;
 use crate::base::Cause;
@@ -10,13 +10,13 @@ use std::sync::Arc;
 
 /// Seconds between two measurements.
 const INTERVAL_SECONDS: u32 = 10;
-/// The alarm comes so many days before the disk is full.
+/// The alarm is raised this many days before the disk is expected to be full.
 const WARNING_DAYS: u64 = 30;
 const WARNING: &str =
     "the ledger fills this peer's disk within 30 days: see `e2l status storage`, and enlarge the disk";
 const DAY_SECONDS: u64 = 86_400;
 
-/// Runs until the process ends.
+/// Measures the disk use periodically and updates its alarm, until the process ends.
 pub async fn watch_storage(monitor: Arc<Monitor>, data_dir: PathBuf) {
     loop {
         let (owned, data_dir) = (monitor.clone(), data_dir.clone());
@@ -50,7 +50,8 @@ fn measure(monitor: &Monitor, data_dir: &Path) -> anyhow::Result<Storage> {
     Ok(forecast(&store.sizes()?, &totals, (recent, seconds), disk))
 }
 
-/// Bytes that the files below a directory occupy. A file that a compaction removes meanwhile counts as none.
+/// Returns the bytes that the files below `directory` occupy. A file that a compaction removes meanwhile
+/// counts as 0.
 fn bytes_below(directory: &Path) -> u64 {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let bytes = entries.map(|entry| match entry.metadata() {
@@ -60,13 +61,14 @@ fn bytes_below(directory: &Path) -> u64 {
     bytes.sum()
 }
 
-/// Bytes that the data directory takes, and that its file system has left.
+/// The bytes that the data directory takes, and the free bytes of its file system.
 struct Disk {
     used: u64,
     free: u64,
 }
 
-/// `recent` bytes were submitted within the last `seconds`. Each submitted byte is taken to need as much disk as the mean one.
+/// Forecasts the disk use. `recent` bytes were submitted within the last `seconds`, and each is assumed to
+/// need as much disk as the average submitted byte.
 fn forecast(sizes: &StoreSizes, totals: &Totals, (recent, seconds): (u64, u64), disk: Disk) -> Storage {
     let ledger: u64 = sizes.kinds.iter().map(|(_, bytes)| bytes).sum();
     let on_disk = |submitted: u64| scaled(ledger, submitted, totals.bytes());
@@ -75,11 +77,11 @@ fn forecast(sizes: &StoreSizes, totals: &Totals, (recent, seconds): (u64, u64), 
         bytes,
     };
     let other = ("other", disk.used.saturating_sub(ledger));
-    // A burst in a young ledger, such as an import, is no rate.
+    // Average over at least a day, so that a burst in a young ledger, such as an import, is not extrapolated.
     let bytes_per_day = scaled(on_disk(recent), DAY_SECONDS, seconds.max(DAY_SECONDS));
-    // What a compaction needs grows with the ledger.
+    // The space that a compaction needs grows with the ledger.
     let needed_per_day = bytes_per_day + scaled(bytes_per_day, sizes.compaction, ledger);
-    // On the first day this is only an upper bound, which matters if it is near.
+    // On the first day this is only an upper bound, so it is shown only if it is near.
     let days_left = disk
         .free
         .saturating_sub(sizes.compaction)
@@ -103,7 +105,7 @@ fn forecast(sizes: &StoreSizes, totals: &Totals, (recent, seconds): (u64, u64), 
     }
 }
 
-/// `bytes * part / whole`, or 0 if `whole` is.
+/// Returns `bytes * part / whole`, or 0 if `whole` is 0.
 fn scaled(bytes: u64, part: u64, whole: u64) -> u64 {
     let scaled = (u128::from(bytes) * u128::from(part)).checked_div(whole.into());
     u64::try_from(scaled.unwrap_or(0)).unwrap_or(u64::MAX)

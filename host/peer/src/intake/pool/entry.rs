@@ -1,10 +1,10 @@
-//! One envelope that waits.
+//! An envelope in the pool, and the measures of its size.
 
 use e2l_ledger::{Certificate, Digest, Envelope, Inspection, PackedEnvelope};
 use std::ops::{AddAssign, SubAssign};
 use std::sync::Arc;
 
-/// Memory that a call takes besides its names and its argument, bytes.
+/// Bytes of memory that a call takes besides its names and its argument.
 const CALL_BYTES: usize = 128;
 
 /// An envelope whose sender, form and signature were checked.
@@ -12,35 +12,36 @@ const CALL_BYTES: usize = 128;
 pub struct Pooled {
     /// The envelope.
     pub envelope: Arc<Envelope>,
-    /// What hashing its calls found.
+    /// The result of hashing the envelope's calls.
     pub inspection: Arc<Inspection>,
-    /// The certificate that signed it.
+    /// The signer's certificate.
     pub certificate: Certificate,
 }
 
 impl Pooled {
-    /// Bytes of the unpacked envelope and its certificate.
+    /// Returns the bytes of the unpacked envelope and its certificate.
     pub fn size(&self) -> usize {
         self.envelope.size() + self.certificate.der().len()
     }
 
-    /// About the memory that it takes, bytes. Each envelope can have a certificate of its own, and even an empty call takes memory.
+    /// Estimates the envelope's memory, in bytes. Each envelope can have its own certificate, and even an
+    /// empty call takes memory.
     pub fn held(&self) -> usize {
         self.size() + CALL_BYTES * self.envelope.transactions()
     }
 
-    /// As it travels.
+    /// Returns the packed form, in which the envelope is sent to other peers.
     pub fn packed(&self) -> PackedEnvelope {
         PackedEnvelope::with_groups(&self.envelope, self.inspection.groups.clone())
     }
 }
 
-/// What counts against the bounds of a block.
+/// The size of some envelopes, as it counts against a block's limits.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Load {
-    /// Transactions.
+    /// The number of transactions.
     pub transactions: u64,
-    /// Bytes, as [`Envelope::size`] counts them, and those of the certificates that may have to go with them.
+    /// Bytes as [`Envelope::size`] counts them, plus the certificates that the block may have to carry.
     pub bytes: u64,
 }
 
@@ -58,7 +59,7 @@ impl SubAssign for Load {
     }
 }
 
-/// An envelope in the pool, with what is asked of it again and again.
+/// An envelope in the pool, with its digest and sizes cached.
 pub struct Entry {
     pub pooled: Pooled,
     pub digest: Digest,
@@ -80,23 +81,24 @@ impl Entry {
         }
     }
 
-    /// The actor of its sender.
+    /// Returns the sender's actor.
     pub fn actor(&self) -> &str {
         &self.pooled.envelope.sender().actor
     }
 
-    /// What its turn costs its actor. A call counts as some hundred bytes, because even an empty one takes time and room in a block.
+    /// Returns the envelope's cost in the fair queue. Each call counts as a few hundred bytes, because even
+    /// an empty call takes time and space in a block.
     pub fn cost(&self) -> u64 {
         self.held as u64 + 128 * self.load.transactions
     }
 
-    /// Bytes that it holds of the pool.
+    /// Returns the bytes that the envelope counts against the pool's limit.
     pub fn held(&self) -> usize {
         self.held
     }
 }
 
-/// What still fits into a block or a message.
+/// The remaining capacity of a block or message.
 pub struct Room {
     left: Load,
     empty: bool,
@@ -107,7 +109,7 @@ impl Room {
         Self { left, empty: true }
     }
 
-    /// Takes the room that `load` needs, if it is there; the first one always fits.
+    /// Subtracts `load` if it fits, and returns whether it did. The first load always fits.
     pub fn take(&mut self, load: Load) -> bool {
         let fits = load.transactions <= self.left.transactions && load.bytes <= self.left.bytes;
         if !fits && !self.empty {

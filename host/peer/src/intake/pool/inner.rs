@@ -1,4 +1,4 @@
-//! What the pool's lock guards: the waiting envelopes, and the sums that are kept of them.
+//! The pool's state: the waiting envelopes and their running totals.
 
 use super::entry::{Entry, Load, Pooled, Room};
 use super::queue::{Gone, Queue};
@@ -7,24 +7,25 @@ use super::turns::Turns;
 use e2l_ledger::{Digest, Member};
 use std::collections::{BTreeMap, HashMap};
 
-/// See the module.
+/// The state that the pool's lock guards.
 #[derive(Default)]
 pub struct Inner {
     pub queues: BTreeMap<Member, Queue>,
     pub requests: Requests,
-    /// Counts the senders that enter the round.
+    /// The last ticket given to a sender in `round`.
     pub clock: u64,
     /// Bytes of all waiting envelopes.
     pub held: usize,
-    /// The term for which the `proposed` marks hold.
+    /// The Raft term for which the `proposed` marks are valid.
     proposing: u64,
-    /// What is not proposed.
+    /// The total size of the envelopes that are not proposed yet.
     pub unproposed: Load,
     /// Bytes of each actor's batches.
     pub held_by: HashMap<String, usize>,
-    /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the sender's queue has another ticket.
+    /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the
+    /// sender's queue has another ticket.
     pub round: Turns<(Member, u64)>,
-    /// Number of the lead for which the `forwarded` marks hold.
+    /// The forwarding round for which the `forwarded` marks are valid.
     forwarding: u64,
     /// The actor whose envelope began the last message to the leader.
     pub began_forwarding: String,
@@ -33,7 +34,7 @@ pub struct Inner {
 }
 
 impl Inner {
-    /// What an earlier term proposed counts as not proposed.
+    /// Sets the Raft term. In a new term, every envelope counts as not proposed.
     pub fn propose_in(&mut self, term: u64) {
         if self.proposing != term {
             self.proposing = term;
@@ -57,7 +58,7 @@ impl Inner {
         }
     }
 
-    /// What another leader was sent counts as not forwarded.
+    /// Sets the forwarding round. In a new round, every envelope counts as not forwarded.
     pub fn forward_in(&mut self, lead: u64) {
         if self.forwarding != lead {
             self.forwarding = lead;
@@ -75,7 +76,8 @@ impl Inner {
         cut
     }
 
-    /// Takes a batch of each sender in turn that is not proposed, as long as there is room, and marks them proposed.
+    /// Takes unproposed batches from the senders in turn while they fit into `room`, and marks them as
+    /// proposed.
     pub fn cut_batches(&mut self, room: &mut Room) -> Vec<Pooled> {
         let mut cut = Vec::new();
         let Inner {
@@ -117,13 +119,13 @@ impl Inner {
         Some(request.entry)
     }
 
-    /// Drops a sender's queue if nothing waits in it. An actor can make up any number of senders.
+    /// Drops `sender`'s queue if it is empty, because an actor can create any number of senders.
     pub fn forget_if_empty(&mut self, sender: &Member) {
         if self.queues.get(sender).is_none_or(|queue| queue.len() > 0) {
             return;
         }
         self.queues.remove(sender);
-        // Searching the round for each sender would take quadratic time.
+        // Remove stale entries only now and then: doing so for each sender would take quadratic time.
         if self.round.len() > 2 * self.queues.len() {
             let Self { queues, round, .. } = self;
             round.retain(|(member, ticket)| {

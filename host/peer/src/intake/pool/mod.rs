@@ -1,5 +1,7 @@
-//! Envelopes that this peer has taken and that are not on the ledger yet. Bounded; a full pool pushes back and
-//! drops nothing. Order within a sender is that of its sequence; actors take turns, and so do the senders of each.
+//! The pool: admitted envelopes that are not on the ledger yet.
+//!
+//! It is bounded: a full pool refuses new envelopes and evicts nothing. A sender's batches leave in sequence
+//! order. Actors take turns, and so do the senders of each actor.
 
 mod entry;
 mod inner;
@@ -30,27 +32,28 @@ use turns::Turns;
 /// Most envelopes in one message to the leader.
 pub const MAX_FORWARDED: usize = 4096;
 
-/// Requests up to this size, in bytes, are exempt from an actor's limit on large requests. Approvals and removals are smaller.
+/// Requests up to this size, in bytes, are exempt from an actor's limit on large requests. Approvals and
+/// removals are smaller.
 const SMALL_REQUEST: usize = 4096;
 
-/// What became of an envelope at the door.
+/// The outcome of adding an envelope to the pool.
 #[derive(Debug)]
 pub enum Taken {
-    /// In the pool; it was not, or was already.
+    /// The envelope is in the pool, whether new or already there.
     Waiting,
-    /// At or below the sender's head: on the ledger, in a block this peer has executed.
+    /// The batch is at or below its sender's head, so this peer has executed its number.
     OnLedger,
 }
 
 /// The batches that have left the pool because of a block.
 pub struct Left {
-    /// All of them, whether the block holds them or not.
+    /// All removed batches, whether the block holds them or not.
     pub batches: Vec<EnvelopeSource>,
-    /// Those whose number the block gives to another batch: their sender has numbered two alike.
+    /// The removed batches that conflict with a batch of the same number in the block.
     pub rivals: Vec<Pooled>,
 }
 
-/// The pool.
+/// The bounded pool of envelopes that wait for a block.
 pub struct Pool {
     options: PoolOptions,
     inner: Mutex<Inner>,
@@ -58,7 +61,7 @@ pub struct Pool {
 }
 
 impl Pool {
-    /// An empty pool.
+    /// Creates an empty pool.
     pub fn new(options: PoolOptions) -> Self {
         Self {
             options,
@@ -67,16 +70,19 @@ impl Pool {
         }
     }
 
-    /// Changes when an envelope comes in or may be proposed again.
+    /// Subscribes to a counter that changes when an envelope is added or may be proposed again.
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.changed.subscribe()
     }
 
-    /// Takes an envelope. `ledger_head` reads where its sender stands on the ledger, for a sender that this pool does not know yet.
-    /// `is_on_ledger` is asked about a request. Both run under the pool's lock, so no block can clean the pool in between.
+    /// Adds an envelope. The inner error is the refusal: a sequence gap, a conflict, a duplicate request, or
+    /// a full pool.
+    ///
+    /// `ledger_head` reads the head of a sender that has no queue yet. `is_on_ledger` checks a request for
+    /// being a duplicate. Both run under the pool's lock, so no block can clean the pool in between.
     ///
     /// # Errors
-    /// Sequence gap, contradiction, a request that is on the ledger, or a full pool.
+    /// `ledger_head` has failed.
     pub fn take<E>(
         &self,
         pooled: Pooled,
@@ -112,7 +118,8 @@ impl Pool {
     }
 
     fn take_batch(&self, inner: &mut Inner, batch: &SignedBatch, pooled: Pooled) -> Result<Taken, Refusal> {
-        // Requests have room of their own. If they counted here, one actor could fill the pool with both kinds.
+        // Requests have a separate limit. If they counted here, one actor could fill the pool with both
+        // kinds.
         let free = self
             .options
             .max_bytes
@@ -179,17 +186,18 @@ impl Pool {
         }
         // An actor's requests count twice, so that it takes at most half of what the others leave free.
         let entries = inner.requests.values().map(|request| &request.entry);
-        // Batches do not count: they pile up while nothing is final, and only a request can end that.
+        // Batches do not count: they pile up while nothing is final, and only a request can end that stall.
         let held: usize = entries.clone().map(Entry::held).sum();
         let own =
             entries.filter(|entry| entry.pooled.envelope.sender().actor == pooled.envelope.sender().actor);
         let (count, bytes) = own.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.held()));
         let full = held + bytes + pooled.held() > self.options.max_bytes;
-        // A component takes seconds to check, so an actor that goes must leave only a few behind.
+        // A component takes seconds to check, so an actor that is removed must leave only a few large
+        // requests behind.
         let is_surplus = count > 0
             && pooled.envelope.size() > SMALL_REQUEST
             && bytes + pooled.held() > self.options.max_bytes / 8;
-        // A key's requests count a third time, so that a stolen key leaves places for its actor's other admins.
+        // A key's requests count a third time, so that a stolen key leaves room for its actor's other admins.
         let of_key = inner.requests.count_of_key(&pooled.certificate.key_digest());
         if full || is_surplus || inner.requests.len() + count + of_key >= self.options.max_requests {
             return Err(busy());
@@ -201,13 +209,16 @@ impl Pool {
         Ok(Taken::Waiting)
     }
 
-    /// Envelopes that this leader has not proposed in `term` yet: requests and a batch of each sender in turn, until the next one does
-    /// not fit (one always does); marks them proposed.
+    /// Selects the envelopes for the next block proposal of `term`, and marks them as proposed.
+    ///
+    /// Takes requests, and batches from each sender in turn, until the next one exceeds `limit`. The first
+    /// always fits.
     pub fn cut(&self, term: u64, limit: Load) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
         inner.propose_in(term);
         let mut room = Room::new(limit);
-        // In turns: whoever floods the peers with one kind holds up the other by a block at most.
+        // Batches and requests alternate in going first, so a flood of one kind delays the other by at most a
+        // block.
         inner.batches_first = !inner.batches_first;
         if inner.batches_first {
             let mut cut = inner.cut_batches(&mut room);
@@ -221,26 +232,27 @@ impl Pool {
         cut.requests
     }
 
-    /// What could be proposed in `term`.
+    /// Returns the total size of the envelopes that are not proposed in `term` yet.
     pub fn unproposed(&self, term: u64) -> Load {
         let mut inner = self.inner.lock();
         inner.propose_in(term);
         inner.unproposed
     }
 
-    /// Whether requests wait that are not proposed.
+    /// Returns whether any request is not proposed yet.
     pub fn has_requests(&self) -> bool {
         let inner = self.inner.lock();
         inner.requests.values().any(|request| !request.proposed)
     }
 
-    /// What was proposed did not become a block: it may be proposed again.
+    /// Marks all envelopes as not proposed, after a block proposal has failed to become a block.
     pub fn unpropose(&self) {
         self.inner.lock().unpropose();
         self.changed.send_modify(|version| *version += 1);
     }
 
-    /// Envelopes that the leader of this lead was not sent yet, in turns, up to `max_bytes` and [`MAX_FORWARDED`]; one always fits.
+    /// Returns envelopes that were not forwarded in the round `lead`, chosen fairly among actors, up to
+    /// `max_bytes` and [`MAX_FORWARDED`]. The first always fits.
     pub fn to_forward(&self, lead: u64, max_bytes: usize) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
         inner.forward_in(lead);
@@ -255,7 +267,8 @@ impl Pool {
         {
             turns.push(&sender.actor, Box::new(queue.to_forward()));
         }
-        // Actors take turns to go first. Otherwise one large envelope that the leader refuses could fill every message.
+        // Actors take turns to go first. Otherwise one large envelope that the leader refuses could fill
+        // every message.
         turns.begin_after(&inner.began_forwarding);
         let mut room = Room::new(Load {
             transactions: MAX_FORWARDED as u64,
@@ -267,7 +280,7 @@ impl Pool {
                 turns.pop();
                 continue;
             };
-            // Here the room counts envelopes, not their calls.
+            // Here the limit counts envelopes, not their calls.
             if !room.take(Load {
                 transactions: 1,
                 ..entry.load
@@ -285,7 +298,7 @@ impl Pool {
         found
     }
 
-    /// The leader of this lead has taken this envelope.
+    /// Marks an envelope as accepted by the leader in the forwarding round `lead`.
     pub fn forwarded(&self, source: &EnvelopeSource, lead: u64) {
         let mut inner = self.inner.lock();
         inner.forward_in(lead);
@@ -303,11 +316,11 @@ impl Pool {
         }
     }
 
-    /// Drops an envelope that was refused for good, and what its sender chained to it: none of that can
-    /// follow any more. Returns everything dropped.
+    /// Removes a refused envelope and its sender's later batches, which can no longer follow. Returns all
+    /// that were removed.
     ///
-    /// Another envelope under the same name stays: a leader may order a forgery, and its refusal must not
-    /// cost the genuine one its place.
+    /// A different envelope with the same number or id stays: a leader may order a forgery, whose refusal
+    /// must not evict the genuine envelope.
     pub fn drop_envelope(&self, refused: &Envelope) -> Vec<EnvelopeSource> {
         let source = &refused.source();
         let mut inner = self.inner.lock();
@@ -338,7 +351,8 @@ impl Pool {
             .collect()
     }
 
-    /// A block was executed: senders' heads advance. What the block holds leaves the pool, and so does what can no longer follow it.
+    /// Advances the senders' `heads` after a block. Removes the block's envelopes, and the batches that can
+    /// no longer follow them.
     pub fn executed(&self, block: &Block, heads: impl IntoIterator<Item = (Member, SenderHead)>) -> Left {
         let mut gone_from_queues = Vec::new();
         let mut inner = self.inner.lock();
@@ -367,7 +381,8 @@ impl Pool {
         }
     }
 
-    /// An envelope that waits here and is packed in exactly the same bytes: it need not be unpacked and hashed again.
+    /// Returns the pooled envelope that packs to exactly `packed`, if any, so that it need not be unpacked
+    /// and hashed again.
     pub fn known(&self, packed: &PackedEnvelope) -> Option<(Arc<Envelope>, Arc<Inspection>)> {
         let inner = self.inner.lock();
         let entry = match packed.source() {
@@ -384,7 +399,7 @@ impl Pool {
             .then(|| (envelope.clone(), inspection.clone()))
     }
 
-    /// The batch that waits under the same number as another one.
+    /// Returns the pooled batch with the same sender and number as `batch`.
     pub fn rival(&self, batch: &SignedBatch) -> Option<Pooled> {
         let header = &batch.header;
         let inner = self.inner.lock();
@@ -392,13 +407,13 @@ impl Pool {
         Some(queue.get((header.incarnation, header.sequence))?.pooled.clone())
     }
 
-    /// The last batch of a sender that waits.
+    /// Returns `sender`'s last batch in the pool.
     pub fn last_of(&self, sender: &Member) -> Option<Pooled> {
         let inner = self.inner.lock();
         Some(inner.queues.get(sender)?.last()?.pooled.clone())
     }
 
-    /// The waiting envelopes that are `wanted`.
+    /// Returns the pooled envelopes that satisfy `wanted`.
     pub fn waiting(&self, wanted: impl Fn(&Pooled) -> bool) -> Vec<Pooled> {
         let inner = self.inner.lock();
         let requests = inner.requests.values().map(|request| &request.entry);
@@ -410,7 +425,7 @@ impl Pool {
             .collect()
     }
 
-    /// Envelopes and bytes held.
+    /// Returns the number of envelopes in the pool, and their bytes.
     pub fn load(&self) -> (u64, u64) {
         let inner = self.inner.lock();
         let batches: usize = inner.queues.values().map(Queue::len).sum();
@@ -418,7 +433,7 @@ impl Pool {
     }
 }
 
-/// Those entries whose place a block gives to another statement.
+/// Returns the entries for whose number `block` has executed a different envelope.
 fn rivals_in(block: &Block, entries: Vec<Entry>) -> Vec<Pooled> {
     if entries.is_empty() {
         return Vec::new();
@@ -444,7 +459,7 @@ fn busy() -> Refusal {
     }
 }
 
-/// Heads that a block's good batches leave behind, last one per sender.
+/// Returns each sender's head after the accepted batches of `block`.
 pub fn heads_after(block: &Block) -> Vec<(Member, SenderHead)> {
     let mut heads = BTreeMap::new();
     for outcome in block.outcomes().filter(|outcome| !outcome.refused) {

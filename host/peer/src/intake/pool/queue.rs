@@ -1,14 +1,14 @@
-//! The batches of one sender that wait.
+//! One sender's waiting batches.
 
 use super::entry::{Entry, Load};
 use e2l_ledger::{Envelope, SenderHead};
 use std::collections::VecDeque;
 
-/// Incarnation and sequence number: a batch's place among those of its sender.
+/// A batch's number among its sender's batches: incarnation and sequence number.
 pub type Place = (u64, u64);
 
-/// The batches of one sender, each following the one before. The first of them are proposed, the first of them
-/// are forwarded: both go in order.
+/// One sender's waiting batches, without gaps. Batches are proposed and forwarded in order, so `proposed` and
+/// `forwarded` are the lengths of prefixes.
 #[derive(Default)]
 pub struct Queue {
     head: SenderHead,
@@ -16,28 +16,28 @@ pub struct Queue {
     held: usize,
     proposed: usize,
     forwarded: usize,
-    /// The sender's ticket, if it is in the round of those with something to propose.
+    /// The sender's ticket, if it is in the round of senders with something to propose.
     pub ticket: Option<u64>,
 }
 
-/// What left a queue.
+/// The entries that were removed from a queue.
 #[derive(Default)]
 pub struct Gone {
     /// The entries, in order.
     pub entries: Vec<Entry>,
-    /// What of them had not been proposed.
+    /// The total size of the entries that had not been proposed.
     pub unproposed: Load,
 }
 
 impl Gone {
-    /// Bytes that are free again.
+    /// Returns the bytes that the removal frees.
     pub fn held(&self) -> usize {
         self.entries.iter().map(Entry::held).sum()
     }
 }
 
 impl Queue {
-    /// Empty, of a sender that stands at `head` on the ledger.
+    /// Creates an empty queue for a sender whose head on the ledger is `head`.
     pub fn new(head: SenderHead) -> Self {
         Self {
             head,
@@ -45,12 +45,12 @@ impl Queue {
         }
     }
 
-    /// Where the sender stands on the ledger.
+    /// Returns the sender's head on the ledger.
     pub fn head(&self) -> &SenderHead {
         &self.head
     }
 
-    /// Where the sender will stand once everything that waits is on the ledger.
+    /// Returns the head that the sender will have once all waiting batches are executed.
     pub fn expected(&self) -> SenderHead {
         match self.last().map(|entry| &*entry.pooled.envelope) {
             Some(Envelope::Batch(batch)) => SenderHead::after(&batch.header),
@@ -58,72 +58,72 @@ impl Queue {
         }
     }
 
-    /// The last batch that waits.
+    /// Returns the last waiting batch.
     pub fn last(&self) -> Option<&Entry> {
         self.waiting.back()
     }
 
-    /// Batches that wait.
+    /// Returns the number of waiting batches.
     pub fn len(&self) -> usize {
         self.waiting.len()
     }
 
-    /// Bytes that they hold of the pool.
+    /// Returns the bytes that the waiting batches count against the pool's limit.
     pub fn held(&self) -> usize {
         self.held
     }
 
-    /// Adds the batch that follows.
+    /// Appends the sender's next batch.
     pub fn push(&mut self, entry: Entry) {
         self.held += entry.held();
         self.waiting.push_back(entry);
     }
 
-    /// The batch at a place.
+    /// Returns the batch with this number.
     pub fn get(&self, place: Place) -> Option<&Entry> {
         self.waiting
             .get(self.position(place))
             .filter(|entry| place_of(entry) == place)
     }
 
-    /// Index of the first batch at or after a place.
+    /// Returns the index of the first batch with this number or a higher one.
     fn position(&self, place: Place) -> usize {
         self.waiting.partition_point(|entry| place_of(entry) < place)
     }
 
-    /// The first batch that is not proposed.
+    /// Returns the first batch that is not proposed yet.
     pub fn next_to_propose(&self) -> Option<&Entry> {
         self.waiting.get(self.proposed)
     }
 
-    /// It is proposed now.
+    /// Marks the next batch as proposed.
     pub fn proposed_one(&mut self) {
         self.proposed += 1;
     }
 
-    /// What is not proposed.
+    /// Returns the total size of the batches that are not proposed yet.
     pub fn unproposed(&self) -> Load {
         load_of(self.waiting.iter().skip(self.proposed))
     }
 
-    /// None is proposed any more.
+    /// Marks all batches as not proposed.
     pub fn unpropose(&mut self) {
         self.proposed = 0;
     }
 
-    /// The batches that are not forwarded.
+    /// Returns the batches that are not forwarded yet.
     pub fn to_forward(&self) -> impl Iterator<Item = &Entry> {
         self.waiting.iter().skip(self.forwarded)
     }
 
-    /// Everything up to this place is forwarded.
+    /// Marks the batches up to this number as forwarded.
     pub fn forwarded(&mut self, place: Place) {
         if self.get(place).is_some() {
             self.forwarded = self.forwarded.max(self.position(place) + 1);
         }
     }
 
-    /// None is forwarded any more.
+    /// Marks all batches as not forwarded.
     pub fn unforward(&mut self) {
         self.forwarded = 0;
     }
@@ -141,12 +141,13 @@ impl Queue {
         gone
     }
 
-    /// The waiting batches, in sequence order.
+    /// Returns the waiting batches, in sequence order.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.waiting.iter()
     }
 
-    /// Removes all batches if the first does not follow the head. A block would refuse them, at the cost of its leader's quota.
+    /// Removes all batches if the first does not follow the head. A block would refuse them, at the cost of
+    /// its leader's quota.
     pub fn drop_orphans(&mut self) -> Gone {
         match self.waiting.front().map(|entry| &*entry.pooled.envelope) {
             Some(Envelope::Batch(first)) if self.head.check_next(&first.header).is_err() => {
@@ -156,7 +157,7 @@ impl Queue {
         }
     }
 
-    /// The sender stands at `head` now: removes what that covers.
+    /// Sets the sender's head, and removes the batches at or below it.
     pub fn advance(&mut self, head: SenderHead) -> Gone {
         let above = self.position((head.incarnation, head.sequence + 1));
         self.head = head;

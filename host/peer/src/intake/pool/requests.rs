@@ -1,41 +1,43 @@
-//! The waiting requests of admins and peers. Actors take turns, and so do the keys of each, with their oldest requests first.
+//! The waiting requests of admins and peers. Actors take turns, and so do the keys of each actor, oldest
+//! request first.
 
 use super::entry::{Entry, Load, Pooled, Room};
 use e2l_ledger::Digest;
 use e2l_ledger::governance::CALLS_PER_BLOCK;
 use std::collections::{BTreeMap, HashMap};
 
-/// One request.
+/// A request in the pool.
 pub struct Request {
     pub entry: Entry,
-    /// Digest of the key that has signed it.
+    /// Digest of the key that has signed the request.
     key: Digest,
-    /// The clock when it came.
+    /// The logical time of the request's arrival.
     arrived: u64,
     pub proposed: bool,
     pub forwarded: bool,
 }
 
-/// What was cut for a block.
+/// The requests that were selected for a block proposal.
 #[derive(Default)]
 pub struct CutRequests {
     pub requests: Vec<Pooled>,
     /// Total transactions and bytes of these requests.
     pub load: Load,
-    /// Whether a request was left because the block is full.
+    /// Whether a request was left out because the block is full.
     pub is_full: bool,
 }
 
-/// See the module.
+/// The waiting requests, and the state of their fair scheduling.
 #[derive(Default)]
 pub struct Requests {
-    /// By transaction id.
+    /// The requests, by transaction id.
     waiting: BTreeMap<Digest, Request>,
-    /// Counts requests that come and that are cut.
+    /// A logical clock that ticks whenever a request arrives or is selected.
     clock: u64,
-    /// The clock when a request of each actor was last cut.
+    /// The logical time at which each actor last had a request selected.
     last_cut: HashMap<String, u64>,
-    /// The clock when a request of each key was last cut. Keys take turns, so a stolen key cannot delay other admins.
+    /// The logical time at which each key last had a request selected. Keys take turns, so a stolen key
+    /// cannot delay other admins.
     last_cut_of_key: HashMap<Digest, u64>,
 }
 
@@ -84,10 +86,10 @@ impl Requests {
         Some(request)
     }
 
-    /// Takes the requests that are not proposed, as long as there is room, and marks them proposed.
+    /// Selects unproposed requests while they fit into `room`, and marks them as proposed.
     ///
-    /// The actor that has waited longest begins, because one request may fill a block. An actor's requests beyond [`CALLS_PER_BLOCK`] wait
-    /// for the next block.
+    /// The actor that has waited longest goes first, because one request may fill a block. An actor's
+    /// requests beyond [`CALLS_PER_BLOCK`] wait for the next block.
     pub fn cut(&mut self, room: &mut Room) -> CutRequests {
         let waiting = self.waiting.values_mut();
         let mut waiting: Vec<&mut Request> = waiting.filter(|request| !request.proposed).collect();

@@ -1,4 +1,4 @@
-//! Order, turns and bounds.
+//! Tests of the pool's order, fairness and bounds.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use super::{Load, MAX_FORWARDED, Pool, PoolOptions, Pooled, Taken};
@@ -12,7 +12,7 @@ use e2l_transport::wire::{Refusal, refusal::Reason};
 use std::convert::Infallible;
 use std::sync::Arc;
 
-/// A collector that makes one batch after the other.
+/// A collector that signs consecutive batches.
 struct Collector {
     identity: Identity,
     head: SenderHead,
@@ -263,12 +263,12 @@ fn a_block_gets_no_more_requests_of_an_actor_than_are_executed() {
     assert_eq!(cuts, [CALLS_PER_BLOCK, 10 - CALLS_PER_BLOCK]);
 }
 
-/// A small request of this number.
+/// Returns a small request with the nonce `number`.
 fn request(by: &Collector, number: u8) -> Pooled {
     request_of(1000, by, number)
 }
 
-/// A request whose argument has so many bytes.
+/// Returns a request whose argument has `bytes` bytes.
 fn request_of(bytes: usize, by: &Collector, number: u8) -> Pooled {
     let call = Call {
         chaincode: "eventdb".into(),
@@ -400,7 +400,7 @@ fn one_sender_leaves_room_for_the_next() {
     take(&pool, third.batch(9)).unwrap();
 }
 
-/// A block of these batches, as far as a pool looks at it.
+/// Returns a block of these batches. Only the fields that the pool reads are meaningful.
 fn block(batches: &[&Pooled]) -> Block {
     let envelopes: Vec<Envelope> = batches.iter().map(|batch| (*batch.envelope).clone()).collect();
     let results = envelopes.iter().map(|_| TransactionResult {
@@ -450,7 +450,7 @@ fn what_waits_under_a_number_that_a_block_gives_to_another_batch_is_shown() {
     let (mut honest, mut liar) = (Collector::new("honest"), Collector::new("liar"));
     let same = honest.batch(1);
     let told_here = [liar.batch(1), liar.batch(1)];
-    // Under the same numbers, at another peer.
+    // The liar sends other batches with the same numbers to another peer.
     liar.head = SenderHead::default();
     let mut told_there = liar.batch(1);
     if let Envelope::Batch(batch) = &*told_there.envelope {
@@ -483,7 +483,7 @@ fn one_actors_requests_leave_room_for_anothers() {
         7
     );
     take(&pool, request(&Collector::new("colleague"), 0)).unwrap();
-    // However many keys the actor has, it gets half of the places.
+    // However many keys the actor has, it gets at most half of the slots.
     let more =
         (0..30).filter(|number| take(&pool, request(&Collector::new(&format!("key-{number}")), 0)).is_ok());
     assert_eq!(more.count(), 2);

@@ -1,14 +1,15 @@
-//! Fair queueing by actor. An actor can make up any number of senders, so turns among senders alone would give it nearly all of them.
+//! Fair queueing by actor. An actor can create any number of senders, so round robin among senders alone
+//! would give it nearly every turn.
 
 use std::collections::{BTreeMap, VecDeque};
 
-/// Whose turn it is: that of the actor that was served least, and within an actor that of each sender in a circle.
+/// A two-level fair queue: the least served actor goes next, and its senders take turns round robin.
 pub struct Turns<T>(BTreeMap<String, Share<T>>);
 
 struct Share<T> {
-    /// Sum of the costs of its turns. An actor that begins to wait starts with the lowest sum of the others.
+    /// The total cost of the actor's turns. A newly waiting actor starts with the lowest total of the others.
     served: u64,
-    /// Never empty.
+    /// The actor's waiting senders. Never empty.
     senders: VecDeque<T>,
 }
 
@@ -19,7 +20,7 @@ impl<T> Default for Turns<T> {
 }
 
 impl<T> Turns<T> {
-    /// Adds a sender behind its actor's others.
+    /// Appends `sender` to its actor's senders.
     pub fn push(&mut self, actor: &str, sender: T) {
         let served = self.0.values().map(|share| share.served).min().unwrap_or(0);
         let senders = VecDeque::new();
@@ -30,19 +31,19 @@ impl<T> Turns<T> {
         share.senders.push_back(sender);
     }
 
-    /// Breaks ties between actors in favour of those whose names sort after this one.
+    /// Breaks ties in favour of the actors whose names sort after `actor`.
     pub fn begin_after(&mut self, actor: &str) {
         for (_, share) in self.0.iter_mut().filter(|(name, _)| name.as_str() <= actor) {
             share.served = share.served.saturating_add(1);
         }
     }
 
-    /// The sender whose turn it is.
+    /// Returns the sender whose turn it is.
     pub fn current(&mut self) -> Option<&mut T> {
         self.least_served()?.senders.front_mut()
     }
 
-    /// The current sender had its turn, at this cost.
+    /// Ends the current sender's turn, and charges `cost` to its actor.
     pub fn serve(&mut self, cost: u64) {
         if let Some(share) = self.least_served() {
             share.served = share.served.saturating_add(cost);
@@ -66,7 +67,7 @@ impl<T> Turns<T> {
         self.0.retain(|_, share| !share.senders.is_empty());
     }
 
-    /// Number of senders.
+    /// Returns the number of senders.
     pub fn len(&self) -> usize {
         self.0.values().map(|share| share.senders.len()).sum()
     }

@@ -22,7 +22,7 @@ pub(super) const FILE: &str = "resume";
 pub const ABANDONED: &str = "abandoned";
 /// Pause before the other signers are asked again.
 const PAUSE: Duration = Duration::from_millis(500);
-/// After so many pauses the log says again that this peer waits.
+/// Pauses between two log messages that say that this peer is still waiting.
 const PAUSES_BETWEEN_NOTES: u64 = 20;
 
 /// A resume that this peer's administrator has installed.
@@ -32,7 +32,7 @@ pub struct Pending {
 }
 
 impl Pending {
-    /// Reads the one in a data directory, if there is one. It may be executed already.
+    /// Reads the resume that is installed in `data_dir`, if any. It may already be executed.
     ///
     /// # Errors
     /// The file cannot be read, or is damaged.
@@ -58,7 +58,7 @@ impl Pending {
         Ok(Self { approved, resume })
     }
 
-    /// Where the signers' peers are. The ledger says so only from the resume on.
+    /// Returns the addresses of the signers' peers, which the ledger has only from the resume on.
     pub fn peers(&self) -> impl Iterator<Item = MovedPeer> {
         self.resume.signers.iter().map(|(actor, signer)| MovedPeer {
             actor: actor.clone(),
@@ -68,12 +68,14 @@ impl Pending {
         })
     }
 
-    /// Whether this peer has executed it, or a later resume. The signer file still says so after the ledger is lost.
+    /// Returns whether this peer has executed this resume or a later one. The signer file remembers that even
+    /// if the ledger is lost.
     pub fn is_done(&self, chain: &Chain) -> bool {
         chain.agreement.newest_epoch() >= self.resume.epoch
     }
 
-    /// Checks that `ledger` has the blocks of the base's chain that were set aside. Otherwise another resume could drop them.
+    /// Checks that `ledger` has replayed the blocks that the former ledger shares with the base's chain.
+    /// Otherwise another resume could drop them.
     pub(super) fn check_replayed(&self, ledger: Option<&LedgerStore>, options: &PeerOptions) -> Result<()> {
         let (Some(former), height) = (
             self.former_ledger(options)?,
@@ -88,14 +90,14 @@ impl Pending {
         Ok(())
     }
 
-    /// The ledger that was set aside for this resume, if one was.
+    /// Opens the ledger that was set aside for this resume, if any.
     fn former_ledger(&self, options: &PeerOptions) -> Result<Option<LedgerStore>> {
         let dir = options.data_dir.join(ABANDONED).join(self.abandoned_name());
         let open = || LedgerStore::open(&dir, &options.store());
         Ok(is_database(&dir)?.then(open).transpose()?)
     }
 
-    /// The header of the base's chain at a height, if the resume came with it.
+    /// Returns the header of the base's chain at `height`, if the resume carries it.
     pub(super) fn header(&self, height: u64) -> Option<&Header> {
         self.approved
             .headers
@@ -103,16 +105,19 @@ impl Pending {
             .find(|header| header.height == height)
     }
 
-    /// The name under which a ledger with abandoned blocks is set aside.
+    /// Returns the name under which a ledger with abandoned blocks is set aside.
     pub(super) fn abandoned_name(&self) -> String {
         format!("before-epoch-{}-ledger", self.resume.epoch)
     }
 
-    /// Executes the blocks up to the base, and then the resume. It waits for the other signers' peers as long as that takes.
-    /// Nothing else may execute blocks or judge other peers' proofs meanwhile: those may be of the abandoned chain.
+    /// Executes the blocks up to the base, and then the resume. Waits for the other signers' peers without a
+    /// timeout.
+    ///
+    /// Meanwhile nothing else may execute blocks or act on other peers' proofs, which may belong to the
+    /// abandoned chain.
     ///
     /// # Errors
-    /// The ledger is on another chain, or the resume does not hold. This peer's store or engine fails.
+    /// The ledger is on another chain, the resume is invalid, or this peer's store or execution engine fails.
     pub async fn carry_out(self, peers: &Arc<Peers>, options: &PeerOptions) -> Result<()> {
         if let Err(error) = self.replay(peers, options).await {
             tracing::warn!(%error, "the former ledger cannot be replayed: the other signers are asked for the rest");
@@ -160,7 +165,7 @@ impl Pending {
         Ok(())
     }
 
-    /// Executes again the blocks that the former ledger shares with the base's chain.
+    /// Re-executes the blocks that the former ledger shares with the base's chain.
     async fn replay(&self, peers: &Peers, options: &PeerOptions) -> Result<()> {
         let Some(former) = self.former_ledger(options)? else {
             return Ok(());
@@ -178,7 +183,7 @@ impl Pending {
         Ok(())
     }
 
-    /// The highest height at which a ledger is known to be on the base's chain.
+    /// Returns the highest height at which the ledger in `view` is known to be on the base's chain.
     fn shared_height(&self, view: &View) -> u64 {
         let is_shared = |header: &&Header| {
             view.header(header.height)
@@ -191,7 +196,7 @@ impl Pending {
             .map_or(0, |header| header.height)
     }
 
-    /// Executes one signer's blocks up to the base. The inner error is that peer's fault.
+    /// Fetches and executes one signer's blocks up to the base. The inner error is that peer's fault.
     async fn fetch(&self, peers: &Arc<Peers>, link: &Arc<Link>) -> Result<Result<(), String>> {
         // The base may lie above an earlier resume.
         learn_changes(&peers.chain, link).await;
@@ -203,7 +208,7 @@ impl Pending {
         if let Err(why) = fetch_up_to(peers, link, Some(certified)).await? {
             return Ok(Err(why));
         }
-        // The window or the barrier may hold this peer back.
+        // Fetch missing quorum certificates: the window or the barrier may block further execution.
         for height in peers.chain.agreement.final_height() + 1..=peers.chain.newest().header.height {
             let Ok(proof) = fetch_proof(&peers.chain, link, height).await else {
                 break;
@@ -225,7 +230,7 @@ impl Pending {
         Ok(Ok(()))
     }
 
-    /// Takes a verified proof, unless it is of an abandoned block.
+    /// Stores a verified proof's votes, unless it certifies an abandoned block.
     fn take_proof(&self, peers: &Peers, proof: &FinalHeaderProof) -> Result<()> {
         let header = proof.certified_header();
         if self.approved.headers.contains(header)
@@ -236,7 +241,7 @@ impl Pending {
         Ok(())
     }
 
-    /// Executes a block whose header is known, with or without a proof.
+    /// Fetches and executes a block whose header digest is known, with or without a proof.
     async fn fetch_known(
         &self,
         peers: &Peers,

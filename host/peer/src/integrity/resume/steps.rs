@@ -1,4 +1,4 @@
-//! What `e2l network resume` does with the files of a stopped peer. Each step can be repeated.
+//! The steps of `e2l network resume` on the files of a stopped peer. Each step can be repeated.
 
 use super::pending::{ABANDONED, FILE, Pending};
 use crate::base::{PeerOptions, Platform, read_genesis};
@@ -16,7 +16,7 @@ use std::fs::File;
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 
-/// One step. Input and output are canonical encodings.
+/// One step of a resume. Its input and output are canonical encodings.
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub enum Step {
     /// Creates the next signing key, and writes a [`Report`].
@@ -28,10 +28,10 @@ pub enum Step {
 }
 
 impl Step {
-    /// Does it.
+    /// Runs the step on the peer's files.
     ///
     /// # Errors
-    /// The peer runs, its files cannot be read or written, or the resume does not fit them.
+    /// The peer is running, its files cannot be read or written, or the resume does not fit them.
     pub fn run(self, options: &PeerOptions, input: &mut impl Read, output: &mut impl Write) -> Result<()> {
         let (peer, mut bytes) = (StoppedPeer::open(options)?, Vec::new());
         input.read_to_end(&mut bytes)?;
@@ -47,7 +47,7 @@ impl Step {
 struct StoppedPeer<'a> {
     options: &'a PeerOptions,
     genesis: Genesis,
-    /// `None` if it is lost or damaged. Its lock keeps the peer from starting.
+    /// The ledger, or `None` if it is lost or damaged. Its lock keeps the peer from starting.
     ledger: Option<LedgerStore>,
 }
 
@@ -176,7 +176,8 @@ impl<'a> StoppedPeer<'a> {
         Ok(())
     }
 
-    /// The new key comes last. Until then the peer is retired, and this step can begin again.
+    /// Installs the resume. The new key is moved into place last: until then the peer is retired, and this
+    /// step can be repeated.
     fn install(self, pending: &Pending) -> Result<()> {
         let (options, next_key) = (self.options, self.next_key_file());
         let (data_dir, bytes) = (&options.data_dir, pending.approved.encode());
@@ -190,7 +191,7 @@ impl<'a> StoppedPeer<'a> {
         own_part(&pending.resume, key.public_key())?;
         let tip = self.ledger.as_ref().map(|store| store.tip()).transpose()?;
         if let Some((store, tip)) = self.ledger.as_ref().zip(tip.as_ref()) {
-            // This vouches for nothing unchecked: the peer serves only if the tip turns out to be an ancestor of the base.
+            // This receipt is safe: the peer serves only if the tip turns out to be an ancestor of the base.
             sign_receipt(store, &key, &tip.header)?;
             store.sync()?;
         }
@@ -214,7 +215,7 @@ impl<'a> StoppedPeer<'a> {
             std::fs::remove_dir_all(data_dir.join("raft"))?;
         }
         replace_file(&data_dir.join(FILE), &bytes)?;
-        // The old key must not meet an empty signer file.
+        // Erase the old key first: with an empty signer file it could sign a second chain.
         replace_file(&options.signing_key, b"")?;
         replace_file(&data_dir.join("signer"), b"")?;
         rename(&next_key, &options.signing_key)
