@@ -7,7 +7,7 @@ use crate::base::{PeerOptions, read_genesis};
 use crate::peer::Peer;
 use crate::releases::until_change_is_handed_on;
 use crate::sync::rotate;
-use crate::watch::{Watched, watch_storage};
+use crate::watch::{MetricsSource, watch_storage};
 use anyhow::{Context, Result};
 use e2l_consensus::System;
 use e2l_daemon::{asked_to_stop, check_writable, say_ready, serve_metrics};
@@ -131,7 +131,7 @@ async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
         peer.enrolment.clone(),
         configs.watch_trusted(),
     )?;
-    let watched = Watched {
+    let watched = MetricsSource {
         monitor: peer.monitor.clone(),
         connections: incoming.connections(),
         limits: (options.connections.clone(), options.pool.clone()),

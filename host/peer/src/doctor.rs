@@ -1,7 +1,7 @@
 //! The command `e2l-peer doctor`, which checks a peer's setup. It changes nothing, and may run while the peer
 //! does.
 
-use crate::base::PeerOptions;
+use crate::base::{PeerOptions, data_dir};
 use crate::enrolment::load_authority;
 use crate::peer::check_genesis;
 use anyhow::{Result, ensure};
@@ -31,7 +31,7 @@ async fn examine(checkup: &mut Checkup, config: Option<&Path>) -> Option<()> {
     let options = checkup.require("settings", PeerOptions::load(config))?;
     checkup.pass("settings", "all are valid");
     checkup.check_disk(&options.data_dir);
-    let is_running = is_in_use(&options.data_dir.join("ledger")).unwrap_or(false);
+    let is_running = is_in_use(&options.data_dir.join(data_dir::LEDGER)).unwrap_or(false);
     checkup.check_port("listen", &options.listen, is_running);
     if let Some(address) = options.metrics.listen {
         checkup.check_port("metrics.listen", &address.to_string(), is_running);

@@ -1,19 +1,21 @@
 //! Assembles the rooms into a [`Peer`], and starts their tasks.
 
 use crate::api::{AdministrationApi, LedgerApi, PeeringApi};
-use crate::base::{ComponentDirectory, PeerOptions, Platform, ScrubOptions, read_genesis};
+use crate::base::{ComponentDirectory, PeerOptions, Platform, ScrubOptions, data_dir, read_genesis};
 use crate::chain::{BlockExecutor, Chain, ExecutorThread};
 use crate::enrolment::Enrolment;
 use crate::intake::{Intake, drop_expired, forward};
-use crate::integrity::{Backups, Damage, Integrity, OpenLedger, Opening, Pending, Repairer, restore, scrub};
-use crate::ordering::{Groups, Ordering, watch_reach};
-use crate::reading::Reader;
-use crate::releases::tell_engines;
-use crate::sync::{
-    Links, Peers, check_own_files, get_introduced, join, keep_up, learn_from, leave_when_removed,
-    maintain_links, observe_without_vote,
+use crate::integrity::{
+    Backups, Damage, InstalledResume, Integrity, LedgerOpener, OpenLedger, Repairer, restore, scrub,
 };
-use crate::watch::{Monitor, look_out, tell_expiry, watch_silence};
+use crate::ordering::{Groups, Ordering, watch_reachability};
+use crate::reading::Reader;
+use crate::releases::report_engines;
+use crate::sync::{
+    Links, Peers, check_for_rollback, fetch_missed_blocks, get_introduced, join, learn_from,
+    leave_when_removed, maintain_links, observe_without_vote,
+};
+use crate::watch::{Monitor, watch_certificate, watch_network, watch_silence};
 use anyhow::{Result, bail};
 use e2l_identity::{
     CurrentIdentity, ExpectedPeer, IdentityError, client_config, introduction_config, read_signing_key,
@@ -44,7 +46,7 @@ pub struct Peer {
     /// The queue of damage reports, until the repairer takes it.
     damage_reports: Option<mpsc::Receiver<Damage>>,
     /// An installed resume that is still to be executed.
-    resume: Option<Pending>,
+    resume: Option<InstalledResume>,
     /// Whether the signing key comes from a resume. Such a key is in no earlier configuration.
     is_resumed: bool,
     restoring: Option<String>,
@@ -71,7 +73,7 @@ impl Peer {
             identity.get().certificate(),
             signing_key.public_key(),
         )?;
-        let opening = Opening {
+        let opener = LedgerOpener {
             options,
             genesis: &genesis,
             identity: identity.clone(),
@@ -86,13 +88,13 @@ impl Peer {
             executor,
             log,
             restoring,
-        } = opening.open()?;
-        let resume = Pending::read(&options.data_dir)?;
+        } = opener.open()?;
+        let resume = InstalledResume::read(&options.data_dir)?;
         let is_resumed = resume.is_some();
         if !is_resumed {
             check_signing_key(&chain, options)?;
         }
-        let moved = resume.iter().flat_map(Pending::peers);
+        let moved = resume.iter().flat_map(InstalledResume::peers);
         let moved = Vec::from_iter(moved.chain(options.moved.iter().cloned()));
         let resume = resume.filter(|resume| !resume.is_done(&chain));
         // If this check fails, another release may take over. A resume is executed on its base, final or not.
@@ -176,7 +178,7 @@ impl Peer {
     /// # Errors
     /// This peer was removed or has halted, or the store or the execution engine fails.
     pub async fn start(&mut self) -> Result<()> {
-        self.chain.process.spawn(check_own_files(self.peers.clone()));
+        self.chain.process.spawn(check_for_rollback(self.peers.clone()));
         let restoring = self.restoring.take();
         let raft_id = tokio::select! {
             biased;
@@ -185,7 +187,7 @@ impl Peer {
             () = self.chain.agreement.until(|agreement| agreement.is_halted()) => bail!(self.chain.why_halted().unwrap_or_default()),
             why = self.until_failed() => bail!(why),
         };
-        self.chain.me.take_part_as(raft_id);
+        self.chain.me.set_raft_id(raft_id);
         self.peers.links.follow_configuration();
 
         let Self {
@@ -197,17 +199,17 @@ impl Peer {
             ..
         } = &*self;
         let process = &self.chain.process;
-        process.spawn(keep_up(peers.clone(), ordering.leadership()));
+        process.spawn(fetch_missed_blocks(peers.clone(), ordering.leadership()));
         process.spawn(observe_without_vote(peers.clone()));
         process.spawn(leave_when_removed(peers.clone()));
         process.spawn(intake.clone().answer_when_final());
         process.spawn(forward(intake.clone(), peers.clone(), ordering.leadership()));
         process.spawn(drop_expired(intake.clone(), ordering.leadership()));
-        process.spawn(tell_engines(intake.clone(), options.releases.clone()));
-        process.spawn(look_out(monitor.clone()));
+        process.spawn(report_engines(intake.clone(), options.releases.clone()));
+        process.spawn(watch_network(monitor.clone()));
         process.spawn(watch_silence(monitor.clone()));
-        process.spawn(tell_expiry(self.chain.clone()));
-        process.spawn(watch_reach(ordering.clone()));
+        process.spawn(watch_certificate(self.chain.clone()));
+        process.spawn(watch_reachability(ordering.clone()));
         let groups = Groups {
             ordering: ordering.clone(),
             log: self.log.clone(),
@@ -314,7 +316,8 @@ pub fn check_genesis(
             ),
         });
     }
-    if options.data_dir.join("ledger").exists() || Pending::read(&options.data_dir)?.is_some() {
+    if options.data_dir.join(data_dir::LEDGER).exists() || InstalledResume::read(&options.data_dir)?.is_some()
+    {
         return Ok(());
     }
     check_key_in(&genesis.config, own.member(), key, options)

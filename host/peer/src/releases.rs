@@ -21,18 +21,18 @@ use tokio::time::Instant;
 const PAUSE: Duration = Duration::from_secs(30);
 /// Longest wait for the other voters before an installed release takes over, counted from the change. A voter
 /// that is down or lies delays the ledger by that much.
-const HANDING_ON: Duration = Duration::from_secs(30);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause between two checks of the other voters' endorsements.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Records the installed releases' engine profiles on the ledger whenever they change. Runs until the process
 /// ends.
-pub async fn tell_engines(intake: Arc<Intake>, releases: Vec<PathBuf>) {
+pub async fn report_engines(intake: Arc<Intake>, releases: Vec<PathBuf>) {
     loop {
         if intake.chain.me.votes_under(&intake.chain.config()) {
             let (owned, releases) = (intake.clone(), releases.clone());
-            let told = intake.process.blocking(move || tell(&owned, &releases)).await;
-            if let Ok(Err(why)) = told {
+            let reported = intake.process.blocking(move || report(&owned, &releases)).await;
+            if let Ok(Err(why)) = reported {
                 tracing::warn!(
                     why,
                     "cannot record the installed execution engines on the ledger now"
@@ -43,7 +43,7 @@ pub async fn tell_engines(intake: Arc<Intake>, releases: Vec<PathBuf>) {
     }
 }
 
-fn tell(intake: &Intake, releases: &[PathBuf]) -> Result<(), String> {
+fn report(intake: &Intake, releases: &[PathBuf]) -> Result<(), String> {
     let chain = &intake.chain;
     let key = StateKey::engine(chain.me.member());
     let known = chain.newest().view.get(&key).map_err(|error| error.to_string())?;
@@ -100,9 +100,9 @@ pub async fn until_change_is_handed_on(chain: &Chain, releases: Vec<PathBuf>) {
         ));
     }
     // Without that release, stopping gains nothing.
-    let latest = is_installed.then(|| replaced_at + HANDING_ON);
+    let latest = is_installed.then(|| replaced_at + HANDOVER_TIMEOUT);
     while !is_handed_on() && latest.is_none_or(|latest| Instant::now() < latest) {
-        tokio::time::sleep(LOOK).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

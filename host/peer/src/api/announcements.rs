@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use tonic::{Status, Streaming};
 
 /// Most signatures in a message that are verified on the async worker. More go to a blocking thread.
-const FEW: usize = 16;
+const MAX_INLINE_SIGNATURES: usize = 16;
 /// Least time before a reply repeats the same vote.
 const REPEAT: Duration = Duration::from_secs(3);
 
@@ -42,7 +42,7 @@ impl Announcements {
         let stopping = self.peers.process.shutdown.begun();
         try_unfold(
             (self, requests, stopping),
-            |(mut heard, mut requests, mut stopping)| async move {
+            |(mut stream, mut requests, mut stopping)| async move {
                 let request = tokio::select! {
                     request = requests.message() => request?,
                     _ = stopping.wait_for(|stopping| *stopping) => None,
@@ -54,18 +54,18 @@ impl Announcements {
                 // thread: surplus evidence is dropped, and too many votes are refused at once.
                 request.evidence.truncate(MAX_PASSED_ON);
                 request.evidence.shrink_to_fit();
-                let reply = if request.votes.len() + request.evidence.len() <= FEW
+                let reply = if request.votes.len() + request.evidence.len() <= MAX_INLINE_SIGNATURES
                     || request.votes.len() > MAX_VOTES
                 {
-                    heard.answer(&request)
+                    stream.answer(&request)
                 } else {
-                    let process = heard.peers.process.clone();
-                    let checked = process.blocking(move || (heard.answer(&request), heard)).await;
+                    let process = stream.peers.process.clone();
+                    let checked = process.blocking(move || (stream.answer(&request), stream)).await;
                     let (reply, same) = checked.map_err(|_| Status::unavailable("this peer is stopping"))?;
-                    heard = same;
+                    stream = same;
                     reply
                 };
-                Ok(Some((reply?, (heard, requests, stopping))))
+                Ok(Some((reply?, (stream, requests, stopping))))
             },
         )
         .boxed()
@@ -83,7 +83,7 @@ impl Announcements {
             Status::invalid_argument(error.to_string())
         })?;
         peers
-            .heard
+            .contacts
             .on_outlook(actor, announced.outlook, peers.process.now_nano());
         let unreadable = |error: StoreError| Status::unavailable(error.to_string());
         receive(&peers.evidence_pool, &announced.evidence).map_err(unreadable)?;
@@ -110,7 +110,7 @@ impl Announcements {
     /// Adds this peer's newest vote to `reply`, in case its own announcements do not reach the caller.
     fn repeat_votes(&mut self, announced: &AnnounceRequest, reply: &mut AnnounceReply) {
         let (peers, actor) = (&self.peers, &self.certificate.member().actor);
-        if self.repeated.is_some() && !announced.votes.is_empty() && peers.heard.is_linked(actor) {
+        if self.repeated.is_some() && !announced.votes.is_empty() && peers.contacts.is_linked(actor) {
             return;
         }
         let Some((height, vote)) = peers.chain.agreement.outbox().newest() else {

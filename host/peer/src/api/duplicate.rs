@@ -2,21 +2,37 @@
 //!
 //! The answer always comes from the block itself, because an index may be damaged.
 
-use super::submit::{Settled, refuse};
-use crate::chain::{Chain, NoProof, Unsound, sound_block};
+use crate::chain::{BlockReadError, Chain, NoProof, verified_block};
 use crate::evidence::{check_ledger_batch, executed_batch};
-use crate::intake::{Intake, Pooled, answers, complete};
+use crate::intake::{Answer, Intake, Pooled, answers, complete};
 use crate::integrity::{Damage, Damaged, Integrity};
 use e2l_ledger::{BatchHeader, Block, Envelope};
 use e2l_store::StoreError;
 use e2l_transport::refusal;
+use e2l_transport::wire::Refusal;
 use e2l_transport::wire::refusal::Reason;
+use tokio::sync::oneshot;
+
+/// The answer to an envelope: known now, or delivered later.
+pub(super) enum Resolution {
+    Now(Box<Answer>),
+    Later(oneshot::Receiver<Answer>),
+}
+
+/// Returns a refusal as an answer that is known now.
+pub(super) fn refuse(refused: Refusal) -> Resolution {
+    Resolution::Now(Box::new(Err(refused)))
+}
 
 /// Returns the answer that the envelope got when it was executed.
 ///
 /// # Errors
 /// The envelope's block is damaged or cannot be read.
-pub(super) fn on_ledger(intake: &Intake, integrity: &Integrity, pooled: &Pooled) -> Result<Settled, Unsound> {
+pub(super) fn on_ledger(
+    intake: &Intake,
+    integrity: &Integrity,
+    pooled: &Pooled,
+) -> Result<Resolution, BlockReadError> {
     let Envelope::Batch(batch) = &*pooled.envelope else {
         return Ok(refuse(refusal(
             Reason::Duplicate,
@@ -57,10 +73,10 @@ pub(super) fn on_ledger(intake: &Intake, integrity: &Integrity, pooled: &Pooled)
         let receiver = intake.waiters.register_executed(height, answer);
         // The block may have become final during the lookup.
         intake.answer_waiters();
-        return Ok(Settled::Later(receiver));
+        return Ok(Resolution::Later(receiver));
     }
     let (endorsed_by, voters) = integrity.chain.agreement.endorsers(height);
-    Ok(Settled::Now(Box::new(
+    Ok(Resolution::Now(Box::new(
         answer.map(|settled| complete(settled, &endorsed_by, voters)),
     )))
 }
@@ -68,7 +84,7 @@ pub(super) fn on_ledger(intake: &Intake, integrity: &Integrity, pooled: &Pooled)
 /// Finds and verifies the block that holds the batch with `header`'s sender and number.
 ///
 /// Tries the batch index, then the transaction index, because either may be damaged.
-fn block_of_batch(integrity: &Integrity, header: &BatchHeader) -> Result<Option<Block>, Unsound> {
+fn block_of_batch(integrity: &Integrity, header: &BatchHeader) -> Result<Option<Block>, BlockReadError> {
     let chain = &integrity.chain;
     let view = chain.newest().view;
     let noted = readable(view.batch(&header.sender, header.incarnation, header.sequence))?;
@@ -109,10 +125,10 @@ fn readable<T>(found: Result<Option<T>, StoreError>) -> Result<Option<T>, StoreE
     }
 }
 
-fn block_with(chain: &Chain, height: u64, header: &BatchHeader) -> Result<Option<Block>, Unsound> {
+fn block_with(chain: &Chain, height: u64, header: &BatchHeader) -> Result<Option<Block>, BlockReadError> {
     let is_final = height <= chain.agreement.final_height();
     let block = if is_final {
-        sound_block(chain, height)?.map(|(block, _)| block)
+        verified_block(chain, height)?.map(|(block, _)| block)
     } else {
         // Not verified here: the caller gets no answer before the block is final.
         chain.newest().view.block(height)?
@@ -122,7 +138,7 @@ fn block_with(chain: &Chain, height: u64, header: &BatchHeader) -> Result<Option
 
 /// Answers a batch that no index finds. Batches are executed without gaps, so a batch at or below the head of
 /// its incarnation must be on the ledger, and the index is then damaged.
-fn not_found(integrity: &Integrity, header: &BatchHeader) -> Result<Settled, Unsound> {
+fn not_found(integrity: &Integrity, header: &BatchHeader) -> Result<Resolution, BlockReadError> {
     let head = integrity
         .chain
         .ledger_head(&header.sender)
@@ -140,7 +156,7 @@ fn not_found(integrity: &Integrity, header: &BatchHeader) -> Result<Settled, Uns
             ),
         });
     }
-    if there || (may_be && !integrity.progress.index_is_whole()) {
+    if there || (may_be && !integrity.progress.index_is_complete()) {
         let message = format!(
             "this peer's index does not find batch {} of incarnation {}, and it is or may be on the ledger: try \
              another peer",

@@ -3,8 +3,8 @@
 //! Blocks are read in chunks, and only after the caller has taken the previous chunk. So a stream holds
 //! little memory whatever the request, and reading stops when the caller hangs up.
 
-use super::ledger::unsound;
-use crate::chain::{Finalized, Unsound, sound_block};
+use super::errors::read_error_status;
+use crate::chain::{BlockReadError, Finalized, verified_block};
 use crate::integrity::Integrity;
 use e2l_client::{FoundEvents, block_events};
 use e2l_reader::Endorsers;
@@ -78,12 +78,12 @@ enum Next {
     Nothing,
     /// Find this many of the newest events.
     Newest(u64),
-    Down(Down),
-    Up(Up),
+    BackwardSearch(BackwardSearch),
+    ForwardScan(ForwardScan),
 }
 
 /// A backward search, from the newest block, for the block in which the `wanted` newest events begin.
-struct Down {
+struct BackwardSearch {
     end: End,
     /// The next block to read.
     height: u64,
@@ -91,11 +91,11 @@ struct Down {
     count: u64,
     /// The events found so far, or `None` once they are too many to buffer. The search may cross the whole
     /// ledger, and meet any number of gaps.
-    kept: Option<Kept>,
+    kept: Option<EventBuffer>,
 }
 
 /// A forward scan that sends `left` more events, starting at `height`.
-struct Up {
+struct ForwardScan {
     height: u64,
     left: u64,
     /// For a request of the newest events: the last block to read, and how many events to skip first.
@@ -106,7 +106,7 @@ impl Cursor {
     fn new(integrity: Arc<Integrity>, request: EventsRequest) -> Self {
         let next = match request.limit {
             limit if limit > 0 && request.newest => Next::Newest(limit),
-            limit => Next::Up(Up {
+            limit => Next::ForwardScan(ForwardScan {
                 height: request.from_height.max(1),
                 left: if limit == 0 { u64::MAX } else { limit },
                 newest: None,
@@ -135,14 +135,14 @@ impl Cursor {
             let now = End::from(now);
             self.next = match replace(&mut self.next, Next::Nothing) {
                 Next::Nothing => return Ok(None),
-                Next::Newest(wanted) => Next::Down(Down::new(now, wanted)),
-                Next::Down(down) => self.look_down(down).await?,
-                Next::Up(up) => self.go_up(up, now).await?,
+                Next::Newest(wanted) => Next::BackwardSearch(BackwardSearch::new(now, wanted)),
+                Next::BackwardSearch(down) => self.search_backward(down).await?,
+                Next::ForwardScan(up) => self.scan_forward(up, now).await?,
             };
         }
     }
 
-    async fn look_down(&mut self, mut down: Down) -> Result<Next, Status> {
+    async fn search_backward(&mut self, mut down: BackwardSearch) -> Result<Next, Status> {
         let filter = self.filter.clone();
         let read = read(self.integrity.clone(), move |integrity| {
             down.read(integrity, &filter)?;
@@ -150,11 +150,11 @@ impl Cursor {
         });
         let down = read.await?;
         if !down.is_done() {
-            return Ok(Next::Down(down));
+            return Ok(Next::BackwardSearch(down));
         }
         let surplus = usize::try_from(down.count.saturating_sub(down.wanted)).unwrap_or(usize::MAX);
         let Some(kept) = down.kept else {
-            return Ok(Next::Up(Up {
+            return Ok(Next::ForwardScan(ForwardScan {
                 height: down.height + 1,
                 left: u64::MAX,
                 newest: Some((down.end, surplus)),
@@ -171,18 +171,18 @@ impl Cursor {
         if !self.follow {
             return Next::Nothing;
         }
-        Next::Up(Up {
+        Next::ForwardScan(ForwardScan {
             height,
             left: u64::MAX,
             newest: None,
         })
     }
 
-    async fn go_up(&mut self, up: Up, now: End) -> Result<Next, Status> {
+    async fn scan_forward(&mut self, up: ForwardScan, now: End) -> Result<Next, Status> {
         if up.left == 0 {
             return Ok(Next::Nothing);
         }
-        let Up {
+        let ForwardScan {
             height: first,
             left,
             newest,
@@ -192,7 +192,7 @@ impl Cursor {
             return match newest {
                 Some(_) => Ok(self.follow_from(first)),
                 None => {
-                    self.wait_for(Up {
+                    self.wait_for(ForwardScan {
                         height: first,
                         left,
                         newest,
@@ -223,7 +223,7 @@ impl Cursor {
         let left = left - found.events.len() as u64;
         let looked_at = if is_cut { complete } else { looked_at };
         self.ready = pages(found, end, (complete, looked_at), last == end.height);
-        Ok(Next::Up(Up {
+        Ok(Next::ForwardScan(ForwardScan {
             height: last + 1,
             left,
             newest,
@@ -231,13 +231,13 @@ impl Cursor {
     }
 
     /// Waits for the next final block if the caller follows the ledger. Otherwise ends the stream.
-    async fn wait_for(&mut self, up: Up) -> Result<Next, Status> {
+    async fn wait_for(&mut self, up: ForwardScan) -> Result<Next, Status> {
         if !self.follow {
             return Ok(Next::Nothing);
         }
         tokio::select! {
             changed = self.finalized.changed() => Ok(match changed {
-                Ok(()) => Next::Up(up),
+                Ok(()) => Next::ForwardScan(up),
                 Err(_) => Next::Nothing,
             }),
             // Otherwise this stream would never end, and would delay the shutdown.
@@ -248,14 +248,14 @@ impl Cursor {
     }
 }
 
-impl Down {
+impl BackwardSearch {
     fn new(end: End, wanted: u64) -> Self {
         Self {
             height: end.height,
             end,
             wanted,
             count: 0,
-            kept: Some(Kept::default()),
+            kept: Some(EventBuffer::default()),
         }
     }
 
@@ -264,7 +264,7 @@ impl Down {
     }
 
     /// Reads blocks backwards until enough events are found or the time slice is over.
-    fn read(&mut self, integrity: &Integrity, filter: &EventFilter) -> Result<(), Unsound> {
+    fn read(&mut self, integrity: &Integrity, filter: &EventFilter) -> Result<(), BlockReadError> {
         let began = Instant::now();
         while !self.is_done() && began.elapsed() < TIME_SLICE {
             let found = of_block(integrity, filter, self.height)?;
@@ -325,12 +325,12 @@ fn reply(found: FoundEvents, end: End, as_of_height: u64, caught_up: bool) -> Ev
 /// Runs `work` on a blocking thread, and converts its error to a gRPC status.
 async fn read<T: Send + 'static>(
     integrity: Arc<Integrity>,
-    work: impl FnOnce(&Integrity) -> Result<T, Unsound> + Send + 'static,
+    work: impl FnOnce(&Integrity) -> Result<T, BlockReadError> + Send + 'static,
 ) -> Result<T, Status> {
     let owned = integrity.clone();
     let done = integrity.chain.process.blocking(move || work(&owned)).await;
     let done = done.map_err(|_| Status::unavailable("this peer is stopping: ask another"))?;
-    done.map_err(|error| unsound(&integrity, error))
+    done.map_err(|error| read_error_status(&integrity, error))
 }
 
 /// Reads one chunk of the blocks `first..=end`, stopping early at `enough` events. Returns the events and the
@@ -340,7 +340,7 @@ fn range(
     filter: &EventFilter,
     (first, end): (u64, u64),
     enough: usize,
-) -> Result<(FoundEvents, u64), Unsound> {
+) -> Result<(FoundEvents, u64), BlockReadError> {
     let began = Instant::now();
     let (mut found, mut last, mut bytes) = (FoundEvents::default(), first, 0);
     for height in first..=end.min(first.saturating_add(STRIDE - 1)) {
@@ -363,13 +363,13 @@ fn bytes_of(found: &FoundEvents) -> usize {
 
 /// A bounded buffer of the events that a backward search has found, newest block first.
 #[derive(Default)]
-struct Kept {
+struct EventBuffer {
     blocks: Vec<FoundEvents>,
     count: usize,
     bytes: usize,
 }
 
-impl Kept {
+impl EventBuffer {
     /// Adds the events of the next lower block. Returns `None` if the buffer overflows.
     fn and(mut self, found: FoundEvents) -> Option<Self> {
         self.bytes += bytes_of(&found);
@@ -388,9 +388,9 @@ impl Kept {
     }
 }
 
-fn of_block(integrity: &Integrity, filter: &EventFilter, height: u64) -> Result<FoundEvents, Unsound> {
+fn of_block(integrity: &Integrity, filter: &EventFilter, height: u64) -> Result<FoundEvents, BlockReadError> {
     let chain = &integrity.chain;
-    let Some((block, _)) = sound_block(chain, height)? else {
+    let Some((block, _)) = verified_block(chain, height)? else {
         return Err(StoreError::missing_block(height).into());
     };
     let (actors, voters) = chain.agreement.endorsers(height);
@@ -417,13 +417,13 @@ mod tests {
             events: vec![event(1)],
             gaps: (0..gaps).map(|_| event(bytes)).collect(),
         };
-        let few = Kept::default()
+        let few = EventBuffer::default()
             .and(block(1, 10))
             .and_then(|kept| kept.and(block(2, 10)));
         let few = few.unwrap().in_order();
         assert_eq!((few.events.len(), few.gaps.len()), (2, 3));
         // Each as long as a call's argument may be.
-        let mut kept = Some(Kept::default());
+        let mut kept = Some(EventBuffer::default());
         let mut blocks = 0;
         while let Some(more) = kept {
             assert!(more.bytes < PAGE_BYTES);
@@ -431,7 +431,7 @@ mod tests {
             blocks += 1;
         }
         assert!(blocks < 100, "{blocks}");
-        assert!(Kept::default().and(block(PAGE, 0)).is_none());
+        assert!(EventBuffer::default().and(block(PAGE, 0)).is_none());
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Envelopes that another peer forwards to the leader.
 
 use crate::evidence::check_ledger_batch;
-use crate::intake::{Intake, Pooled, RawEnvelope, Taken, add_to_pool, check_submission};
+use crate::intake::{Admission, Intake, Pooled, RawEnvelope, add_to_pool, check_submission};
 use e2l_ledger::{Certificate, Envelope, SignedBatch};
 use e2l_store::StoreError;
 use e2l_transport::refusal;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 const MAX_FORWARDED_BYTES: usize = 16 << 20;
 
 /// Admits the envelopes of one `Forward` message to the leader's pool.
-pub struct Taker {
+pub struct ForwardHandler {
     intake: Arc<Intake>,
     /// Unpacked bytes that may still be checked. Refused envelopes count too.
     room: usize,
@@ -22,7 +22,7 @@ pub struct Taker {
     has_read_block: bool,
 }
 
-impl Taker {
+impl ForwardHandler {
     pub fn new(intake: Arc<Intake>) -> Self {
         Self {
             intake,
@@ -51,8 +51,8 @@ impl Taker {
         self.room = self.room.saturating_sub(pooled.envelope.size());
         let taken = add_to_pool(&self.intake, pooled.clone());
         match taken {
-            Ok(Taken::Waiting) => Refusal::default(),
-            Ok(Taken::OnLedger) => self.compare_with_ledger(&pooled),
+            Ok(Admission::Waiting) => Refusal::default(),
+            Ok(Admission::OnLedger) => self.compare_with_ledger(&pooled),
             Err(refused) => refused,
         }
     }

@@ -2,14 +2,17 @@
 
 use super::access::{Action, authorize, permit};
 use super::collectors::collectors_reply;
+use super::errors::{internal, read_error_status};
 use super::events::event_stream;
-use super::kept::{evidence, incidents};
 use super::query::checked_query;
+use super::records::{evidence, incidents};
 use super::submit::Submission;
-use crate::chain::{Chain, Executed, Finalized, NoProof, Unsound, config_changes, sound_block, vote_holds};
+use crate::chain::{
+    BlockReadError, Chain, Executed, Finalized, config_changes, is_valid_vote, verified_block,
+};
 use crate::evidence::signed_batch;
 use crate::intake::Intake;
-use crate::integrity::{Damage, Damaged, Integrity};
+use crate::integrity::Integrity;
 use crate::reading::{
     Reader, checked_head, collector_code, newest_value, prove_ancestry, prove_log_pages, prove_receipt,
     prove_sender_head, prove_value,
@@ -45,7 +48,7 @@ const MAX_IDS: usize = 4096;
 /// How long a query waits for its requested height to become final.
 const HEIGHT_WAIT: Duration = Duration::from_secs(5);
 /// Shortest accepted prefix of a transaction id, in bytes.
-const LEAST_START: usize = 4;
+const MIN_PREFIX_BYTES: usize = 4;
 
 /// Implements the gRPC service `Ledger`.
 pub struct LedgerApi {
@@ -65,10 +68,10 @@ pub struct LedgerApi {
 
 impl LedgerApi {
     /// Resolves a unique prefix of a transaction id.
-    async fn only_transaction(&self, start: Bytes) -> Result<Digest, Status> {
-        if !(LEAST_START..32).contains(&start.len()) {
+    async fn resolve_id_prefix(&self, start: Bytes) -> Result<Digest, Status> {
+        if !(MIN_PREFIX_BYTES..32).contains(&start.len()) {
             return Err(Status::invalid_argument(format!(
-                "a transaction id has 32 bytes, and a prefix of one at least {LEAST_START}, not {}",
+                "a transaction id has 32 bytes, and a prefix of one at least {MIN_PREFIX_BYTES}, not {}",
                 start.len()
             )));
         }
@@ -80,7 +83,7 @@ impl LedgerApi {
             .await;
         let found = found.map_err(|error| internal(&error))?;
         match found
-            .map_err(|error| unsound(&self.integrity, error.into()))?
+            .map_err(|error| read_error_status(&self.integrity, error.into()))?
             .as_slice()
         {
             [only] => Ok(*only),
@@ -130,44 +133,6 @@ impl LedgerApi {
     }
 }
 
-/// Converts a read error to a gRPC status, and reports any damage for repair.
-pub fn unsound(integrity: &Integrity, error: Unsound) -> Status {
-    match error {
-        Unsound::Damaged { height, why } => {
-            let message = format!(
-                "block {height} in its database is damaged and is being repaired from the other peers: {why}"
-            );
-            integrity.report(Damage {
-                what: Damaged::Block(height),
-                found_by: "read",
-                why,
-            });
-            Status::data_loss(message)
-        }
-        Unsound::Unproven(error) => {
-            report(integrity, &error);
-            no_proof(error)
-        }
-    }
-}
-
-/// Reports the damage that `error` has revealed, if any, for repair.
-fn report(integrity: &Integrity, error: &NoProof) {
-    let (what, why) = match error {
-        NoProof::DamagedLog { key, why, .. } => (Damaged::Log(key.clone()), why),
-        NoProof::DamagedHeader { height, why } => (Damaged::Block(*height), why),
-        NoProof::DamagedIndex { id, why } => (Damaged::Lookup(*id), why),
-        // State cannot be repaired piecemeal: only replaying all blocks gives it.
-        NoProof::DamagedState(why) => return integrity.chain.must_restore(why),
-        _ => return,
-    };
-    integrity.report(Damage {
-        what,
-        found_by: "read",
-        why: why.clone(),
-    });
-}
-
 fn head_reply(head: &SenderHead, height: u64) -> SenderHeadReply {
     SenderHeadReply {
         incarnation: head.incarnation,
@@ -188,31 +153,6 @@ fn waiting_batch(intake: &Intake, sender: &Member) -> bytes::Bytes {
         Envelope::Batch(batch) => signed_batch((batch, &pooled.certificate)).encode().into(),
         Envelope::Request(_) => bytes::Bytes::new(),
     }
-}
-
-fn no_proof(error: NoProof) -> Status {
-    match error {
-        NoProof::NotFinal(_) => refusal_status(&refusal(
-            Reason::Unavailable,
-            format!("{error}: `e2l status peers` shows whom it waits for"),
-        )),
-        NoProof::NotEndorsed(_) | NoProof::NotProven { .. } | NoProof::IndexUnchecked => {
-            refusal_status(&refusal(Reason::Unavailable, error.to_string()))
-        }
-        NoProof::BeyondEnd { .. } => Status::invalid_argument(error.to_string()),
-        NoProof::DamagedLog { .. }
-        | NoProof::DamagedState(_)
-        | NoProof::DamagedHeader { .. }
-        | NoProof::DamagedIndex { .. } => Status::data_loss(error.to_string()),
-        other => internal(&other),
-    }
-}
-
-fn internal(error: &dyn std::fmt::Display) -> Status {
-    tracing::error!(%error, "a read failed");
-    Status::internal(format!(
-        "this peer cannot read its ledger: {error}; ask another peer"
-    ))
 }
 
 #[tonic::async_trait]
@@ -253,7 +193,7 @@ impl Ledger for LedgerApi {
         // An empty ledger has no block to prove the head with.
         if prove && self.chain.newest().header.height > 0 {
             let proven = prove_sender_head(&self.reader, sender).await;
-            let proven = proven.map_err(|error| unsound(&self.integrity, error.into()))?;
+            let proven = proven.map_err(|error| read_error_status(&self.integrity, error.into()))?;
             let reply = head_reply(&proven.head, proven.finality.header.height);
             return Ok(Response::new(SenderHeadReply {
                 proof: proven.encode().into(),
@@ -262,7 +202,7 @@ impl Ledger for LedgerApi {
             }));
         }
         let head = checked_head(&self.reader, &sender).await;
-        let (height, head) = head.map_err(|error| unsound(&self.integrity, error.into()))?;
+        let (height, head) = head.map_err(|error| read_error_status(&self.integrity, error.into()))?;
         Ok(Response::new(SenderHeadReply {
             waiting,
             ..head_reply(&head, height)
@@ -326,7 +266,7 @@ impl Ledger for LedgerApi {
             .blocking(move || block_reply(&chain, height))
             .await;
         let reply = reply.map_err(|error| internal(&error))?;
-        let reply = reply.map_err(|error| unsound(&self.integrity, error))?;
+        let reply = reply.map_err(|error| read_error_status(&self.integrity, error))?;
         reply
             .map(Response::new)
             .ok_or_else(|| Status::not_found(format!("block {height} is not here")))
@@ -341,7 +281,7 @@ impl Ledger for LedgerApi {
         let id = request.into_inner().transaction_id;
         let id = match <[u8; 32]>::try_from(id.as_ref()) {
             Ok(id) => Digest(id),
-            Err(_) => self.only_transaction(id).await?,
+            Err(_) => self.resolve_id_prefix(id).await?,
         };
         let integrity = self.integrity.clone();
         let found = self
@@ -350,7 +290,7 @@ impl Ledger for LedgerApi {
             .blocking(move || prove_receipt(&integrity, &id))
             .await;
         let found = found.map_err(|error| internal(&error))?;
-        let found = found.map_err(|error| unsound(&self.integrity, error))?;
+        let found = found.map_err(|error| read_error_status(&self.integrity, error))?;
         let receipt = found.ok_or_else(|| match self.chain.agreement.is_halted() {
             true => Status::unavailable("this peer has halted, and may lack that transaction: ask another"),
             false => Status::not_found(format!("this peer knows no final transaction with the id {id}")),
@@ -377,7 +317,7 @@ impl Ledger for LedgerApi {
         }
         let logs = std::iter::once(log).chain(more_logs).map(Vec::from);
         let pages = prove_log_pages(&self.reader, chaincode, logs, from, limit as usize).await;
-        let pages = pages.map_err(|error| unsound(&self.integrity, error.into()))?;
+        let pages = pages.map_err(|error| read_error_status(&self.integrity, error.into()))?;
         let mut proofs = pages.iter().map(|page| Bytes::from(page.encode()));
         Ok(Response::new(GetLogPageReply {
             proof: proofs.next().unwrap_or_default(),
@@ -404,7 +344,7 @@ impl Ledger for LedgerApi {
         let proof = prove_ancestry(&self.reader, ranges.collect()).await;
         Ok(Response::new(GetAncestryReply {
             proof: proof
-                .map_err(|error| unsound(&self.integrity, error.into()))?
+                .map_err(|error| read_error_status(&self.integrity, error.into()))?
                 .encode()
                 .into(),
         }))
@@ -469,7 +409,7 @@ impl Ledger for LedgerApi {
             .blocking(move || config_changes(&chain, after, epoch))
             .await;
         let found = found.map_err(|error| internal(&error))?;
-        let found = found.map_err(|error| unsound(&self.integrity, error.into()))?;
+        let found = found.map_err(|error| read_error_status(&self.integrity, error.into()))?;
         let changes = found.iter().map(|change| change.encode().into());
         Ok(Response::new(ConfigChangesReply {
             changes: changes.collect(),
@@ -489,7 +429,7 @@ impl Ledger for LedgerApi {
         )?;
         if newest {
             let read = newest_value(&self.reader, key).await;
-            let (at, value) = read.map_err(|error| unsound(&self.integrity, error.into()))?;
+            let (at, value) = read.map_err(|error| read_error_status(&self.integrity, error.into()))?;
             return Ok(Response::new(GetStateReply {
                 height: at.header.height,
                 value: value.map(Into::into),
@@ -498,7 +438,7 @@ impl Ledger for LedgerApi {
         }
         self.finalized()?;
         let proof = prove_value(&self.reader, key).await;
-        let proof = proof.map_err(|error| unsound(&self.integrity, error.into()))?;
+        let proof = proof.map_err(|error| read_error_status(&self.integrity, error.into()))?;
         Ok(Response::new(GetStateReply {
             proof: proof.encode().into(),
             ..GetStateReply::default()
@@ -513,7 +453,7 @@ impl Ledger for LedgerApi {
         self.finalized()?;
         let known = request.into_inner().known;
         let code = collector_code(&self.reader).await;
-        let code = code.map_err(|error| unsound(&self.integrity, error))?;
+        let code = code.map_err(|error| read_error_status(&self.integrity, error))?;
         let component = match code.definition {
             Some(definition) if definition.digest.0 != *known => {
                 self.reader.queries.component(definition).await?
@@ -568,13 +508,13 @@ const MAX_VOTES: usize = 64;
 ///
 /// # Errors
 /// The block is damaged, or cannot be proven.
-pub fn block_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
-    let Some((block, finality)) = sound_block(chain, height)? else {
+pub fn block_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, BlockReadError> {
+    let Some((block, finality)) = verified_block(chain, height)? else {
         return Ok(None);
     };
     let votes = chain.store.votes(height)?.into_iter();
     // Invalid votes are only skipped here; the scrubber reports them.
-    let votes = votes.filter(|(actor, vote)| vote_holds(chain, height, actor, vote));
+    let votes = votes.filter(|(actor, vote)| is_valid_vote(chain, height, actor, vote));
     let votes = votes.take(MAX_VOTES);
     let endorsements = votes.map(|(_, vote)| vote.encode().into()).collect();
     Ok(Some(GetBlockReply {

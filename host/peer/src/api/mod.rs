@@ -16,12 +16,13 @@ mod administration;
 mod announcements;
 mod collectors;
 mod duplicate;
+mod errors;
 mod events;
 mod forwarded;
-mod kept;
 mod ledger;
 mod peering;
 mod query;
+mod records;
 mod submit;
 
 pub use administration::AdministrationApi;

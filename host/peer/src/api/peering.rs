@@ -2,9 +2,10 @@
 
 use super::access::{announcing_peer, current_peer};
 use super::announcements::Announcements;
-use super::forwarded::Taker;
-use super::ledger::{block_reply, unsound};
-use crate::chain::{Chain, Unsound, verified_proof};
+use super::errors::read_error_status;
+use super::forwarded::ForwardHandler;
+use super::ledger::block_reply;
+use crate::chain::{BlockReadError, Chain, verified_proof};
 use crate::intake::{Intake, MAX_FORWARDED};
 use crate::integrity::Integrity;
 use crate::ordering::Ordering;
@@ -131,11 +132,11 @@ impl Peering for PeeringApi {
             );
             return Err(refusal_status(&refusal(Reason::Malformed, message)));
         }
-        let mut taker = Taker::new(self.intake.clone());
+        let mut handler = ForwardHandler::new(self.intake.clone());
         let taken = self.chain.process.blocking(move || {
             envelopes
                 .into_iter()
-                .map(|forwarded| taker.take(forwarded))
+                .map(|forwarded| handler.take(forwarded))
                 .collect()
         });
         let outcomes = taken.await.map_err(|_| stopping())?;
@@ -195,7 +196,7 @@ impl Peering for PeeringApi {
                     .await;
                 let reply = reply
                     .map_err(|_| stopping())?
-                    .map_err(|error| unsound(&integrity, error))?;
+                    .map_err(|error| read_error_status(&integrity, error))?;
                 Ok(reply.map(|reply| (reply, (integrity, height + 1))))
             },
         );
@@ -224,7 +225,7 @@ impl Peering for PeeringApi {
 
 /// Returns an executed block, with its finality proof if it is final. Without a proof, the caller must
 /// already know the header's digest.
-fn executed_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+fn executed_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, BlockReadError> {
     if height <= chain.agreement.final_height() {
         return block_reply(chain, height);
     }
@@ -235,7 +236,7 @@ fn executed_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, U
 }
 
 /// Returns the finality proof of a block, without the block.
-fn proof_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+fn proof_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, BlockReadError> {
     let proof = verified_proof(chain, height)?;
     Ok(Some(GetBlockReply {
         finality: proof.encode().into(),

@@ -1,6 +1,6 @@
 //! Contract queries. The result is returned only if every value that it read matches the state root.
 
-use super::ledger::unsound;
+use super::errors::read_error_status;
 use crate::chain::Executed;
 use crate::reading::{Reader, check_reads, damaged_read, query_status};
 use e2l_execution::{ExecutionError, QueryCall, QueryError};
@@ -23,11 +23,11 @@ pub async fn checked_query(
         && error.is_damage()
     {
         let damaged = damaged_read(error.clone(), reads.failed_log);
-        return Err(unsound(&reader.integrity, damaged));
+        return Err(read_error_status(&reader.integrity, damaged));
     }
     // The reads are verified even if the contract refused, because damage may have caused the refusal.
     check_reads(reader, at, reads)
         .await
-        .map_err(|error| unsound(&reader.integrity, error))?;
+        .map_err(|error| read_error_status(&reader.integrity, error))?;
     answer.map_err(query_status)
 }

@@ -1,9 +1,9 @@
 //! The server side of `Submit`: a stream of envelopes, each answered when it is final or refused.
 
-use super::duplicate::on_ledger;
-use super::ledger::unsound;
-use crate::chain::sound_block;
-use crate::intake::{Answer, Intake, Pooled, RawEnvelope, Taken, add_to_pool, check_submission};
+use super::duplicate::{Resolution, on_ledger, refuse};
+use super::errors::read_error_status;
+use crate::chain::verified_block;
+use crate::intake::{Admission, Answer, Intake, Pooled, RawEnvelope, add_to_pool, check_submission};
 use crate::integrity::Integrity;
 use crate::sync::Peers;
 use e2l_ledger::proof::OutcomeProof;
@@ -32,16 +32,6 @@ type Waiting = (u64, oneshot::Receiver<Answer>, Reserved);
 
 /// Signals that the stream has ended, so no further reply is sent.
 struct Ended;
-
-/// The answer to an envelope: known now, or delivered later.
-pub(super) enum Settled {
-    Now(Box<Answer>),
-    Later(oneshot::Receiver<Answer>),
-}
-
-pub(super) fn refuse(refused: Refusal) -> Settled {
-    Settled::Now(Box::new(Err(refused)))
-}
 
 /// One caller's `Submit` stream.
 pub(super) struct Submission {
@@ -100,10 +90,10 @@ impl Submission {
                 None => return Ok(()),
             };
             match self.accept(RawEnvelope::of(envelope, packed)).await {
-                Ok((Settled::Later(answer), room)) => {
+                Ok((Resolution::Later(answer), room)) => {
                     pooled.send((tag, answer, room)).await.map_err(|_| Ended)?
                 }
-                Ok((Settled::Now(answer), _)) => self.reply(tag, *answer).await?,
+                Ok((Resolution::Now(answer), _)) => self.reply(tag, *answer).await?,
                 Err(refused) => self.reply(tag, Err(refused)).await?,
             }
         }
@@ -150,8 +140,8 @@ impl Submission {
         };
         let (height, first, integrity) = (settled.height, settled.first_index, self.integrity.clone());
         let made = self.intake.process.blocking(move || {
-            let found = sound_block(&integrity.chain, height)
-                .map_err(|error| unsound(&integrity, error).message().to_owned())?;
+            let found = verified_block(&integrity.chain, height)
+                .map_err(|error| read_error_status(&integrity, error).message().to_owned())?;
             let proof = found.and_then(|(block, finality)| OutcomeProof::new(&block, first, finality));
             proof.ok_or_else(|| format!("block {height} does not hold it"))
         });
@@ -171,7 +161,7 @@ impl Submission {
 
     /// Looks up the answer to a batch that is already on the ledger. The lookup uses the caller's own share
     /// of threads, so repeated lookups delay nobody else.
-    async fn look_up(&self, pooled: Pooled) -> Settled {
+    async fn look_up(&self, pooled: Pooled) -> Resolution {
         // A few packed bytes can unpack to a megabyte, which stays in memory while this call waits for a
         // thread.
         let _room = match reserve(pooled.held()) {
@@ -182,7 +172,7 @@ impl Submission {
         let found = self.intake.process.blocking(move || {
             on_ledger(&intake, &integrity, &pooled).unwrap_or_else(|error| {
                 tracing::error!(%error, "a batch that is on the ledger cannot be found");
-                let status = unsound(&integrity, error);
+                let status = read_error_status(&integrity, error);
                 refuse(refusal(
                     Reason::Unavailable,
                     format!(
@@ -198,14 +188,14 @@ impl Submission {
 
     /// Checks an envelope and adds it to the pool. Also returns the memory reservation for awaiting its
     /// answer.
-    async fn accept(&self, raw: RawEnvelope) -> Result<(Settled, Reserved), Refusal> {
+    async fn accept(&self, raw: RawEnvelope) -> Result<(Resolution, Reserved), Refusal> {
         let pooled = check_submission(&self.intake.chain, &raw, self.certificate.clone())?;
         let room = reserve(WAITER_BYTES + pooled.envelope.transactions())?;
         // Register before the envelope can be ordered, or the waiter could miss its block.
         let receiver = self.intake.waiters.register(&pooled.envelope);
         let settled = match add_to_pool(&self.intake, pooled.clone())? {
-            Taken::Waiting => Settled::Later(receiver),
-            Taken::OnLedger => {
+            Admission::Waiting => Resolution::Later(receiver),
+            Admission::OnLedger => {
                 drop(receiver);
                 self.look_up(pooled).await
             }

@@ -5,6 +5,7 @@
 
 mod alarms;
 mod components;
+pub mod data_dir;
 mod engine;
 mod off_workers;
 mod options;

@@ -14,7 +14,7 @@ pub struct Shutdown {
 
 impl Shutdown {
     /// Requests a shutdown. Only the first reason is kept, because later ones are its consequences.
-    pub fn demand(&self, why: String) {
+    pub fn request(&self, why: String) {
         self.reason.send_modify(|reason| {
             reason.get_or_insert(why);
         });
@@ -33,7 +33,7 @@ impl Shutdown {
         };
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
-        self.demand(format!(
+        self.request(format!(
             "a part of this peer has panicked, which is a defect: {}; start it again, and report this",
             text.unwrap_or("no message")
         ));

@@ -12,11 +12,11 @@
 //! block is executed.
 
 use super::configs::Configs;
-use super::executed_chain::ExecutedChain;
+use super::executed_chain::{ExecutedChain, core_key};
 use super::outbox::Outbox;
-use e2l_core::{Action, BlockId, Chain, Group, Halt, Key, Refusal, Replica, Source, Stored, Verdict};
+use e2l_core::{Action, BlockId, Chain, Group, Halt, Refusal, Replica, Source, Stored, Verdict};
 use e2l_ledger::proof::{ConfigVersion, FinalHeaderProof};
-use e2l_ledger::{Digest, Header, InForce, PublicKey, SignedVote, SigningKey, Vote};
+use e2l_ledger::{Header, InForce, PublicKey, SignedVote, SigningKey, Vote};
 use e2l_store::{LedgerStore, RaftLog, SignerStore, StoreError};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -465,9 +465,4 @@ impl State {
             .on_proof(&self.chain, proof)
             .unwrap_or(Verdict::Ahead)
     }
-}
-
-/// Converts a signing key to the key type of [`e2l_core`].
-pub(super) fn core_key(key: PublicKey) -> Key {
-    Key(Digest(key.0))
 }

@@ -89,7 +89,7 @@ impl Trust for Configs {
 ///
 /// # Errors
 /// The store cannot be read. A configuration or a revoked key is altered or missing.
-pub fn know_configs(anchor: &Anchor, view: &View) -> Result<(), StoreError> {
+pub fn load_configs(anchor: &Anchor, view: &View) -> Result<(), StoreError> {
     let revoked = revoked_keys(view)?;
     let mut known = (*anchor.newest()).clone();
     // Read one value at a time, because all of them together can be large.

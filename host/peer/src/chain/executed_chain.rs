@@ -1,7 +1,8 @@
 //! Adapts the ledger's blocks to the [`Chain`] trait of [`e2l_core`].
 
-use super::agreement::core_key;
+use e2l_core::Key;
 use e2l_core::{BlockId, Chain, Configuration, FinalityProof, Group, QuorumCertificate, WINDOW};
+use e2l_ledger::PublicKey;
 use e2l_ledger::proof::{ConfigVersion, FinalHeaderProof};
 use e2l_ledger::{Digest, Header, InForce};
 use e2l_store::{LedgerStore, StoreError};
@@ -229,4 +230,9 @@ fn link(header: &Header) -> (BlockId, Digest) {
         digest: header.digest(),
     };
     (id, header.previous)
+}
+
+/// Converts a signing key to the key type of [`e2l_core`].
+pub(super) fn core_key(key: PublicKey) -> Key {
+    Key(Digest(key.0))
 }

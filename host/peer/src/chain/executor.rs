@@ -1,51 +1,19 @@
 //! Turns block proposals and fetched blocks into executed, durable blocks.
 
+use super::Chain;
+use super::error::ChainError;
 use super::heights::Executed;
 use super::proposals::leader_certificate;
 use super::proposals::ordered_at;
 use super::tip_receipt::sign_receipt;
-use super::{Chain, HeadError};
 use crate::base::Cause;
 use e2l_core::{Refusal, Source};
-use e2l_execution::{
-    ChainTip, Execution, ExecutionError, Executor, VoidProposal, check_chain, check_proposal, is_preparing,
-};
+use e2l_execution::{ChainTip, Execution, Executor, VoidProposal, check_chain, check_proposal, is_preparing};
 use e2l_ledger::governance::Resume;
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Header, InForce, InspectedProposal, SignedProposal};
 use e2l_store::StoreError;
 use std::sync::Arc;
-
-/// Why a block cannot be appended. Every variant except [`ChainError::Foreign`] stops the peer.
-#[derive(Debug, thiserror::Error)]
-pub enum ChainError {
-    /// Execution failed.
-    #[error(transparent)]
-    Execution(#[from] ExecutionError),
-    /// The store failed.
-    #[error(transparent)]
-    Store(#[from] StoreError),
-    /// A block that another peer sent is not acceptable.
-    #[error("block {height} that another peer sent is not acceptable: {why}")]
-    Foreign {
-        /// The block's height.
-        height: u64,
-        /// The check that has failed.
-        why: String,
-    },
-    /// The executor thread has stopped.
-    #[error("the execution thread has stopped: see the peer's log for the reason")]
-    Stopped,
-}
-
-impl From<HeadError> for ChainError {
-    fn from(error: HeadError) -> Self {
-        match error {
-            HeadError::Store(error) => error.into(),
-            HeadError::Record(error) => ExecutionError::from(error).into(),
-        }
-    }
-}
 
 /// An observer that gets each block once it is durable, and before it can become final.
 pub trait BlockListener: Send + Sync {
@@ -127,7 +95,7 @@ impl BlockExecutor {
         }
         let checked = self.chain.engine.check(&self.config);
         // The release with the required execution engine can take over only after this peer stops.
-        Ok(checked.inspect_err(|error| self.chain.process.shutdown.demand(error.to_string()))?)
+        Ok(checked.inspect_err(|error| self.chain.process.shutdown.request(error.to_string()))?)
     }
 
     /// Executes a block proposal that has passed [`check`](Self::check).
@@ -238,7 +206,7 @@ impl BlockExecutor {
                 .alarms
                 .raise(Cause::Halted, format!("height {height}: {why}"));
             // The executor has already applied its own result, and cannot roll back.
-            self.chain.process.shutdown.demand(format!(
+            self.chain.process.shutdown.request(format!(
                 "height {height}: {why}; compare releases and engine profiles, and see docs/how-to/recovery.md"
             ));
             self.is_spoiled = true;

@@ -1,6 +1,7 @@
 //! The thread that executes blocks. Its stack is large enough for deep contract calls.
 
-use super::executor::{BlockExecutor, ChainError};
+use super::error::ChainError;
+use super::executor::BlockExecutor;
 use crate::base::{JobQueue, Platform};
 use e2l_ledger::Block;
 use e2l_ledger::proof::FinalHeaderProof;

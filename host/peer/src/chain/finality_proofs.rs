@@ -1,7 +1,7 @@
 //! Builds finality proofs of headers from the stored votes.
 
-use super::executor::ChainError;
-use super::{Chain, HeadError};
+use super::Chain;
+use super::error::{ChainError, HeadError};
 use e2l_core::WINDOW;
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, ProofError};
 use e2l_ledger::{Digest, Header, SignedVote, StateKey};

@@ -13,31 +13,35 @@
 mod agreement;
 mod config_changes;
 mod configs;
+mod error;
 mod executed_chain;
 mod executor;
 mod executor_thread;
 mod finality_proofs;
 mod heights;
-mod me;
+mod local_peer;
 mod outbox;
 mod own_request;
 mod proposals;
 mod signer_history;
-mod soundness;
 mod tip_receipt;
+mod verified_blocks;
 
 pub use config_changes::{change_of, config_changes};
-pub use configs::know_configs;
-pub use executor::{BlockExecutor, BlockListener, ChainError};
+pub use configs::load_configs;
+pub use error::{ChainError, HeadError};
+pub use executor::{BlockExecutor, BlockListener};
 pub use executor_thread::ExecutorThread;
 pub use finality_proofs::{NoProof, final_header, not_proven, stored_proof};
 pub use heights::{Executed, Finalized};
-pub use outbox::KEPT;
+pub use outbox::MAX_OUTBOX_VOTES;
 pub use own_request::own_request;
 pub use proposals::{check_certificates, check_signed, leader_certificate, ordered_at};
 pub use signer_history::check_signer_was_known;
-pub use soundness::{Unsound, check_block, leader_fault, sound_block, verified_proof, vote_holds};
-pub use tip_receipt::{sign_receipt, unendorsed};
+pub use tip_receipt::{sign_receipt, tip_fault};
+pub use verified_blocks::{
+    BlockReadError, check_block, is_valid_vote, leader_fault, verified_block, verified_proof,
+};
 
 use crate::base::{Cause, Engine, Process};
 use agreement::Agreement;
@@ -52,7 +56,7 @@ use e2l_ledger::{
 };
 use e2l_store::{LedgerStore, SignerStore, StoreError};
 use heights::Heights;
-use me::Me;
+use local_peer::LocalPeer;
 use std::sync::Arc;
 use tokio::sync::watch;
 
@@ -67,7 +71,7 @@ pub struct Chain {
     /// The configuration in force, and the trusted configuration.
     pub configs: Arc<Configs>,
     /// This peer's own identity.
-    pub me: Me,
+    pub me: LocalPeer,
     /// The execution engine.
     pub engine: Arc<Engine>,
     /// Blocks and state.
@@ -96,7 +100,7 @@ impl Chain {
         let tip = store.tip()?;
         let view = Arc::new(store.view());
         let executed = Anchor::checked(genesis);
-        know_configs(&executed, &view)?;
+        load_configs(&executed, &view)?;
         // The voters of a resume must find each other before its block can become final.
         let in_force = if executed.resumes_at(tip.height) {
             tip.height
@@ -112,7 +116,7 @@ impl Chain {
             network: genesis.digest(),
             anchor,
             configs,
-            me: Me::new(identity, agreement.key().public_key()),
+            me: LocalPeer::new(identity, agreement.key().public_key()),
             engine,
             store,
             signatures: Arc::default(),
@@ -146,7 +150,7 @@ impl Chain {
 
     /// Returns this peer's Raft id in the configuration in force, or `None` if it is not in that
     /// configuration.
-    pub fn seat(&self) -> Option<u64> {
+    pub fn raft_id_in_force(&self) -> Option<u64> {
         self.me.raft_id_in(&self.config())
     }
 
@@ -312,7 +316,7 @@ impl Chain {
         if let Err(error) = self.store.condemn(why) {
             tracing::error!(%error, "cannot mark the ledger for a restore");
         }
-        self.process.shutdown.demand(format!(
+        self.process.shutdown.request(format!(
             "the ledger is damaged: {why}; start this peer again, and it restores its ledger from the others"
         ));
     }
@@ -324,15 +328,4 @@ impl Chain {
 /// The record is not a sender head.
 pub fn decode_head(record: Option<Vec<u8>>) -> Result<SenderHead, DecodeError> {
     record.map_or_else(|| Ok(SenderHead::default()), |bytes| SenderHead::decode(&bytes))
-}
-
-/// Why a sender's head cannot be read.
-#[derive(Debug, thiserror::Error)]
-pub enum HeadError {
-    /// The store failed.
-    #[error(transparent)]
-    Store(#[from] StoreError),
-    /// The record cannot be decoded.
-    #[error(transparent)]
-    Record(#[from] DecodeError),
 }

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use tokio::sync::watch;
 
 /// Most votes that are kept. A peer that has missed more fetches quorum certificates.
-pub const KEPT: usize = 512;
+pub const MAX_OUTBOX_VOTES: usize = 512;
 
 /// The canonical encodings of the votes, by ascending height.
 #[derive(Default)]
@@ -16,7 +16,7 @@ impl Outbox {
     pub(super) fn push(&self, vote: &SignedVote) {
         self.0.send_modify(|votes| {
             votes.push_back((vote.vote.height, vote.encode().into()));
-            if votes.len() > KEPT {
+            if votes.len() > MAX_OUTBOX_VOTES {
                 votes.pop_front();
             }
         });

@@ -26,7 +26,7 @@ fn receipt_digest(header: &Header) -> Digest {
 ///
 /// # Errors
 /// The store cannot be read.
-pub fn unendorsed(chain: &Chain) -> Result<Option<String>, StoreError> {
+pub fn tip_fault(chain: &Chain) -> Result<Option<String>, StoreError> {
     let header = chain.newest().header;
     // A new key that starts from a backup has signed no receipt. Its peer serves nothing until it has the
     // block that admits the key, which commits to this header.

@@ -12,7 +12,7 @@ mod register;
 
 pub use register::{Refusal, TokenRecord};
 
-use crate::base::PeerOptions;
+use crate::base::{PeerOptions, data_dir};
 use crate::chain::Chain;
 use anyhow::{Context, Result};
 use e2l_identity::{Authority, Trust, Validity, replace_file};
@@ -46,7 +46,7 @@ impl Enrolment {
     /// # Errors
     /// The file cannot be read or parsed.
     pub fn open(chain: Arc<Chain>, options: &PeerOptions) -> Result<Arc<Self>> {
-        let file = options.data_dir.join("enrolment.json");
+        let file = options.data_dir.join(data_dir::ENROLMENT);
         let register = match std::fs::read(&file) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Register::default()),
             read => read

@@ -1,7 +1,7 @@
 //! The checks that an envelope must pass to enter the pool.
 
 use super::Intake;
-use super::pool::{Pooled, Taken};
+use super::pool::{Admission, Pooled};
 use super::waiters::reason_of;
 use crate::chain::{Chain, HeadError};
 use crate::evidence::check_batches;
@@ -185,7 +185,7 @@ pub fn inspect(
 ///
 /// # Errors
 /// The refusal to send to the caller.
-pub fn add_to_pool(intake: &Intake, pooled: Pooled) -> Result<Taken, Refusal> {
+pub fn add_to_pool(intake: &Intake, pooled: Pooled) -> Result<Admission, Refusal> {
     check_quota(intake, &pooled)?;
     let taken = intake.pool.take(
         pooled.clone(),
@@ -230,7 +230,7 @@ fn check_quota(intake: &Intake, pooled: &Pooled) -> Result<(), Refusal> {
     if is_decision(envelope)
         && used.may_be_executed(envelope, quota, intake.process.now_nano())
         && intake
-            .decision_pace
+            .decision_limit
             .admits(pooled.certificate.key_digest(), envelope.digest(), Instant::now())
     {
         return Ok(());

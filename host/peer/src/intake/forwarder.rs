@@ -5,7 +5,7 @@
 use super::Intake;
 use super::admission::QUOTA_RETRY_MS;
 use super::pool::Pooled;
-use crate::sync::{Link, Peers, named_by_others};
+use crate::sync::{Link, Peers, reported_leader};
 use e2l_consensus::Leadership;
 use e2l_ledger::{Canonical, Member};
 use e2l_transport::wire::refusal::Reason;
@@ -30,20 +30,20 @@ const PAUSE: Duration = Duration::from_millis(20);
 const GAP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Milliseconds after which a sender may retry an envelope that only the leader refuses.
-const AGAIN_MS: u64 = 1000;
+const RETRY_MS: u64 = 1000;
 
 /// How often a peer that hears no leader checks which leader the other peers report.
-const LOOK: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Envelopes that still wait after this time are forwarded again. The leader may have dropped them, and no
 /// block would show that.
-const TAKEN_FOR: Duration = Duration::from_secs(25);
+const RESEND_AFTER: Duration = Duration::from_secs(25);
 
 /// Numbers the rounds of forwarding. In each new round, all waiting envelopes are sent again.
 ///
 /// A new leader starts a round even within the same term, in which case one of the two leaders lies.
 #[derive(Debug, Default)]
-struct Leads {
+struct ForwardingRounds {
     number: u64,
     /// The term and the leader's Raft id in this round.
     last: (u64, u64),
@@ -51,10 +51,11 @@ struct Leads {
     since: Option<Instant>,
 }
 
-impl Leads {
-    /// Returns the current round. A new one begins if the term or leader has changed, or after [`TAKEN_FOR`].
+impl ForwardingRounds {
+    /// Returns the current round. A new one begins if the term or leader has changed, or after
+    /// [`RESEND_AFTER`].
     fn number(&mut self, term: u64, leader: u64, now: Instant) -> u64 {
-        if self.last != (term, leader) || self.since.is_none_or(|since| now >= since + TAKEN_FOR) {
+        if self.last != (term, leader) || self.since.is_none_or(|since| now >= since + RESEND_AFTER) {
             (self.last, self.since) = ((term, leader), Some(now));
             self.number += 1;
         }
@@ -65,7 +66,7 @@ impl Leads {
 /// Returns the term and Raft id of the leader. A peer that hears no leader, such as a non-voter, uses the one
 /// that the other peers report.
 fn leader(peers: &Peers, leadership: &Leadership) -> Option<(u64, u64)> {
-    let named = || named_by_others(peers, Instant::now()).map(|named| (named.term, named.raft_id));
+    let named = || reported_leader(peers, Instant::now()).map(|named| (named.term, named.raft_id));
     leadership
         .leader
         .map(|leader| (leadership.term, leader))
@@ -77,7 +78,7 @@ async fn replaced(peers: &Peers, leadership: &mut watch::Receiver<Leadership>, k
     loop {
         let ended = tokio::select! {
             changed = leadership.changed() => changed.is_err(),
-            () = tokio::time::sleep(LOOK) => false,
+            () = tokio::time::sleep(POLL_INTERVAL) => false,
         };
         if ended {
             // The channel is closed, so no change will come.
@@ -93,26 +94,26 @@ async fn replaced(peers: &Peers, leadership: &mut watch::Receiver<Leadership>, k
 /// Forwards the pool's envelopes to the leader until the process ends.
 pub async fn forward(intake: Arc<Intake>, peers: Arc<Peers>, mut leadership: watch::Receiver<Leadership>) {
     let mut changes = intake.pool.changes();
-    let (mut gaps, mut leads) = (HashMap::new(), Leads::default());
+    let (mut gaps, mut rounds) = (HashMap::new(), ForwardingRounds::default());
     let mut room = MAX_BYTES;
     loop {
         changes.mark_unchanged();
         let now = leadership.borrow_and_update().clone();
         let to = leader(&peers, &now).and_then(|(term, leader)| {
             let link = peers.links.get(leader)?;
-            let lead = leads.number(term, leader, Instant::now());
-            let waiting = intake.pool.to_forward(lead, room);
-            (!waiting.is_empty()).then_some((link, lead, waiting))
+            let round = rounds.number(term, leader, Instant::now());
+            let waiting = intake.pool.to_forward(round, room);
+            (!waiting.is_empty()).then_some((link, round, waiting))
         });
-        if let Some((link, lead, waiting)) = to {
+        if let Some((link, round, waiting)) = to {
             let (began, sent) = (Instant::now(), waiting.iter().map(Pooled::size).sum());
             // Large messages have long timeouts, so switch to a new leader at once instead of waiting for a
             // lost one.
             tokio::select! {
-                taken = forward_some(&intake, &link, lead, waiting, &mut gaps) => if !taken {
+                taken = forward_some(&intake, &link, round, waiting, &mut gaps) => if !taken {
                     tokio::time::sleep(PAUSE).await;
                 },
-                () = replaced(&peers, &mut leadership, leads.last) => {}
+                () = replaced(&peers, &mut leadership, rounds.last) => {}
             }
             room = next_room(room, sent, began.elapsed());
             continue;
@@ -120,7 +121,7 @@ pub async fn forward(intake: Arc<Intake>, peers: Arc<Peers>, mut leadership: wat
         tokio::select! {
             _ = changes.changed() => {}
             _ = leadership.changed() => {}
-            () = tokio::time::sleep(LOOK), if intake.has_work() => {}
+            () = tokio::time::sleep(POLL_INTERVAL), if intake.has_work() => {}
         }
     }
 }
@@ -148,7 +149,7 @@ fn next_room(room: usize, sent: usize, took: Duration) -> usize {
 async fn forward_some(
     intake: &Intake,
     link: &Link,
-    lead: u64,
+    round: u64,
     waiting: Vec<Pooled>,
     gaps: &mut HashMap<Member, Instant>,
 ) -> bool {
@@ -170,7 +171,7 @@ async fn forward_some(
     let is_complete = reply.outcomes.len() >= waiting.len();
     // Once a sender's batch is not accepted, its later batches cannot be either. Other senders continue.
     let mut held_up: HashSet<Member> = HashSet::new();
-    gaps.retain(|_, since| since.elapsed() < TAKEN_FOR);
+    gaps.retain(|_, since| since.elapsed() < RESEND_AFTER);
     for (pooled, outcome) in waiting.iter().zip(reply.outcomes) {
         let outcome = shortened(outcome);
         let sender = pooled.envelope.sender();
@@ -181,7 +182,7 @@ async fn forward_some(
             // A duplicate is a request that the leader has executed and this peer has not yet.
             Reason::Unspecified | Reason::Duplicate => {
                 gaps.remove(sender);
-                intake.pool.forwarded(&pooled.envelope.source(), lead);
+                intake.pool.forwarded(&pooled.envelope.source(), round);
             }
             // Drop an envelope over its quota: it would fill every message to the leader, and crowd out
             // others.
@@ -217,7 +218,7 @@ async fn forward_some(
 fn send_again(leaders: &Refusal) -> Refusal {
     let why = format!("the leader refuses it: {}", leaders.message);
     Refusal {
-        retry_after_ms: AGAIN_MS,
+        retry_after_ms: RETRY_MS,
         ..refusal(Reason::Unavailable, why)
     }
 }
@@ -262,23 +263,23 @@ mod tests {
 
     #[test]
     fn what_still_waits_after_a_while_is_sent_again_to_the_same_leader() {
-        let (mut leads, now) = (Leads::default(), Instant::now());
-        let first = leads.number(7, 1, now);
-        assert_eq!(leads.number(7, 1, now + TAKEN_FOR / 2), first);
-        assert!(leads.number(7, 1, now + TAKEN_FOR) > first);
+        let (mut rounds, now) = (ForwardingRounds::default(), Instant::now());
+        let first = rounds.number(7, 1, now);
+        assert_eq!(rounds.number(7, 1, now + RESEND_AFTER / 2), first);
+        assert!(rounds.number(7, 1, now + RESEND_AFTER) > first);
     }
 
     #[test]
     fn what_a_liar_took_is_sent_again_to_who_leads_the_same_term() {
-        let (mut leads, now) = (Leads::default(), Instant::now());
-        let first = leads.number(7, 1, now);
+        let (mut rounds, now) = (ForwardingRounds::default(), Instant::now());
+        let first = rounds.number(7, 1, now);
         assert_eq!(
-            leads.number(7, 1, now),
+            rounds.number(7, 1, now),
             first,
             "heard or named, it is the same lead"
         );
-        let second = leads.number(7, 2, now);
+        let second = rounds.number(7, 2, now);
         assert!(second > first);
-        assert!(leads.number(8, 2, now) > second);
+        assert!(rounds.number(8, 2, now) > second);
     }
 }

@@ -11,7 +11,7 @@
 //! acknowledged before it is final, so a crash loses nothing: the sender retries.
 
 mod admission;
-mod decision_pace;
+mod decision_limit;
 mod forwarder;
 mod pool;
 mod stale;
@@ -19,14 +19,14 @@ mod waiters;
 
 pub use admission::{RawEnvelope, add_to_pool, check_submission, inspect, is_request_on_ledger};
 pub use forwarder::{forward, refuse};
-pub use pool::{Load, MAX_FORWARDED, Pooled, Taken};
+pub use pool::{Admission, Load, MAX_FORWARDED, Pooled};
 pub use stale::{drop_expired, without_stale};
 pub use waiters::{Answer, answers, complete};
 
 use crate::base::{PoolOptions, Process};
 use crate::chain::{BlockListener, Chain};
 use crate::evidence::{EvidencePool, check_ledger_batch};
-use decision_pace::DecisionPace;
+use decision_limit::DecisionLimit;
 use e2l_ledger::{Block, Envelope};
 use e2l_transport::refusal;
 use e2l_transport::wire::refusal::Reason;
@@ -46,7 +46,7 @@ pub struct Intake {
     pub pool: Pool,
     /// The waiting callers.
     pub waiters: Waiters,
-    decision_pace: DecisionPace,
+    decision_limit: DecisionLimit,
 }
 
 impl Intake {
@@ -58,7 +58,7 @@ impl Intake {
             evidence_pool,
             pool: Pool::new(options),
             waiters: Waiters::default(),
-            decision_pace: DecisionPace::default(),
+            decision_limit: DecisionLimit::default(),
         })
     }
 

@@ -15,7 +15,7 @@ pub type Answer = Result<Final, Refusal>;
 /// A caller that waits for one envelope.
 struct Waiter {
     /// Digest of the envelope's signed content.
-    statement: Digest,
+    signed_digest: Digest,
     /// Digest of the whole envelope, including its signature.
     envelope: Digest,
     sender: oneshot::Sender<Answer>,
@@ -42,7 +42,7 @@ impl Waiters {
         let mut inner = self.inner.lock();
         let waiting = inner.pending.entry(envelope.source()).or_default();
         waiting.push(Waiter {
-            statement: envelope.signed_digest(),
+            signed_digest: envelope.signed_digest(),
             envelope: envelope.digest(),
             sender,
         });
@@ -89,7 +89,7 @@ impl Waiters {
             let Some(waiting) = inner.pending.remove(&source) else {
                 continue;
             };
-            let (answered, waiting) = sort_out(waiting, envelope, &answer);
+            let (answered, waiting) = split_answered(waiting, envelope, &answer);
             let executed = inner.executed.entry(block.header.height).or_default();
             executed.extend(answered);
             if !waiting.is_empty() {
@@ -124,17 +124,17 @@ fn keep_present<T>(waiting: &mut Vec<T>, sender: impl Fn(&T) -> &oneshot::Sender
 
 /// Splits `waiting` into the callers that `envelope`'s outcome answers, and those that keep waiting. A leader
 /// may order a forgery in an honest sender's name, whose refusal must not answer for the genuine envelope.
-fn sort_out(
+fn split_answered(
     waiting: Vec<Waiter>,
     envelope: &Envelope,
     answer: &Answer,
 ) -> (Vec<(Answer, oneshot::Sender<Answer>)>, Vec<Waiter>) {
-    let (digest, statement) = (envelope.digest(), envelope.signed_digest());
+    let (digest, signed_digest) = (envelope.digest(), envelope.signed_digest());
     let (mut answered, mut still) = (Vec::new(), Vec::new());
     for waiter in waiting {
         match answer {
             Err(_) if waiter.envelope != digest => still.push(waiter),
-            Ok(_) if waiter.statement != statement => {
+            Ok(_) if waiter.signed_digest != signed_digest => {
                 let conflict = refusal(
                     Reason::Conflict,
                     "another envelope of its sender with the same number is on the ledger",
@@ -189,7 +189,7 @@ pub fn answers(block: &Block) -> Vec<(&Envelope, Answer)> {
                 block_time_nano: block.header.time_nano,
                 endorsed_by: Vec::new(),
                 voters: 0,
-                outputs: requested.clone().map(told_output).collect(),
+                outputs: requested.clone().map(answer_output).collect(),
                 transaction_ids: requested.map(|result| result.id.0.to_vec().into()).collect(),
                 outcome: Bytes::new(),
             }),
@@ -200,7 +200,7 @@ pub fn answers(block: &Block) -> Vec<(&Envelope, Answer)> {
 
 /// Returns a request's output for its answer. A failure's message is truncated: it may repeat megabytes of
 /// the request, and many answers can be queued for one caller. The receipt has the full text.
-fn told_output(result: &e2l_ledger::TransactionResult) -> Bytes {
+fn answer_output(result: &e2l_ledger::TransactionResult) -> Bytes {
     const LONGEST_REASON: usize = 4096;
     let cut = result
         .output
@@ -305,9 +305,9 @@ mod tests {
         let _waiting = waiters.register(&genuine);
         let pending = |waiters: &Waiters| waiters.inner.lock().pending.remove(&genuine.source()).unwrap();
         let refused = Err(refusal(Reason::Unauthentic, "forged"));
-        let (answered, still) = sort_out(pending(&waiters), &forged, &refused);
+        let (answered, still) = split_answered(pending(&waiters), &forged, &refused);
         assert!(answered.is_empty());
-        let (answered, still) = sort_out(still, &genuine, &done());
+        let (answered, still) = split_answered(still, &genuine, &done());
         assert_eq!(answered.len(), 1);
         assert!(still.is_empty());
     }
@@ -318,7 +318,7 @@ mod tests {
         let (mine, other) = (request(1, "f", 1), request(1, "g", 2));
         let _waiting = waiters.register(&mine);
         let pending = waiters.inner.lock().pending.remove(&mine.source()).unwrap();
-        let (answered, _) = sort_out(pending, &other, &done());
+        let (answered, _) = split_answered(pending, &other, &done());
         assert!(matches!(&answered[0].0, Err(refused) if refused.reason() == Reason::Conflict));
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! A backup has no key, Raft log or signer file. So it can only seed a new peer, and never start the old one.
 
-use crate::base::PeerOptions;
+use crate::base::{PeerOptions, data_dir};
 use crate::chain::Chain;
 use anyhow::{Context, Result};
 use e2l_transport::wire::BackupReply;
@@ -41,7 +41,7 @@ impl Drop for Checkpoint {
 impl Backups {
     /// Prepares for backups, and removes a checkpoint that a crash has left behind.
     pub fn new(chain: Arc<Chain>, options: &PeerOptions) -> Self {
-        let _ = std::fs::remove_dir_all(options.data_dir.join("checkpoint"));
+        let _ = std::fs::remove_dir_all(options.data_dir.join(data_dir::CHECKPOINT));
         Self {
             chain,
             options: options.clone(),
@@ -59,7 +59,7 @@ impl Backups {
             return Ok(None);
         };
         let checkpoint = Checkpoint {
-            directory: self.options.data_dir.join("checkpoint"),
+            directory: self.options.data_dir.join(data_dir::CHECKPOINT),
             _turn: turn,
         };
         let (store, height) = (self.chain.store.clone(), self.chain.store.tip()?.height);

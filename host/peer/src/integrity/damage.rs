@@ -1,7 +1,7 @@
 //! Kinds of damage, and the checks that find damage in a block.
 
 use super::Integrity;
-use crate::chain::{Chain, NoProof, Unsound, check_block};
+use crate::chain::{BlockReadError, Chain, NoProof, check_block};
 use e2l_ledger::{Block, Digest, StateKey};
 use e2l_store::StoreError;
 use std::fmt;
@@ -45,11 +45,11 @@ impl Fault {
 /// A record is damaged, or cannot be read now.
 pub fn scrub_block(chain: &Chain, height: u64) -> Result<(), Fault> {
     match check_block(chain, height) {
-        Ok(Some(block)) => check_places(chain, &block),
+        Ok(Some(block)) => check_index_entries(chain, &block),
         Ok(None) => Ok(()),
-        Err(Unsound::Damaged { height, why }) => Err(Fault::Damage(Damaged::Block(height), why)),
-        Err(Unsound::Unproven(NoProof::Store(error))) => Err(Fault::Unread(error.to_string())),
-        Err(Unsound::Unproven(why)) => {
+        Err(BlockReadError::Damaged { height, why }) => Err(Fault::Damage(Damaged::Block(height), why)),
+        Err(BlockReadError::Unproven(NoProof::Store(error))) => Err(Fault::Unread(error.to_string())),
+        Err(BlockReadError::Unproven(why)) => {
             tracing::debug!(height, %why, "not proven now");
             Ok(())
         }
@@ -60,7 +60,7 @@ pub fn scrub_block(chain: &Chain, height: u64) -> Result<(), Fault> {
 ///
 /// # Errors
 /// An index entry is missing or wrong, or cannot be read now.
-pub fn check_places(chain: &Chain, block: &Block) -> Result<(), Fault> {
+pub fn check_index_entries(chain: &Chain, block: &Block) -> Result<(), Fault> {
     let what = Damaged::Index(block.header.height);
     match chain.store.view().index_fault(block) {
         Ok(None) => Ok(()),

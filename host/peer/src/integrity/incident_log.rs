@@ -14,11 +14,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a repaired incident can still absorb related damage.
-const RUN: Duration = Duration::from_secs(10);
+const GROUPING_TIME: Duration = Duration::from_secs(10);
 
 /// The incidents that may still grow.
 #[derive(Debug, Default)]
-pub struct IncidentLog(Mutex<Runs>);
+pub struct IncidentLog(Mutex<IncidentGroups>);
 
 impl IncidentLog {
     /// Records damage before its repair, and raises the alarm.
@@ -27,10 +27,10 @@ impl IncidentLog {
     /// The record cannot be written.
     pub fn opened(&self, chain: &Chain, damage: &Damage, quarantined: usize) -> Result<(), StoreError> {
         tracing::error!(what = %damage.what, why = %damage.why, found_by = damage.found_by, "damage was found");
-        let mut runs = self.0.lock();
-        let run = runs.open(damage, quarantined, Instant::now(), chain.process.now_nano());
-        let saved = run.incident.save(&chain.store, &run.name);
-        runs.update_alarm(chain);
+        let mut groups = self.0.lock();
+        let group = groups.open(damage, quarantined, Instant::now(), chain.process.now_nano());
+        let saved = group.incident.save(&chain.store, &group.name);
+        groups.update_alarm(chain);
         saved
     }
 
@@ -47,17 +47,17 @@ impl IncidentLog {
         quarantined: usize,
     ) -> Result<(), StoreError> {
         tracing::warn!(%what, from, "damage was repaired");
-        let mut runs = self.0.lock();
-        let run = runs.close(what, from, quarantined, chain.process.now_nano());
-        let saved = run.map_or(Ok(()), |run| run.incident.save(&chain.store, &run.name));
-        runs.update_alarm(chain);
+        let mut groups = self.0.lock();
+        let group = groups.close(what, from, quarantined, chain.process.now_nano());
+        let saved = group.map_or(Ok(()), |group| group.incident.save(&chain.store, &group.name));
+        groups.update_alarm(chain);
         saved
     }
 }
 
 /// Related damage that forms one incident.
 #[derive(Debug)]
-struct Run {
+struct IncidentGroup {
     name: String,
     kind: Discriminant<Damaged>,
     /// The damage that was found first.
@@ -70,49 +70,61 @@ struct Run {
 }
 
 #[derive(Debug, Default)]
-struct Runs(Vec<Run>);
+struct IncidentGroups(Vec<IncidentGroup>);
 
-impl Runs {
+impl IncidentGroups {
     /// Raises the alarm for the oldest unrepaired incident, or clears it if there is none.
     fn update_alarm(&self, chain: &Chain) {
-        let Some(run) = self.0.iter().find(|run| !run.open.is_empty()) else {
+        let Some(group) = self.0.iter().find(|group| !group.open.is_empty()) else {
             return chain.process.alarms.clear(&Cause::Damage);
         };
-        let Incident { what, why, .. } = &run.incident;
+        let Incident { what, why, .. } = &group.incident;
         let alarm = format!("damaged: {what}: {why}; not served until it is repaired");
         chain.process.alarms.raise(Cause::Damage, alarm);
     }
 
-    fn open(&mut self, damage: &Damage, quarantined: usize, now: Instant, now_nano: i64) -> &mut Run {
+    fn open(
+        &mut self,
+        damage: &Damage,
+        quarantined: usize,
+        now: Instant,
+        now_nano: i64,
+    ) -> &mut IncidentGroup {
         self.0
-            .retain(|run| !run.open.is_empty() || now.duration_since(run.touched) < RUN);
-        let at = match self.0.iter().position(|run| run.takes(&damage.what)) {
+            .retain(|group| !group.open.is_empty() || now.duration_since(group.touched) < GROUPING_TIME);
+        let at = match self.0.iter().position(|group| group.takes(&damage.what)) {
             Some(at) => at,
             None => {
-                self.0.push(Run::begin(damage, now, now_nano));
+                self.0.push(IncidentGroup::begin(damage, now, now_nano));
                 self.0.len() - 1
             }
         };
-        let run = &mut self.0[at];
-        run.add(&damage.what, quarantined, now);
-        run
+        let group = &mut self.0[at];
+        group.add(&damage.what, quarantined, now);
+        group
     }
 
-    fn close(&mut self, what: &Damaged, from: &str, quarantined: usize, now_nano: i64) -> Option<&Run> {
-        let run = self.0.iter_mut().find(|run| run.open.contains(what))?;
-        run.open.remove(what);
-        run.from.insert(from.to_owned());
-        run.incident.quarantined += quarantined;
-        if run.open.is_empty() {
-            let from: Vec<&str> = run.from.iter().map(String::as_str).collect();
-            run.incident.repaired_from = Some(from.join(", "));
-            run.incident.repaired_nano = Some(now_nano);
+    fn close(
+        &mut self,
+        what: &Damaged,
+        from: &str,
+        quarantined: usize,
+        now_nano: i64,
+    ) -> Option<&IncidentGroup> {
+        let group = self.0.iter_mut().find(|group| group.open.contains(what))?;
+        group.open.remove(what);
+        group.from.insert(from.to_owned());
+        group.incident.quarantined += quarantined;
+        if group.open.is_empty() {
+            let from: Vec<&str> = group.from.iter().map(String::as_str).collect();
+            group.incident.repaired_from = Some(from.join(", "));
+            group.incident.repaired_nano = Some(now_nano);
         }
-        Some(run)
+        Some(group)
     }
 }
 
-impl Run {
+impl IncidentGroup {
     fn begin(damage: &Damage, now: Instant, found_nano: i64) -> Self {
         let height = damage.what.height();
         Self {
@@ -180,13 +192,13 @@ mod tests {
 
     #[test]
     fn neighbours_are_one_incident_that_is_repaired_when_all_of_it_is() {
-        let (mut runs, now) = (Runs::default(), Instant::now());
+        let (mut groups, now) = (IncidentGroups::default(), Instant::now());
         for height in [7, 6, 8] {
-            runs.open(&block(height), 2, now, 1);
+            groups.open(&block(height), 2, now, 1);
         }
-        runs.open(&block(20), 1, now, 1);
-        assert_eq!(runs.0.len(), 2, "what lies apart is an incident of its own");
-        let incident = &runs.0[0].incident;
+        groups.open(&block(20), 1, now, 1);
+        assert_eq!(groups.0.len(), 2, "what lies apart is an incident of its own");
+        let incident = &groups.0[0].incident;
         assert_eq!(
             (
                 incident.what.as_str(),
@@ -197,21 +209,25 @@ mod tests {
             ("blocks 6 to 8", 6, 8, 6)
         );
         for (height, from) in [(6, "user"), (8, "provider")] {
-            let run = runs.close(&Damaged::Block(height), from, 0, 1).unwrap();
-            assert_eq!(run.incident.repaired_from, None, "block 7 is still damaged");
+            let group = groups.close(&Damaged::Block(height), from, 0, 1).unwrap();
+            assert_eq!(group.incident.repaired_from, None, "block 7 is still damaged");
         }
-        let run = runs.close(&Damaged::Block(7), "user", 1, 1).unwrap();
-        assert_eq!(run.incident.repaired_from.as_deref(), Some("provider, user"));
-        assert_eq!(run.incident.quarantined, 7);
+        let group = groups.close(&Damaged::Block(7), "user", 1, 1).unwrap();
+        assert_eq!(group.incident.repaired_from.as_deref(), Some("provider, user"));
+        assert_eq!(group.incident.quarantined, 7);
         let index = Damage {
             what: Damaged::Index(7),
             ..block(7)
         };
-        runs.open(&index, 0, now, 1);
-        assert_eq!(runs.0.len(), 3, "other damage at the same height is another");
-        runs.open(&block(9), 0, now + RUN, 1);
+        groups.open(&index, 0, now, 1);
+        assert_eq!(groups.0.len(), 3, "other damage at the same height is another");
+        groups.open(&block(9), 0, now + GROUPING_TIME, 1);
         assert_eq!(
-            runs.0.iter().filter(|run| run.first == Damaged::Block(9)).count(),
+            groups
+                .0
+                .iter()
+                .filter(|group| group.first == Damaged::Block(9))
+                .count(),
             1,
             "later damage, too"
         );

@@ -5,7 +5,7 @@
 //! more, but far more slowly.
 
 use super::Integrity;
-use super::damage::{Damaged, Fault, check_places};
+use super::damage::{Damaged, Fault, check_index_entries};
 use crate::chain::Chain;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ pub async fn check_index(integrity: Arc<Integrity>) {
         seconds = begun.elapsed().as_secs(),
         "the transaction index is complete"
     );
-    integrity.progress.found_index_whole();
+    integrity.progress.mark_index_complete();
 }
 
 /// Checks blocks for one time slice. Returns the next height to check, and the fault there, if any.
@@ -71,7 +71,7 @@ fn check_some(chain: &Chain, heights: RangeInclusive<u64>) -> (u64, Option<Fault
 fn check(chain: &Chain, height: u64) -> Result<(), Fault> {
     let block = chain.store.view().block(height);
     match block.map_err(|error| Fault::of(&error, Damaged::Block(height)))? {
-        Some(block) => check_places(chain, &block),
+        Some(block) => check_index_entries(chain, &block),
         None => Ok(()),
     }
 }

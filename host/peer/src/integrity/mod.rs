@@ -25,10 +25,10 @@ mod scrubber;
 pub use backup::Backups;
 pub use damage::{Damage, Damaged};
 pub use incident::{Incident, readable_incidents, report_records};
-pub use open_ledger::{OpenLedger, Opening};
+pub use open_ledger::{LedgerOpener, OpenLedger};
 pub use repair::Repairer;
 pub use restore::restore;
-pub use resume::{Pending, Step};
+pub use resume::{InstalledResume, Step};
 pub use scrubber::scrub;
 
 use crate::base::Process;

@@ -4,9 +4,8 @@
 //! peers. Any other error aborts the start and leaves the files as they are.
 
 use super::restore::reaches_log;
-use super::resume::ABANDONED;
-use crate::base::{PeerOptions, Platform, Process};
-use crate::chain::{Chain, unendorsed};
+use crate::base::{PeerOptions, Platform, Process, data_dir};
+use crate::chain::{Chain, tip_fault};
 use crate::evidence::EvidencePool;
 use anyhow::{Context, Result, anyhow, bail};
 use e2l_execution::{Components, ExecutionError, Executor};
@@ -19,10 +18,6 @@ use e2l_store::{
 };
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
-
-/// How long a database may take to close before it is set aside.
-pub const CLOSING: Duration = Duration::from_secs(10);
 
 /// Most steps of the state check at a start: enough for about 150,000 keys, in half a second. Damage found
 /// now is repaired without a second start. The scrubber checks a larger state.
@@ -32,7 +27,7 @@ const STEPS_AT_START: usize = 100;
 const LEDGER_ASIDE: &str = "-ledger";
 
 /// The inputs for opening the ledger.
-pub struct Opening<'a> {
+pub struct LedgerOpener<'a> {
     /// The peer's settings.
     pub options: &'a PeerOptions,
     /// The network's genesis.
@@ -65,7 +60,7 @@ pub struct OpenLedger {
 
 /// Returns the directory to which damaged databases are moved.
 fn aside(options: &PeerOptions) -> PathBuf {
-    options.data_dir.join("damaged")
+    options.data_dir.join(data_dir::DAMAGED)
 }
 
 /// Returns why the ledger must be restored, if that is known without opening it.
@@ -77,28 +72,28 @@ fn lost(dir: &Path, log: &RaftLog) -> Result<Option<String>, StoreError> {
     Ok(gone.then(|| "it is gone, and the Raft log is here".to_owned()))
 }
 
-impl Opening<'_> {
+impl LedgerOpener<'_> {
     /// Opens the ledger, or creates an empty one if it is damaged.
     ///
     /// # Errors
     /// Anything that a restore cannot fix: another network's ledger, another process that has it open, too
     /// low a limit of open files, a full disk, a missing component, a damaged Raft log or signer file.
     pub fn open(&self) -> Result<OpenLedger> {
-        let [dir, raft] = ["ledger", "raft"].map(|name| self.options.data_dir.join(name));
+        let [dir, raft] = [data_dir::LEDGER, data_dir::RAFT_LOG].map(|name| self.options.data_dir.join(name));
         let log = open_log(&raft)?;
         let why = match lost(&dir, &log)? {
             Some(why) => why,
             None => match self.try_open(&log) {
                 Err(error) if error.is_damage() => error.to_string(),
                 Err(error) => return Err(error.into()),
-                Ok(open) => match unendorsed(&open.chain)? {
+                Ok(open) => match tip_fault(&open.chain)? {
                     None => return open.prepared(),
                     Some(why) => why,
                 },
             },
         };
         drop(log);
-        if !wait_until_closed(CLOSING) {
+        if !wait_until_closed(data_dir::CLOSE_TIMEOUT) {
             bail!("the damaged ledger in {} cannot be closed: {why}", dir.display());
         }
         let why = self.set_aside(&dir, why)?;
@@ -124,7 +119,7 @@ impl Opening<'_> {
 
     /// Copies the incidents and evidence of ledgers that were set aside into a new ledger.
     fn carry_over(&self, store: &LedgerStore) -> Result<(), StoreError> {
-        let abandoned = what_is_aside(&self.options.data_dir.join(ABANDONED))?;
+        let abandoned = what_is_aside(&self.options.data_dir.join(data_dir::ABANDONED))?;
         for dir in what_is_aside(&aside(self.options))?.into_iter().chain(abandoned) {
             if dir.to_string_lossy().ends_with(LEDGER_ASIDE) {
                 let records = store.carry_over(&dir)?;
@@ -135,7 +130,7 @@ impl Opening<'_> {
     }
 
     fn try_open(&self, log: &RaftLog) -> Result<OpenLedger, ExecutionError> {
-        let dir = self.options.data_dir.join("ledger");
+        let dir = self.options.data_dir.join(data_dir::LEDGER);
         let store = LedgerStore::open(&dir, &self.options.store())?;
         // A crash or a full disk may have ended the last start between creating the ledger and marking it.
         let has_run_before = log.group()?.is_some() || !what_is_aside(&aside(self.options))?.is_empty();

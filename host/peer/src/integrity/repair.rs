@@ -7,7 +7,7 @@ use super::damage::{Damage, Damaged};
 use super::incident_log::IncidentLog;
 use super::log_references::fetch_references;
 use crate::base::{Cause, off_workers};
-use crate::chain::{Chain, NoProof, Unsound, check_block, sound_block, vote_holds};
+use crate::chain::{BlockReadError, Chain, NoProof, check_block, is_valid_vote, verified_block};
 use crate::sync::{Peers, fetch_block, take_certificate};
 use e2l_ledger::proof::FinalHeaderProof;
 use e2l_ledger::{Block, Digest, StateKey};
@@ -83,10 +83,12 @@ impl Repairer {
             // Several readers may have found the same damage, and the first report has already repaired it.
             Ok(_) => return Ok(()),
             // A read failure does not prove damage, so the block stays as it is.
-            Err(Unsound::Unproven(NoProof::Store(error))) if !error.is_damage() => return Err(error),
+            Err(BlockReadError::Unproven(NoProof::Store(error))) if !error.is_damage() => return Err(error),
             Err(_) => {}
         }
-        let quarantined = chain.store.quarantine_block(height, &case(chain, damage))?;
+        let quarantined = chain
+            .store
+            .quarantine_block(height, &quarantine_name(chain, damage))?;
         self.incidents.opened(chain, damage, quarantined)?;
         loop {
             match fetch_block(&self.peers, None, height).await {
@@ -113,11 +115,11 @@ impl Repairer {
             Some(_) => peers
                 .chain
                 .store
-                .quarantine_indexes(block, &case(&self.peers.chain, damage))?,
+                .quarantine_indexes(block, &quarantine_name(&self.peers.chain, damage))?,
             None => 0,
         };
         peers.chain.store.discard_votes(height, |actor, vote| {
-            Ok(vote_holds(&peers.chain, height, actor, vote))
+            Ok(is_valid_vote(&peers.chain, height, actor, vote))
         })?;
         take_certificate(peers, proof)?;
         peers.chain.store.rewrite_block(block)?;
@@ -132,13 +134,15 @@ impl Repairer {
     /// Rebuilds a block's index entries from the intact block.
     fn repair_index(&self, height: u64, damage: &Damage) -> Result<(), StoreError> {
         let chain = &self.peers.chain;
-        let Ok(Some((block, _))) = sound_block(chain, height) else {
+        let Ok(Some((block, _))) = verified_block(chain, height) else {
             return Ok(());
         };
         if chain.store.view().index_fault(&block)?.is_none() {
             return Ok(());
         }
-        let quarantined = chain.store.quarantine_indexes(&block, &case(chain, damage))?;
+        let quarantined = chain
+            .store
+            .quarantine_indexes(&block, &quarantine_name(chain, damage))?;
         self.incidents.opened(chain, damage, quarantined)?;
         chain.store.rewrite_indexes(&block)?;
         chain.heights.renew_views();
@@ -149,7 +153,7 @@ impl Repairer {
     /// Repairs the index entry of a transaction whose block is unknown, by scanning all blocks.
     async fn repair_lookup(self: &Arc<Self>, id: Digest, damage: &Damage) -> Result<(), StoreError> {
         self.incidents.opened(&self.peers.chain, damage, 0)?;
-        let (this, case) = (self.clone(), case(&self.peers.chain, damage));
+        let (this, case) = (self.clone(), quarantine_name(&self.peers.chain, damage));
         let searched = self
             .peers
             .process
@@ -180,12 +184,14 @@ impl Repairer {
     /// also rebuilds their index entries.
     fn block_with(&self, id: &Digest) -> Result<Option<Block>, StoreError> {
         for height in 1..=self.peers.chain.agreement.final_height() {
-            match sound_block(&self.peers.chain, height) {
+            match verified_block(&self.peers.chain, height) {
                 Ok(Some((block, _))) if block.results.iter().any(|result| result.id == *id) => {
                     return Ok(Some(block));
                 }
                 // The unreadable block may be the one that has the transaction.
-                Err(Unsound::Unproven(NoProof::Store(error))) if !error.is_damage() => return Err(error),
+                Err(BlockReadError::Unproven(NoProof::Store(error))) if !error.is_damage() => {
+                    return Err(error);
+                }
                 _ => {}
             }
         }
@@ -211,7 +217,10 @@ impl Repairer {
                     Ok(references) => {
                         if block_in_place(|| chain.store.rewrite_log(&view, key, &references))? {
                             // The old view still sees the damaged records.
-                            let kept = chain.store.quarantine_log(&view, key, &case(chain, damage))?;
+                            let kept =
+                                chain
+                                    .store
+                                    .quarantine_log(&view, key, &quarantine_name(chain, damage))?;
                             chain.heights.renew_views();
                             // As for blocks, damaged database files need a restore.
                             if let Err(error @ StoreError::Read { .. }) = chain.store.view().check_log(key) {
@@ -234,7 +243,7 @@ impl Repairer {
         let kept = peers
             .chain
             .store
-            .set_record_aside(name, &case(&self.peers.chain, damage))?;
+            .set_record_aside(name, &quarantine_name(&self.peers.chain, damage))?;
         if !kept {
             return Ok(());
         }
@@ -244,6 +253,6 @@ impl Repairer {
 }
 
 /// Returns the name under which the damaged records are quarantined.
-fn case(chain: &Chain, damage: &Damage) -> String {
+fn quarantine_name(chain: &Chain, damage: &Damage) -> String {
     format!("{:020}-{}", chain.process.now_nano(), damage.what.height())
 }

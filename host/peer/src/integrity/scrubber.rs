@@ -31,7 +31,7 @@ pub struct ScrubProgress {
     /// When the last clean pass ended, in nanoseconds since the Unix epoch; 0 for never.
     last_pass: AtomicI64,
     /// Whether the transaction index has been found complete since the start.
-    index_whole: AtomicBool,
+    index_complete: AtomicBool,
 }
 
 impl ScrubProgress {
@@ -47,13 +47,13 @@ impl ScrubProgress {
 
     /// Returns whether the transaction index has been found complete since the start. Only then does a failed
     /// lookup prove that a transaction does not exist.
-    pub fn index_is_whole(&self) -> bool {
-        self.index_whole.load(Ordering::Relaxed)
+    pub fn index_is_complete(&self) -> bool {
+        self.index_complete.load(Ordering::Relaxed)
     }
 
     /// Records that the transaction index is complete.
-    pub fn found_index_whole(&self) {
-        self.index_whole.store(true, Ordering::Relaxed);
+    pub fn mark_index_complete(&self) {
+        self.index_complete.store(true, Ordering::Relaxed);
     }
 }
 
@@ -150,7 +150,7 @@ impl Scrubber {
                 .progress
                 .last_pass
                 .store(self.integrity.process.now_nano(), Ordering::Relaxed);
-            self.integrity.progress.found_index_whole();
+            self.integrity.progress.mark_index_complete();
             self.integrity.process.alarms.clear(&Cause::RepairFailed);
         }
         Ok(clean)

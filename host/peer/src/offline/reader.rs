@@ -1,7 +1,8 @@
 //! Reads a stopped peer's ledger, record by record.
 
 use super::read_genesis;
-use crate::chain::{change_of, know_configs, stored_proof};
+use crate::base::data_dir;
+use crate::chain::{change_of, load_configs, stored_proof};
 use e2l_daemon::pipe::{Frame, write_frame};
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
@@ -61,13 +62,13 @@ pub fn read_ledger(data_dir: &Path, genesis: &Path, pipe: &mut impl Write) -> Re
     let genesis = read_genesis(genesis)?;
     let copy = tempfile::tempdir()?;
     let dir = copy.path().join("ledger");
-    copy_for_reading(&data_dir.join("ledger"), &dir)?;
+    copy_for_reading(&data_dir.join(data_dir::LEDGER), &dir)?;
     let read = LedgerStore::open(&dir, &StoreOptions::default())
         .and_then(|store| store.initialize(&genesis).map(|()| store))
         .map_err(Stop::from)
         .and_then(|store| {
             let anchor = Anchor::checked(&genesis);
-            know_configs(&anchor, &store.view())?;
+            load_configs(&anchor, &store.view())?;
             Reader { store, anchor }.read(pipe)
         });
     let last = match read {

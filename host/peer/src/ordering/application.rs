@@ -50,7 +50,7 @@ impl From<TimeError> for Objection {
 }
 
 /// Builds an objection that may go away once the blocks below the proposal are executed.
-fn early(why: String) -> Objection {
+fn retry_when_applied(why: String) -> Objection {
     let retry = Retry::WhenApplied;
     Objection { why, retry }
 }
@@ -85,10 +85,11 @@ impl LedgerApplication {
     }
 
     /// Validates one block proposal that `leader` wants to append.
-    fn judge(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
+    fn validate_entry(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
         // This comes first, because it is cheap. A follower that lags is sent many proposals that must wait.
         let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
-        check_lookahead(&packed, self.ordering.chain.newest().header.height).map_err(early)?;
+        check_lookahead(&packed, self.ordering.peers.chain.newest().header.height)
+            .map_err(retry_when_applied)?;
         check_not_backdated(&self.ordering.peers, leader, &packed)?;
         match self.check_content(leader, entry) {
             // The leader may have accepted this inherited entry before it could check it, and cannot drop it
@@ -116,13 +117,13 @@ impl LedgerApplication {
             is_inherited: entry.is_inherited,
         };
         let progress = Progress {
-            block: self.ordering.chain.newest().ordered.index,
+            block: self.ordering.peers.chain.newest().ordered.index,
             applied: entry.applied,
         };
-        if self.budgets.has_room(leader, charge, progress, Instant::now()) {
+        if self.budgets.try_charge(leader, charge, progress, Instant::now()) {
             return Ok(());
         }
-        Err(early(
+        Err(retry_when_applied(
             "its leader has sent too many proposals that have not become blocks yet".to_owned(),
         ))
     }
@@ -141,18 +142,18 @@ impl LedgerApplication {
             .into());
         }
         let certificate =
-            leader_certificate(&self.ordering.chain, proposal).map_err(|error| error.to_string())?;
+            leader_certificate(&self.ordering.peers.chain, proposal).map_err(|error| error.to_string())?;
         // A peer that lags may not know the leader's certificate yet. The executor checks it again, against
         // the ledger's state, before the proposal becomes a block.
-        let certificate =
-            certificate.ok_or_else(|| early("its signer's certificate is not known here".to_owned()))?;
+        let certificate = certificate
+            .ok_or_else(|| retry_when_applied("its signer's certificate is not known here".to_owned()))?;
         let ordering = &self.ordering;
         check_proposal(
             proposal,
             &certificate,
-            &ordering.chain.network,
+            &ordering.peers.chain.network,
             config,
-            &ordering.chain.signatures,
+            &ordering.peers.chain.signatures,
         )
         .map_err(|error| error.to_string())?;
         check_calls(&inspected).map_err(|void| void.to_string())?;
@@ -170,6 +171,7 @@ impl LedgerApplication {
     fn check_time(&self, leader: u64, header: &ProposalHeader) -> Result<(), Objection> {
         let reached_nano = self
             .ordering
+            .peers
             .chain
             .newest()
             .header
@@ -184,9 +186,9 @@ impl LedgerApplication {
     /// Refuses an empty block proposal for the next height, unless a contract's preparation needs a block.
     /// For later heights the state is not known yet, so the executor checks this.
     fn check_not_idle(&self, proposal: &SignedProposal) -> Result<(), String> {
-        let newest = self.ordering.chain.newest();
+        let newest = self.ordering.peers.chain.newest();
         if !proposal.envelopes.is_empty()
-            || !comes_next(&self.ordering.chain, &proposal.header, newest.header.height)
+            || !comes_next(&self.ordering.peers.chain, &proposal.header, newest.header.height)
             || is_preparing(&newest.view).map_err(|error| error.to_string())?
         {
             return Ok(());
@@ -197,7 +199,7 @@ impl LedgerApplication {
     /// Refuses a block proposal for the next height if its leader has used up its quota: the proposal would
     /// be void, and only grow the log. For later heights the executor checks this.
     fn check_quota(&self, proposal: &SignedProposal) -> Result<(), String> {
-        let chain = &self.ordering.chain;
+        let chain = &self.ordering.peers.chain;
         let header = &proposal.header;
         let used = chain.quota_use(&header.leader);
         let used = used.map_err(|error| error.to_string())?;
@@ -223,14 +225,16 @@ impl LedgerApplication {
                 .iter()
                 .find(|certificate| certificate.digest() == digest)
                 .cloned();
-            let certificate = certificate.or_else(|| self.ordering.chain.certificate(&digest).ok().flatten());
+            let certificate =
+                certificate.or_else(|| self.ordering.peers.chain.certificate(&digest).ok().flatten());
             if let Some(certificate) = certificate {
                 let (signed, signature) = (envelope.signed_digest(), envelope.signature());
-                if let Err(error) = self
-                    .ordering
-                    .chain
-                    .signatures
-                    .verify(&signed, signature, &certificate)
+                if let Err(error) =
+                    self.ordering
+                        .peers
+                        .chain
+                        .signatures
+                        .verify(&signed, signature, &certificate)
                 {
                     tracing::warn!(sender = %envelope.sender(), %error, "a proposed envelope will be refused");
                 }
@@ -250,7 +254,7 @@ impl Application for LedgerApplication {
     }
 
     fn snapshot_point(&self) -> Option<SnapshotPoint> {
-        let chain = &self.ordering.chain;
+        let chain = &self.ordering.peers.chain;
         if let Some(finalized) = chain.finalized() {
             return Some(point_of(&finalized.at)).filter(|point| point.height > 0);
         }
@@ -266,7 +270,7 @@ impl Application for LedgerApplication {
     }
 
     fn newest_block(&self) -> SnapshotPoint {
-        point_of(&self.ordering.chain.newest())
+        point_of(&self.ordering.peers.chain.newest())
     }
 
     fn validate(&self, leader: u64, entries: &[Incoming<'_>]) -> Result<(), Refusal> {
@@ -274,7 +278,7 @@ impl Application for LedgerApplication {
             self.budgets.release_above(first.last);
         }
         for entry in entries {
-            self.judge(leader, entry).map_err(|objection| Refusal {
+            self.validate_entry(leader, entry).map_err(|objection| Refusal {
                 index: entry.index,
                 why: objection.why,
                 retry: objection.retry,
@@ -289,7 +293,7 @@ impl Application for LedgerApplication {
         let (Ok(held), Ok(sent)) = (signed(held), signed(sent)) else {
             return;
         };
-        if let Err(error) = check_proposals(&self.ordering.evidence_pool, &held, &sent) {
+        if let Err(error) = check_proposals(&self.ordering.peers.evidence_pool, &held, &sent) {
             tracing::error!(%error, "cannot store evidence");
         }
     }
@@ -303,8 +307,11 @@ impl Application for LedgerApplication {
     }
 
     fn executed_index(&self, node: u64) -> Option<u64> {
-        let (link, newest) = (self.ordering.peers.links.get(node)?, self.ordering.chain.newest());
-        let claimed = self.ordering.peers.heard.heights(&link.actor).0;
+        let (link, newest) = (
+            self.ordering.peers.links.get(node)?,
+            self.ordering.peers.chain.newest(),
+        );
+        let claimed = self.ordering.peers.contacts.heights(&link.actor).0;
         let proposal = newest.view.proposal_statement(claimed.min(newest.header.height));
         Some(proposal.ok()??.header.raft_index)
     }

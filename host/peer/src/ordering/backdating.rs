@@ -57,7 +57,7 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
     {
         return Ok(());
     }
-    let is_heard = |actor: &str| actor == signer || peers.heard.is_linked(actor);
+    let is_heard = |actor: &str| actor == signer || peers.contacts.is_linked(actor);
     if peers.clocks.has_just_started(Instant::now()) && !chain.other_voters(&config).all(is_heard) {
         return Err(TimeError::ClocksUnknown);
     }
@@ -110,7 +110,7 @@ fn is_executed_elsewhere(peers: &Peers, header: &ProposalHeader) -> bool {
         .chain
         .other_voters(&config)
         .filter(|actor| *actor != header.leader.actor);
-    others.any(|actor| peers.heard.heights(actor).0 >= header.height)
+    others.any(|actor| peers.contacts.heights(actor).0 >= header.height)
 }
 
 fn describe(header: &ProposalHeader, behind_nano: i64) -> String {

@@ -46,7 +46,7 @@ pub async fn execute_committed(
     mut entries: Vec<Committed>,
 ) -> Result<(), ChainError> {
     loop {
-        let (mut progress, owned) = (ordering.chain.agreement.watch(), ordering.clone());
+        let (mut progress, owned) = (ordering.peers.chain.agreement.watch(), ordering.clone());
         let executed = ordering
             .peers
             .executor
@@ -67,13 +67,13 @@ fn apply(
     group: Group,
     entries: Vec<Committed>,
 ) -> Result<Vec<Committed>, ChainError> {
-    let chain = &ordering.chain;
+    let chain = &ordering.peers.chain;
     let mut entries = entries.into_iter();
     while let Some(entry) = entries.next() {
         let is_open = match chain.agreement.may_execute(Source::Raft(group)) {
             // A block has closed the group, so its later entries are void.
             Err(Refusal::OtherGroup) => break,
-            allowed => allowed.is_ok() && !ordering.process.shutdown.has_begun(),
+            allowed => allowed.is_ok() && !ordering.peers.process.shutdown.has_begun(),
         };
         let (ordered, Some(bytes)) = (entry.ordered, &entry.proposal) else {
             continue;
@@ -122,7 +122,7 @@ fn judge(
     let checked = executor.check(&inspected.proposal)?.map_err(Void::from);
     let checked = checked.and_then(|()| check_calls(&inspected));
     Ok(checked
-        .and_then(|()| check_entry(&ordering.chain, &inspected, appended))
+        .and_then(|()| check_entry(&ordering.peers.chain, &inspected, appended))
         .map(|()| inspected))
 }
 

@@ -9,9 +9,9 @@ use crate::chain::check_certificates;
 use e2l_ledger::{PackedEnvelope, PackedProposal, StatementHeader};
 
 /// Lookahead for the smallest proposals, in heights: as many as two full Raft messages carry.
-const FARTHEST: u64 = 128;
+const MAX_LOOKAHEAD: u64 = 128;
 /// Lookahead for the largest proposals of batches, in heights.
-const NEAREST: u64 = 8;
+const MIN_LOOKAHEAD: u64 = 8;
 /// Lookahead for a proposal with a request, which may take seconds to execute. An honest leader has at most
 /// three proposals in flight.
 const WITH_REQUEST: u64 = 4;
@@ -51,5 +51,5 @@ fn lookahead(proposal: &PackedProposal) -> u64 {
             .saturating_add(envelope.unpacked_size())
     });
     let bytes = certificates.chain(envelopes).fold(1, u64::saturating_add);
-    (WINDOW_BYTES / bytes).clamp(NEAREST, FARTHEST)
+    (WINDOW_BYTES / bytes).clamp(MIN_LOOKAHEAD, MAX_LOOKAHEAD)
 }

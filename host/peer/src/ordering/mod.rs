@@ -25,15 +25,13 @@ mod pending_certificates;
 mod proposal_budget;
 mod proposal_cache;
 mod proposer;
-mod reach;
+mod reachability;
 mod transport;
 
 pub use block_time::{check_ledger_time, compare_clocks};
-pub use reach::{does_not_call, watch_reach};
+pub use reachability::{does_not_call, watch_reachability};
 
-use crate::base::{Process, RaftSettings};
-use crate::chain::Chain;
-use crate::evidence::EvidencePool;
+use crate::base::RaftSettings;
 use crate::intake::Intake;
 use crate::sync::Peers;
 use anyhow::{Result, bail};
@@ -51,9 +49,6 @@ use transport::GroupTransport;
 
 /// This peer's ordering state, which outlives each Raft group.
 pub struct Ordering {
-    process: Arc<Process>,
-    chain: Arc<Chain>,
-    evidence_pool: Arc<EvidencePool>,
     peers: Arc<Peers>,
     intake: Arc<Intake>,
     proposals: ProposalCache,
@@ -67,9 +62,6 @@ impl Ordering {
     /// Creates the ordering state, without a running group.
     pub fn new(peers: Arc<Peers>, intake: Arc<Intake>) -> Arc<Self> {
         Arc::new(Self {
-            process: peers.process.clone(),
-            chain: peers.chain.clone(),
-            evidence_pool: peers.evidence_pool.clone(),
             peers,
             intake,
             proposals: ProposalCache::default(),
@@ -92,7 +84,7 @@ impl Ordering {
             has_work: self.intake.has_work(),
             term: leadership.term,
             leader: leadership.leader.unwrap_or_default(),
-            epoch: self.chain.config().epoch,
+            epoch: self.peers.chain.config().epoch,
         }
     }
 
@@ -148,9 +140,10 @@ impl Groups {
             if let Err(error) = self.run_next().await {
                 return self
                     .ordering
+                    .peers
                     .process
                     .shutdown
-                    .demand(format!("ordering has stopped: {error}"));
+                    .request(format!("ordering has stopped: {error}"));
             }
         }
     }
@@ -165,7 +158,7 @@ impl Groups {
         );
         let mut fatal = raft.fatal();
         tokio::select! {
-            () = ordering.chain.agreement.until(|agreement| agreement.group() != Some(group)) => {}
+            () = ordering.peers.chain.agreement.until(|agreement| agreement.group() != Some(group)) => {}
             _ = fatal.wait_for(Option::is_some) => {}
             () = self.ordering.follow(raft.leadership()) => {}
             () = propose(ordering, &raft, group) => {}
@@ -180,14 +173,15 @@ impl Groups {
     /// Waits until this peer may vote in a group, and assigns the Raft log to that group.
     async fn join(&self) -> Result<Group> {
         loop {
-            let agreement = &self.ordering.chain.agreement;
+            let agreement = &self.ordering.peers.chain.agreement;
             agreement
                 .until(|agreement| agreement.group().is_some() || agreement.can_join())
                 .await;
             let (owned, log) = (self.ordering.clone(), self.log.clone());
             self.ordering
+                .peers
                 .process
-                .blocking(move || owned.chain.agreement.join_group(&log))
+                .blocking(move || owned.peers.chain.agreement.join_group(&log))
                 .await??;
             if let Some(group) = agreement.group() {
                 return Ok(group);
@@ -196,7 +190,12 @@ impl Groups {
     }
 
     async fn start(&self, group: Group) -> Result<RaftNode> {
-        let config = self.ordering.chain.anchor.config_at(group.opened_by.height + 1);
+        let config = self
+            .ordering
+            .peers
+            .chain
+            .anchor
+            .config_at(group.opened_by.height + 1);
         let voters = config.voters().map(|(_, peer)| peer.raft_id).collect();
         let options = RaftOptions {
             heartbeat_ms: self.settings.heartbeat_ms,
@@ -204,7 +203,7 @@ impl Groups {
             election_timeout_max_ms: self.settings.election_max_ms,
             purge_after: self.settings.purge_after,
             keep: self.settings.keep,
-            scheduler: self.ordering.process.platform.clone(),
+            scheduler: self.ordering.peers.process.platform.clone(),
             ..RaftOptions::new(self.raft_id, voters)
         };
         let application = LedgerApplication::new(self.ordering.clone(), group, config);

@@ -10,9 +10,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// A leader's budget for proposals of its own term, in bytes.
-const FIRST_HAND: usize = 64 << 20;
+const OWN_TERM_BUDGET: usize = 64 << 20;
 /// A leader's budget for proposals of earlier terms, in bytes.
-const SECOND_HAND: usize = 2 * FIRST_HAND;
+const INHERITED_BUDGET: usize = 2 * OWN_TERM_BUDGET;
 /// How long void entries go on counting once a budget is used up.
 const FULL_FOR: Duration = Duration::from_secs(20);
 
@@ -74,7 +74,7 @@ impl ProposalBudgets {
     }
 
     /// Charges `entry` to `leader`'s budget if it fits, and returns whether it did.
-    pub fn has_room(&self, leader: u64, entry: Charge, progress: Progress, now: Instant) -> bool {
+    pub fn try_charge(&self, leader: u64, entry: Charge, progress: Progress, now: Instant) -> bool {
         let mut budgets = self.0.lock();
         let budget = budgets.entry((leader, entry.is_inherited)).or_default();
         // Fetched blocks can be far ahead of the log.
@@ -94,9 +94,9 @@ impl ProposalBudgets {
         let others = budget.entries.iter().filter(|(index, _)| **index != entry.index);
         let others: usize = others.map(|(_, bytes)| bytes).sum();
         let limit = if entry.is_inherited {
-            SECOND_HAND
+            INHERITED_BUDGET
         } else {
-            FIRST_HAND
+            OWN_TERM_BUDGET
         };
         if others + bytes > limit {
             budget.full_since.get_or_insert(now);
@@ -116,7 +116,7 @@ mod tests {
     fn large(index: u64) -> Charge {
         Charge {
             index,
-            bytes: FIRST_HAND - 1,
+            bytes: OWN_TERM_BUDGET - 1,
             is_inherited: false,
         }
     }
@@ -128,26 +128,26 @@ mod tests {
     #[test]
     fn a_void_entry_counts_for_as_long_as_it_waits_in_the_log() {
         let (budgets, now) = (ProposalBudgets::default(), Instant::now());
-        assert!(budgets.has_room(LIAR, large(20), at(5, 5), now));
+        assert!(budgets.try_charge(LIAR, large(20), at(5, 5), now));
         assert!(
-            budgets.has_room(LIAR, large(20), at(5, 5), now),
+            budgets.try_charge(LIAR, large(20), at(5, 5), now),
             "it is sent again"
         );
         assert!(
-            !budgets.has_room(LIAR, large(21), at(6, 6), now),
+            !budgets.try_charge(LIAR, large(21), at(6, 6), now),
             "a block below it"
         );
         assert!(
-            !budgets.has_room(LIAR, large(21), at(6, 6), now + FULL_FOR),
+            !budgets.try_charge(LIAR, large(21), at(6, 6), now + FULL_FOR),
             "time alone"
         );
         assert!(
-            !budgets.has_room(LIAR, large(21), at(6, 20), now + FULL_FOR),
+            !budgets.try_charge(LIAR, large(21), at(6, 20), now + FULL_FOR),
             "applied, and no pause"
         );
-        assert!(budgets.has_room(LIAR, large(21), at(6, 20), now + 2 * FULL_FOR));
+        assert!(budgets.try_charge(LIAR, large(21), at(6, 20), now + 2 * FULL_FOR));
         assert!(
-            budgets.has_room(LIAR, large(22), at(21, 21), now + 2 * FULL_FOR),
+            budgets.try_charge(LIAR, large(22), at(21, 21), now + 2 * FULL_FOR),
             "a block came of it"
         );
     }
@@ -158,7 +158,7 @@ mod tests {
             let (budgets, now) = (ProposalBudgets::default(), Instant::now());
             let bytes = charged_bytes(17_000, [unpacked; 2]);
             let taken = (100..200).filter(|index| {
-                budgets.has_room(
+                budgets.try_charge(
                     LIAR,
                     Charge {
                         bytes,
@@ -175,22 +175,22 @@ mod tests {
     #[test]
     fn the_next_leader_has_its_own_budget_and_more_for_what_it_has_inherited() {
         let (budgets, now) = (ProposalBudgets::default(), Instant::now());
-        assert!(budgets.has_room(LIAR, large(6), at(5, 5), now));
+        assert!(budgets.try_charge(LIAR, large(6), at(5, 5), now));
         let inherited = |index| Charge {
             is_inherited: true,
             ..large(index)
         };
-        let taken = [6, 7, 8].map(|index| budgets.has_room(2, inherited(index), at(5, 5), now));
+        let taken = [6, 7, 8].map(|index| budgets.try_charge(2, inherited(index), at(5, 5), now));
         assert_eq!(taken, [true, true, false]);
-        assert!(budgets.has_room(2, large(8), at(5, 5), now));
+        assert!(budgets.try_charge(2, large(8), at(5, 5), now));
     }
 
     #[test]
     fn a_fetched_block_gives_no_room_and_a_shorter_log_does() {
         let (budgets, now) = (ProposalBudgets::default(), Instant::now());
-        assert!(budgets.has_room(LIAR, large(7), at(100, 5), now));
-        assert!(!budgets.has_room(LIAR, large(6), at(100, 5), now));
+        assert!(budgets.try_charge(LIAR, large(7), at(100, 5), now));
+        assert!(!budgets.try_charge(LIAR, large(6), at(100, 5), now));
         budgets.release_above(5);
-        assert!(budgets.has_room(LIAR, large(6), at(100, 5), now));
+        assert!(budgets.try_charge(LIAR, large(6), at(100, 5), now));
     }
 }

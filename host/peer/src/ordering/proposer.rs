@@ -33,7 +33,7 @@ const RECHECK: Duration = Duration::from_millis(5);
 
 /// Proposes blocks whenever this peer leads `group`. Runs until the group's Raft node is gone.
 pub async fn propose(ordering: &Ordering, raft: &RaftNode, group: Group) {
-    let (mut signed, mut leadership) = (Signed::default(), raft.leadership());
+    let (mut signed, mut leadership) = (LastSigned::default(), raft.leadership());
     loop {
         let now = leadership.borrow_and_update().clone();
         if now.is_leader() {
@@ -56,7 +56,7 @@ pub async fn propose(ordering: &Ordering, raft: &RaftNode, group: Group) {
 /// The last block proposal that this peer signed. Two proposals of one term and height would be evidence
 /// against it. A peer leads no term twice, so the record need not outlive the group or the process.
 #[derive(Default)]
-struct Signed {
+struct LastSigned {
     term: u64,
     height: u64,
 }
@@ -103,10 +103,10 @@ async fn lead(
     group: Group,
     term: u64,
     leadership: &mut watch::Receiver<Leadership>,
-    signed: &mut Signed,
+    signed: &mut LastSigned,
 ) {
     tracing::info!(term, "this peer leads");
-    let tip = ordering.chain.newest().header;
+    let tip = ordering.peers.chain.newest().header;
     if signed.term == term && signed.height > tip.height {
         tracing::warn!(
             term,
@@ -122,12 +122,12 @@ async fn lead(
         time_nano: tip.time_nano,
         decides: false,
     };
-    warn_of_time(&head, ordering.process.now_nano());
+    warn_of_time(&head, ordering.peers.process.now_nano());
     // Nothing but proposals is appended for the rest of this term.
     let last_entry = raft.reach().last;
     let mut in_flight = FuturesUnordered::new();
     let mut changes = ordering.intake.pool.changes();
-    let mut finalized = ordering.chain.watch_finalized();
+    let mut finalized = ordering.peers.chain.watch_finalized();
     let (mut oldest, mut pending) = (None, PendingCertificates::default());
     ordering.intake.pool.unpropose();
     loop {
@@ -137,11 +137,11 @@ async fn lead(
             term,
             raft_index: last_entry + 1 + (head.height - tip.height),
             height: head.height + 1,
-            time_nano: ordering.process.now_nano().max(head.time_nano),
+            time_nano: ordering.peers.process.now_nano().max(head.time_nano),
         };
-        let cut = if in_flight.len() >= IN_FLIGHT || head.is_undecided(&ordering.chain) {
+        let cut = if in_flight.len() >= IN_FLIGHT || head.is_undecided(&ordering.peers.chain) {
             Cut::Wait
-        } else if ordering.chain.agreement.next_group() != group {
+        } else if ordering.peers.chain.agreement.next_group() != group {
             // A block has closed the group.
             Cut::Wait
         } else {
@@ -149,7 +149,7 @@ async fn lead(
             // here alone.
             match check_time(
                 &ordering.peers,
-                ordering.chain.me.raft_id().unwrap_or_default(),
+                ordering.peers.chain.me.raft_id().unwrap_or_default(),
                 next.time_nano,
                 head.time_nano,
             ) {
@@ -162,7 +162,7 @@ async fn lead(
             }
         };
         if let Cut::Now(envelopes) = cut {
-            if !has_quota(&ordering.chain, next) {
+            if !has_quota(&ordering.peers.chain, next) {
                 tracing::warn!(
                     term,
                     "too much of what this peer has proposed was refused: it gives up the lead"
@@ -176,17 +176,17 @@ async fn lead(
                 );
                 return raft.step_aside().await;
             }
-            let inspected = build(&ordering.chain, next, &head, envelopes, &mut pending);
+            let inspected = build(&ordering.peers.chain, next, &head, envelopes, &mut pending);
             head = Head::of(
                 &inspected.proposal.header,
-                may_decide(&ordering.chain, &inspected),
+                may_decide(&ordering.peers.chain, &inspected),
             );
-            *signed = Signed {
+            *signed = LastSigned {
                 term,
                 height: head.height,
             };
             let bytes = Bytes::from(PackedProposal::packed_already(&inspected).encode());
-            let limits = ordering.chain.config().limits.clone();
+            let limits = ordering.peers.chain.config().limits.clone();
             ordering
                 .proposals
                 .keep(bytes.clone(), CachedProposal { inspected, limits });
@@ -209,7 +209,7 @@ async fn lead(
                     return;
                 }
                 // A void proposal leaves the chain where it was, and so do all that were built upon it.
-                if ordering.chain.newest().header.height < height {
+                if ordering.peers.chain.newest().header.height < height {
                     return;
                 }
             }

@@ -2,7 +2,7 @@
 
 use super::Reader;
 use super::proofs::{prove_receipt, prove_value};
-use crate::chain::{Chain, ChainError, NoProof, Unsound, sound_block};
+use crate::chain::{BlockReadError, Chain, ChainError, NoProof, verified_block};
 use crate::integrity::Integrity;
 use e2l_ledger::governance::{ProposalRecord, ProposalStatus, decided_by};
 use e2l_ledger::proof::{CollectorApproval, StateValueProof, last_collector_change};
@@ -22,7 +22,7 @@ pub struct CollectorCode {
 ///
 /// # Errors
 /// The ledger cannot be read, or the approval cannot be proven yet.
-pub async fn collector_code(reader: &Arc<Reader>) -> Result<CollectorCode, Unsound> {
+pub async fn collector_code(reader: &Arc<Reader>) -> Result<CollectorCode, BlockReadError> {
     let versions = reader.chain.anchor.versions();
     let newest = versions.last();
     let definition = newest.and_then(|version| version.config.chaincode(COLLECTOR).cloned());
@@ -39,7 +39,7 @@ async fn approval(
     reader: &Arc<Reader>,
     from_height: u64,
     component: Option<Digest>,
-) -> Result<Option<CollectorApproval>, Unsound> {
+) -> Result<Option<CollectorApproval>, BlockReadError> {
     let owned = reader.clone();
     let deciding = reader
         .process
@@ -64,7 +64,7 @@ fn deciding_proposal(
     chain: &Chain,
     from_height: u64,
     component: Option<Digest>,
-) -> Result<Option<Digest>, Unsound> {
+) -> Result<Option<Digest>, BlockReadError> {
     let approved = decided_at(chain, from_height.saturating_sub(1))?;
     let newest = chain.newest();
     for id in approved {
@@ -80,8 +80,8 @@ fn deciding_proposal(
 }
 
 /// Returns the governance proposals that the calls in the block at `height` approve.
-fn decided_at(chain: &Chain, height: u64) -> Result<BTreeSet<Digest>, Unsound> {
-    let Some((block, _)) = sound_block(chain, height)? else {
+fn decided_at(chain: &Chain, height: u64) -> Result<BTreeSet<Digest>, BlockReadError> {
+    let Some((block, _)) = verified_block(chain, height)? else {
         return Err(NoProof::NotFinal(height).into());
     };
     let calls = block
@@ -101,7 +101,7 @@ fn with_receipts(
     integrity: &Integrity,
     proposal: &ProposalRecord,
     record: StateValueProof,
-) -> Result<CollectorApproval, Unsound> {
+) -> Result<CollectorApproval, BlockReadError> {
     let mut approvals = Vec::new();
     for vote in proposal.votes.values().filter(|vote| vote.approves) {
         approvals.extend(prove_receipt(integrity, &vote.transaction)?);

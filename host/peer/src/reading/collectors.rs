@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// Most senders of one actor that are read. The limit is per actor, so one actor cannot hide another's
 /// collectors.
-pub const MOST_SENDERS: usize = 10_000;
+pub const MAX_SENDERS: usize = 10_000;
 /// Keys read at a time.
 const STRIDE: usize = 1000;
 /// Most bytes of heartbeats that one reply reads for one actor's collectors.
@@ -76,7 +76,7 @@ pub fn chaincodes(chain: &Chain) -> Vec<String> {
 pub struct Heads {
     /// Each collector with its head, sorted by name.
     pub collectors: Vec<(Member, SenderHead)>,
-    /// The actors with more than [`MOST_SENDERS`] senders, whose further collectors are left out.
+    /// The actors with more than [`MAX_SENDERS`] senders, whose further collectors are left out.
     pub cut: Vec<String>,
 }
 
@@ -99,7 +99,7 @@ pub fn heads(view: &View) -> Result<Heads, StoreError> {
                 (actor, count) = (member.actor.clone(), 0);
             }
             count += 1;
-            if count > MOST_SENDERS {
+            if count > MAX_SENDERS {
                 heads.cut.push(actor.clone());
                 next = after_actor(&actor);
                 break;

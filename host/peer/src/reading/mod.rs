@@ -17,7 +17,7 @@ mod read_check;
 
 pub use collector_code::collector_code;
 pub use collectors::{
-    CollectorState, Heads, MOST_SENDERS, chaincodes, collectors, heads, heartbeat, interval,
+    CollectorState, Heads, MAX_SENDERS, chaincodes, collectors, heads, heartbeat, interval,
 };
 pub use proofs::{
     checked_head, newest_value, prove_ancestry, prove_log_pages, prove_receipt, prove_sender_head,

@@ -3,8 +3,8 @@
 use super::Reader;
 use super::header_tree::digests;
 use crate::chain::{
-    Chain, ChainError, Executed, HeadError, NoProof, Unsound, decode_head, final_header, not_proven,
-    sound_block,
+    BlockReadError, Chain, ChainError, Executed, HeadError, NoProof, decode_head, final_header, not_proven,
+    verified_block,
 };
 use crate::integrity::Integrity;
 use e2l_ledger::proof::{
@@ -61,7 +61,7 @@ pub fn damaged_log(key: &StateKey, why: &dyn std::fmt::Display) -> NoProof {
 ///
 /// # Errors
 /// See [`NoProof`].
-pub fn prove_receipt(integrity: &Integrity, id: &Digest) -> Result<Option<Receipt>, Unsound> {
+pub fn prove_receipt(integrity: &Integrity, id: &Digest) -> Result<Option<Receipt>, BlockReadError> {
     let chain = &integrity.chain;
     let Some(finalized) = chain.finalized() else {
         return Ok(None);
@@ -77,7 +77,7 @@ pub fn prove_receipt(integrity: &Integrity, id: &Digest) -> Result<Option<Receip
     });
     let Some((height, index)) = place? else {
         // A missing index entry proves nothing until the index is known to be complete.
-        if !integrity.progress.index_is_whole() && finalized.at.header.height > 0 {
+        if !integrity.progress.index_is_complete() && finalized.at.header.height > 0 {
             return Err(NoProof::IndexUnchecked.into());
         }
         return Ok(None);
@@ -85,7 +85,8 @@ pub fn prove_receipt(integrity: &Integrity, id: &Digest) -> Result<Option<Receip
     if height > finalized.at.header.height {
         return Ok(None);
     }
-    let (block, finality) = sound_block(chain, height)?.ok_or_else(|| StoreError::missing_block(height))?;
+    let (block, finality) =
+        verified_block(chain, height)?.ok_or_else(|| StoreError::missing_block(height))?;
     let inconsistent = NoProof::Inconsistent { height, index };
     let Some(certificate) = sender_certificate(chain, &block, index as usize)? else {
         return Err(inconsistent.into());

@@ -2,7 +2,7 @@
 
 use super::Reader;
 use super::proofs::damaged_log;
-use crate::chain::{Chain, ChainError, Executed, Unsound, sound_block};
+use crate::chain::{BlockReadError, Chain, ChainError, Executed, verified_block};
 use e2l_execution::{ReadRun, Reads};
 use e2l_ledger::StateKey;
 use e2l_ledger::proof::{prove_range_with, verify_range};
@@ -14,7 +14,11 @@ use std::sync::Arc;
 ///
 /// # Errors
 /// A record is damaged, or cannot be checked now.
-pub async fn check_reads(reader: &Arc<Reader>, at: &Arc<Executed>, reads: Reads) -> Result<(), Unsound> {
+pub async fn check_reads(
+    reader: &Arc<Reader>,
+    at: &Arc<Executed>,
+    reads: Reads,
+) -> Result<(), BlockReadError> {
     if reads.scanned {
         check_keys(reader, at).await?;
     }
@@ -26,7 +30,7 @@ pub async fn check_reads(reader: &Arc<Reader>, at: &Arc<Executed>, reads: Reads)
 }
 
 /// Attributes the store error that ended a query to the damaged block, state or `log`.
-pub fn damaged_read(error: StoreError, log: Option<StateKey>) -> Unsound {
+pub fn damaged_read(error: StoreError, log: Option<StateKey>) -> BlockReadError {
     match (error.damaged_height(), log) {
         (None, Some(log)) if !error.is_state_damage() => damaged_log(&log, &error).into(),
         _ => error.into(),
@@ -35,7 +39,7 @@ pub fn damaged_read(error: StoreError, log: Option<StateKey>) -> Unsound {
 
 /// Checks that no state key is missing. The Merkle map cannot prove which keys lie in a range, so this reads
 /// the whole state.
-async fn check_keys(reader: &Reader, at: &Executed) -> Result<(), Unsound> {
+async fn check_keys(reader: &Reader, at: &Executed) -> Result<(), BlockReadError> {
     let mut check = StateCheck::new(View::clone(&at.view));
     loop {
         let step = reader.process.blocking(move || (check.step(), check));
@@ -48,14 +52,19 @@ async fn check_keys(reader: &Reader, at: &Executed) -> Result<(), Unsound> {
 }
 
 /// Verifies the log entries that a query has read against their logs' heads, which the state commits to.
-fn check_runs(chain: &Chain, view: &View, runs: &[ReadRun], heights: &BTreeSet<u64>) -> Result<(), Unsound> {
+fn check_runs(
+    chain: &Chain,
+    view: &View,
+    runs: &[ReadRun],
+    heights: &BTreeSet<u64>,
+) -> Result<(), BlockReadError> {
     for run in runs {
         if is_of_log(view, run)? {
             continue;
         }
         // Entries read their values from blocks, so first check whether a block is the real damage.
         for height in heights {
-            if let Err(damaged @ Unsound::Damaged { .. }) = sound_block(chain, *height) {
+            if let Err(damaged @ BlockReadError::Damaged { .. }) = verified_block(chain, *height) {
                 return Err(damaged);
             }
         }
@@ -68,7 +77,7 @@ fn check_runs(chain: &Chain, view: &View, runs: &[ReadRun], heights: &BTreeSet<u
     Ok(())
 }
 
-fn is_of_log(view: &View, run: &ReadRun) -> Result<bool, Unsound> {
+fn is_of_log(view: &View, run: &ReadRun) -> Result<bool, BlockReadError> {
     if run.entries.len() as u64 != run.end - run.from {
         return Ok(false);
     }

@@ -2,10 +2,10 @@
 //! replies. One task runs per link.
 
 use super::Peers;
-use super::link::{Announcements, Link};
-use super::outlook::OwnOutlook;
+use super::links::{Announcements, Link};
+use super::reported_leader::OwnOutlook;
 use super::votes::{take_own_vote, take_votes};
-use crate::chain::{Chain, KEPT, final_header};
+use crate::chain::{Chain, MAX_OUTBOX_VOTES, final_header};
 use bytes::Bytes;
 use e2l_ledger::Canonical;
 use e2l_transport::wire::{AnnounceReply, AnnounceRequest};
@@ -28,13 +28,13 @@ pub async fn announce(peers: Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) {
     let outbox = chain.agreement.outbox();
     // The height of the last vote that was sent, and the number of pieces of evidence sent.
     let (mut sent_votes, mut sent_evidence) = (0, 0);
-    let (mut line, mut most_votes) = (None, FIRST_VOTES);
+    let (mut stream, mut most_votes) = (None, FIRST_VOTES);
     let mut connection = link.connection();
     loop {
         // Move to the renewed connection: the old one ends when the old certificate expires.
         if connection.has_changed().unwrap_or(false) {
             connection.mark_unchanged();
-            line = None;
+            stream = None;
         }
         let (heights, mut votes): (Vec<_>, Vec<_>) = outbox.above(sent_votes, most_votes).into_iter().unzip();
         votes.extend(awaited_certificate(&peers, &link));
@@ -48,15 +48,15 @@ pub async fn announce(peers: Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) {
             outlook: Some(outlook()),
         };
         let asked = Instant::now();
-        match say(chain, &mut line, &link, request).await {
+        match send(chain, &mut stream, &link, request).await {
             Ok(reply) => {
                 peers
                     .clocks
                     .on_answer(&link.actor, reply.clock_nano, asked, Instant::now());
                 sent_votes = heights.last().copied().unwrap_or(sent_votes);
-                most_votes = KEPT.min(2 * most_votes);
+                most_votes = MAX_OUTBOX_VOTES.min(2 * most_votes);
                 sent_evidence += usize::from(has_evidence);
-                hear(&peers, &link, &reply);
+                handle_reply(&peers, &link, &reply);
                 // New votes and further evidence go out at once.
                 if !has_evidence {
                     let _ = tokio::time::timeout(IDLE, outbox.wait_above(sent_votes)).await;
@@ -64,8 +64,10 @@ pub async fn announce(peers: Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) {
             }
             Err(status) => {
                 tracing::debug!(peer = %link.actor, status = %status.message(), "no link");
-                peers.heard.on_link(&link.actor, None, peers.process.now_nano());
-                (line, most_votes) = (None, FIRST_VOTES);
+                peers
+                    .contacts
+                    .on_link(&link.actor, None, peers.process.now_nano());
+                (stream, most_votes) = (None, FIRST_VOTES);
                 tokio::time::sleep(RETRY).await;
             }
         }
@@ -79,7 +81,7 @@ pub async fn announce(peers: Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) {
 /// removed.
 fn awaited_certificate(peers: &Peers, link: &Link) -> Vec<Bytes> {
     let chain = &peers.chain;
-    let (applied, last_final) = peers.heard.heights(&link.actor);
+    let (applied, last_final) = peers.contacts.heights(&link.actor);
     let waits = last_final < applied
         && applied <= chain.agreement.final_height()
         && chain.anchor.version_at(applied + 1).from == applied + 1;
@@ -92,22 +94,22 @@ fn awaited_certificate(peers: &Peers, link: &Link) -> Vec<Bytes> {
         .collect()
 }
 
-async fn say(
+async fn send(
     chain: &Chain,
-    line: &mut Option<Announcements>,
+    stream: &mut Option<Announcements>,
     link: &Link,
     request: AnnounceRequest,
 ) -> Result<AnnounceReply, Status> {
-    let line = match line {
-        Some(line) => line,
-        None => line.insert(link.announcements().await?),
+    let stream = match stream {
+        Some(stream) => stream,
+        None => stream.insert(link.announcements().await?),
     };
-    line.announce(request, chain.sharing_peers()).await
+    stream.announce(request, chain.sharing_peers()).await
 }
 
 /// Handles a reply. The link is marked as up last, because the rollback check relies on the reply's votes
 /// being counted by then.
-fn hear(peers: &Peers, link: &Link, reply: &AnnounceReply) {
+fn handle_reply(peers: &Peers, link: &Link, reply: &AnnounceReply) {
     // An honest reply has at most one vote. Verifying more would occupy a thread that all links share.
     let votes = reply.votes.get(..1).unwrap_or_default();
     if let Err(why) = take_votes(peers, votes) {
@@ -115,10 +117,10 @@ fn hear(peers: &Peers, link: &Link, reply: &AnnounceReply) {
     }
     take_own_vote(&peers.chain, &reply.callers_vote);
     peers
-        .heard
+        .contacts
         .on_outlook(&link.actor, reply.outlook, peers.process.now_nano());
     let heights = (reply.applied_height, reply.final_height);
     peers
-        .heard
+        .contacts
         .on_link(&link.actor, Some(heights), peers.process.now_nano());
 }

@@ -3,7 +3,7 @@
 use super::Peers;
 use super::certificates::fetch_certificates;
 use super::fetch::{checked_block, fetch_block};
-use super::link::{BLOCK_TIMEOUT, Fetch, Link};
+use super::links::{BLOCK_TIMEOUT, Fetch, Link};
 use super::votes::take_certificate;
 use crate::chain::ordered_at;
 use crate::chain::{Chain, ChainError};
@@ -35,23 +35,23 @@ const TURN: Duration = Duration::from_secs(20);
 pub async fn catch_up(peers: &Arc<Peers>, height: u64, expected: Digest) -> Result<OrderedAt, String> {
     let chain = &peers.chain;
     while chain.newest().header.height < height {
-        let (before, mut said) = (chain.newest().header.height, Vec::new());
+        let (before, mut errors) = (chain.newest().header.height, Vec::new());
         for link in peers.links.quickest_first() {
             let fetched = fetch_up_to(peers, &link, Some(height)).await.map_err(|error| {
                 peers
                     .process
                     .shutdown
-                    .demand(format!("a fetched block cannot be executed: {error}"));
+                    .request(format!("a fetched block cannot be executed: {error}"));
                 error.to_string()
             })?;
-            said.extend(fetched.err().map(|why| format!("{}: {why}", link.actor)));
+            errors.extend(fetched.err().map(|why| format!("{}: {why}", link.actor)));
         }
         let reached = chain.newest().header.height;
         if reached == before {
             return Err(format!(
                 "no peer proves block {} ({})",
                 reached + 1,
-                said.join("; ")
+                errors.join("; ")
             ));
         }
         tracing::info!(reached, height, "catching up");

@@ -8,7 +8,7 @@
 use super::Peers;
 use super::fetch::{block_of, checked_proof, fetch_proof};
 use super::introductions::follow_resume;
-use super::link::{BLOCK_TIMEOUT, Fetch, Link};
+use super::links::{BLOCK_TIMEOUT, Fetch, Link};
 use super::votes::take_certificate;
 use crate::base::Cause;
 use crate::chain::final_header;
@@ -28,7 +28,7 @@ const VOTE_TIMEOUT: Duration = Duration::from_millis(200);
 pub async fn follow_finality(peers: Arc<Peers>, link: Arc<Link>) {
     loop {
         let known = peers.chain.agreement.final_height();
-        let (_, claimed) = peers.heard.heights(&link.actor);
+        let (_, claimed) = peers.contacts.heights(&link.actor);
         if claimed <= known {
             peers.process.tick().await;
             continue;

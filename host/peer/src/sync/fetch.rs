@@ -1,8 +1,8 @@
 //! Fetches single blocks and proofs from other peers, and verifies them.
 
 use super::Peers;
-use super::first_good::first_good;
-use super::link::{BLOCK_TIMEOUT, Fetch, Link};
+use super::hedged::hedged_request;
+use super::links::{BLOCK_TIMEOUT, Fetch, Link};
 use crate::base::off_workers;
 use crate::chain::{Chain, check_certificates, check_signer_was_known, leader_fault};
 use e2l_ledger::proof::FinalHeaderProof;
@@ -27,8 +27,8 @@ pub async fn fetch_block(
     };
     let mut sources = peers.links.quickest_first();
     sources.retain(|link| except.is_none_or(|except| !Arc::ptr_eq(link, except)));
-    let found = first_good(sources, || peers.links.pause_before_another_copy(), ask).await;
-    found.map_err(|said| said.join("; "))
+    let found = hedged_request(sources, || peers.links.pause_before_another_copy(), ask).await;
+    found.map_err(|errors| errors.join("; "))
 }
 
 /// Fetches a block with its proof from one peer.

@@ -4,7 +4,7 @@
 //! or epoch. It asks them for the configuration changes, which carry their own proofs.
 
 use super::Peers;
-use super::link::Link;
+use super::links::Link;
 use crate::base::{MovedPeer, off_workers};
 use crate::chain::Chain;
 use e2l_client::introduce;
@@ -91,7 +91,7 @@ pub async fn learn_from(peers: Arc<Peers>, tls: IntroductionConfig, peer: MovedP
 /// If the resume has abandoned blocks of this peer, the peer stops and restores its ledger.
 pub async fn follow_resume(peers: &Peers, link: &Link) {
     let chain = &peers.chain;
-    let outlook = peers.heard.outlook(&link.actor, Instant::now());
+    let outlook = peers.contacts.outlook(&link.actor, Instant::now());
     if outlook.is_some_and(|said| said.epoch > chain.anchor.newest().epoch) {
         learn_changes(chain, link).await;
     }

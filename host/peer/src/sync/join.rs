@@ -5,9 +5,9 @@
 
 use super::Peers;
 use super::catch_up::fetch_up_to;
-use super::membership::hand_on_removal;
-use crate::chain::{Chain, ChainError, own_request};
-use anyhow::{Result, bail};
+use super::removal::refuse_if_removed;
+use crate::chain::{ChainError, own_request};
+use anyhow::Result;
 use e2l_ledger::governance::function;
 use futures::future::join_all;
 use std::collections::BTreeMap;
@@ -18,29 +18,29 @@ use tokio::time::Instant;
 /// Pause before the others are asked again for new blocks.
 const PAUSE: Duration = Duration::from_millis(150);
 /// Pause between fetches while this peer is not admitted yet.
-const STRANGER_PAUSE: Duration = Duration::from_millis(500);
+const ADMISSION_PAUSE: Duration = Duration::from_millis(500);
 /// First and longest pause before a peer without a vote repeats its ready request. The pause doubles each
 /// time.
 const READY_PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(600));
 /// How often a peer logs that it is still waiting to be admitted.
 const REMINDER: Duration = Duration::from_secs(30);
 /// Most blocks that a peer may lag and still count as caught up, because the others keep adding blocks.
-const NEAR: u64 = 32;
+const MAX_LAG: u64 = 32;
 
 /// Fetches and executes blocks until the configuration includes this peer. Returns its Raft id.
 ///
 /// # Errors
 /// A final block has removed this peer, `check_key` fails, or the store or the execution engine fails.
 pub async fn join(peers: &Arc<Peers>, check_key: impl Fn() -> Result<()>) -> Result<u64> {
-    let mut said: Option<Instant> = None;
+    let mut logged_at: Option<Instant> = None;
     loop {
-        if let Some(raft_id) = peers.chain.seat() {
+        if let Some(raft_id) = peers.chain.raft_id_in_force() {
             return Ok(raft_id);
         }
         refuse_if_removed(peers).await?;
         check_key()?;
-        if said.is_none_or(|at| at.elapsed() >= REMINDER) {
-            said = Some(Instant::now());
+        if logged_at.is_none_or(|at| at.elapsed() >= REMINDER) {
+            logged_at = Some(Instant::now());
             tracing::warn!(
                 peer = %peers.chain.me.member(),
                 height = peers.chain.newest().header.height,
@@ -50,35 +50,8 @@ pub async fn join(peers: &Arc<Peers>, check_key: impl Fn() -> Result<()>) -> Res
         }
         peers.links.follow_configuration();
         fetch_new(peers).await?;
-        tokio::time::sleep(STRANGER_PAUSE).await;
+        tokio::time::sleep(ADMISSION_PAUSE).await;
     }
-}
-
-/// Returns the message with which a peer stops that was removed at height `from`.
-pub fn no_peer_since(chain: &Chain, from: u64) -> String {
-    format!(
-        "{} is not a peer of the network any more since height {from}: its ledger up to there can be read with `e2l peer audit \
-         --data-dir`",
-        chain.me.member()
-    )
-}
-
-async fn refuse_if_removed(peers: &Peers) -> Result<()> {
-    let chain = &peers.chain;
-    let versions = chain.anchor.versions();
-    let left = versions
-        .iter()
-        .rev()
-        .take_while(|version| chain.me.raft_id_in(&version.config).is_none());
-    let from = left.last().map_or(0, |version| version.from);
-    if from == 0 {
-        return Ok(());
-    }
-    if chain.newest().header.height + 1 == from {
-        // This peer may have stopped with the only copy of its last signature.
-        hand_on_removal(peers, from - 1).await;
-    }
-    bail!(no_peer_since(chain, from));
 }
 
 /// Follows the voters' final blocks until this peer has a vote. For an auditor's peer it never returns.
@@ -100,7 +73,7 @@ pub async fn observe(peers: &Arc<Peers>) -> Result<(), ChainError> {
         // Repeat the request until this peer has its vote. A liar may report it as final and drop it.
         let is_due = Instant::now() >= due && chain.config().is_staging_peer(chain.me.member());
         if is_due && has_caught_up(peers) {
-            match say_ready(peers, attempts).await {
+            match submit_ready(peers, attempts).await {
                 Ok(()) => tracing::info!(height, "this peer has said that it is ready to vote"),
                 Err(why) => tracing::warn!(why, "this peer cannot say now that it is ready to vote"),
             }
@@ -130,9 +103,9 @@ pub async fn fetch_new(peers: &Arc<Peers>) -> Result<BTreeMap<String, String>, C
     Ok(failures)
 }
 
-/// Returns whether a majority of the voters are at most [`NEAR`] blocks ahead of this peer.
+/// Returns whether a majority of the voters are at most [`MAX_LAG`] blocks ahead of this peer.
 fn has_caught_up(peers: &Peers) -> bool {
-    let height = peers.chain.newest().header.height.saturating_add(NEAR);
+    let height = peers.chain.newest().header.height.saturating_add(MAX_LAG);
     let reached = peers
         .claimed_heights()
         .into_values()
@@ -155,7 +128,7 @@ async fn check_callable(peers: &Peers) -> Result<(), String> {
 }
 
 /// Submits the request that this peer is ready to vote. Each attempt starts with another peer.
-async fn say_ready(peers: &Peers, attempt: usize) -> Result<(), String> {
+async fn submit_ready(peers: &Peers, attempt: usize) -> Result<(), String> {
     check_callable(peers).await?;
     let envelope = own_request(
         &peers.chain,

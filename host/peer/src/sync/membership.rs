@@ -1,12 +1,11 @@
-//! Tasks that follow the configuration: they maintain the links, fetch missed blocks, and stop a removed
-//! peer.
+//! Tasks that follow the configuration: they maintain the links, and fetch missed blocks.
 
 use super::Peers;
 use super::announcer::announce;
 use super::certificates::{follow_finality, watch_for_fork};
-use super::join::{fetch_new, no_peer_since, observe};
-use super::link::Link;
-use super::outlook::OwnOutlook;
+use super::join::{fetch_new, observe};
+use super::links::Link;
+use super::reported_leader::OwnOutlook;
 use crate::base::Cause;
 use e2l_consensus::Leadership;
 use std::collections::BTreeMap;
@@ -14,14 +13,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
-use tokio::time::Instant;
 
-/// Pause between two rounds of this module's polling loops.
+/// Least pause between two fetches of missed blocks.
 const TICK: Duration = Duration::from_millis(250);
-/// How long a removed peer keeps running after the others last needed it.
-const LINGER: Duration = Duration::from_secs(5);
-/// How long a removed peer waits for its removal to become final.
-const FAREWELL: Duration = Duration::from_secs(30);
 /// How long a peer may know no leader before it fetches the blocks that became final without it.
 const LEADERLESS: Duration = Duration::from_secs(2);
 /// Pause before a link that could not be made is tried again.
@@ -73,7 +67,7 @@ pub async fn maintain_links(peers: Arc<Peers>, outlook: OwnOutlook) {
             let stays = talks_to(&known.link);
             if !stays {
                 peers
-                    .heard
+                    .contacts
                     .on_link(&known.link.actor, None, peers.process.now_nano());
                 peers
                     .process
@@ -106,7 +100,7 @@ pub async fn observe_without_vote(peers: Arc<Peers>) {
     let mut config = peers.chain.configs.watch_next();
     loop {
         if let Err(error) = observe(&peers).await {
-            return peers.process.shutdown.demand(error.to_string());
+            return peers.process.shutdown.request(error.to_string());
         }
         // The chain has the sender, so the channel stays open.
         let _ = config
@@ -116,54 +110,9 @@ pub async fn observe_without_vote(peers: Arc<Peers>) {
     }
 }
 
-/// Stops a peer that was removed or replaced, once the others do not need it any more.
-pub async fn leave_when_removed(peers: Arc<Peers>) {
-    let chain = &peers.chain;
-    // Watch the executed configuration: the others hang up once the removal is final for them, so this peer
-    // may never see it become final.
-    while chain.me.raft_id_in(&chain.agreement.executed_config()) == chain.me.raft_id() {
-        peers.process.tick().await;
-    }
-    let removal = chain.agreement.executed_config_from() - 1;
-    hand_on_removal(&peers, removal).await;
-    peers.process.shutdown.demand(no_peer_since(chain, removal + 1));
-}
-
-/// Waits until the other voters do not need this peer's signature on the block that removes it. Its
-/// announcers must run meanwhile.
-pub async fn hand_on_removal(peers: &Peers, removal: u64) {
-    let chain = &peers.chain;
-    if !chain.anchor.config_at(removal).is_voting_peer(chain.me.member()) {
-        return;
-    }
-    tracing::warn!(
-        height = removal,
-        "this peer was removed or replaced: it runs on until that block is final for the other voters"
-    );
-    let _ = tokio::time::timeout(FAREWELL, chain.until_final(removal)).await;
-    let mut needed = Instant::now();
-    while needed.elapsed() < LINGER {
-        tokio::time::sleep(TICK).await;
-        if is_needed(peers) {
-            needed = Instant::now();
-        }
-    }
-}
-
-/// Returns whether another voter may still need this removed peer.
-///
-/// A voter answers this peer until the removal is final there, and refuses it afterwards. This peer waits for
-/// an unreachable voter until two others refuse it: a single one could be a liar who withholds the block.
-fn is_needed(peers: &Peers) -> bool {
-    let links = peers.links.all();
-    let unreachable = links.iter().filter(|link| link.target().is_unreachable()).count();
-    let is_answered = links.iter().any(|link| peers.heard.is_linked(&link.actor));
-    is_answered || (unreachable > 0 && links.len() - unreachable < 2)
-}
-
 /// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends. A failure stops
 /// the peer.
-pub async fn keep_up(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>) {
+pub async fn fetch_missed_blocks(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>) {
     loop {
         tokio::select! {
             () = peers.unknown_group.notified() => {}
@@ -176,7 +125,7 @@ pub async fn keep_up(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>)
             return peers
                 .process
                 .shutdown
-                .demand(format!("a fetched block cannot be executed: {error}"));
+                .request(format!("a fetched block cannot be executed: {error}"));
         }
         // Limit the rate, because a liar can name an unknown group in every message.
         tokio::time::sleep(TICK).await;
@@ -198,7 +147,7 @@ async fn until_leaderless(leadership: &watch::Receiver<Leadership>) {
 async fn until_left_behind(peers: &Peers) {
     loop {
         let height = peers.chain.newest().header.height;
-        let is_ahead = |link: &Arc<Link>| peers.heard.heights(&link.actor).0 > height;
+        let is_ahead = |link: &Arc<Link>| peers.contacts.heights(&link.actor).0 > height;
         let is_behind = peers.links.all().iter().any(is_ahead);
         peers.links.pause_before_another_copy().await;
         if is_behind && peers.chain.newest().header.height == height && !peers.links.is_fetching() {

@@ -15,35 +15,34 @@ mod announcer;
 mod catch_up;
 mod certificates;
 mod clocks;
-mod downloads;
+mod contacts;
 mod fetch;
-mod first_good;
-mod heard;
+mod hedged;
 mod introductions;
 mod join;
-mod link;
 mod links;
 mod membership;
-mod outlook;
-mod own_files;
+mod removal;
+mod reported_leader;
+mod rollback;
 mod votes;
 
 pub use catch_up::{catch_up, fetch_up_to};
 pub use fetch::{checked_proof, endorsed_block, fetch_block, fetch_one, fetch_proof};
 pub use introductions::{get_introduced, learn_changes, learn_from, rotate};
 pub use join::{fetch_new, join};
-pub use link::{Fetch, Link};
-pub use links::Links;
-pub use membership::{keep_up, leave_when_removed, maintain_links, observe_without_vote};
-pub use outlook::{NamedLeader, named_by_others};
-pub use own_files::check_own_files;
+pub use links::{Fetch, Link, Links};
+pub use membership::{fetch_missed_blocks, maintain_links, observe_without_vote};
+pub use removal::leave_when_removed;
+pub use reported_leader::{ReportedLeader, reported_leader};
+pub use rollback::check_for_rollback;
 pub use votes::{MAX_VOTES, take_certificate, take_votes};
 
 use crate::base::Process;
 use crate::chain::{Chain, ExecutorThread};
 use crate::evidence::EvidencePool;
 use clocks::Clocks;
-use heard::{Callers, HeardPeers};
+use contacts::{Callers, Contacts};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -63,7 +62,7 @@ pub struct Peers {
     /// The connections to the other peers.
     pub links: Links,
     /// The last known state of each other peer.
-    pub heard: HeardPeers,
+    pub contacts: Contacts,
     /// Estimates of the other peers' clocks.
     pub clocks: Clocks,
     /// When each other peer has last called.
@@ -87,7 +86,7 @@ impl Peers {
             evidence_pool,
             executor,
             links,
-            heard: HeardPeers::default(),
+            contacts: Contacts::default(),
             clocks: Clocks::new(Instant::now()),
             callers: Callers::default(),
             storing_votes: Mutex::default(),
@@ -103,8 +102,8 @@ impl Peers {
     /// Returns the final height that each answering peer claims, by actor.
     pub fn claimed_heights(&self) -> BTreeMap<String, u64> {
         let claim = |link: Arc<Link>| {
-            let heard = self.heard.get(&link.actor).filter(|heard| heard.linked)?;
-            Some((link.actor.clone(), heard.final_height))
+            let contact = self.contacts.get(&link.actor).filter(|contact| contact.linked)?;
+            Some((link.actor.clone(), contact.final_height))
         };
         self.links.all().into_iter().filter_map(claim).collect()
     }

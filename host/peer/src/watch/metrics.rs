@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 /// The sources of the metrics and the health check.
-pub struct Watched {
+pub struct MetricsSource {
     /// The peer's observed state.
     pub monitor: Arc<Monitor>,
     /// The count of open connections.
@@ -20,7 +20,7 @@ pub struct Watched {
     pub limits: (ConnectionOptions, PoolOptions),
 }
 
-impl Monitored for Watched {
+impl Monitored for MetricsSource {
     fn metrics(&self) -> Result<String, String> {
         gather(self)
     }
@@ -38,7 +38,7 @@ impl Monitored for Watched {
         if votes && self.monitor.ordering.running().is_none() {
             return Err("this peer does not take part in ordering yet".to_owned());
         }
-        let trouble = self.monitor.situation.lock().trouble(Instant::now());
+        let trouble = self.monitor.network_health.lock().local_alarm(Instant::now());
         trouble.map_or(Ok(()), Err)
     }
 
@@ -63,7 +63,7 @@ fn or_none(text: &str) -> &str {
     if text.is_empty() { "none" } else { text }
 }
 
-fn gather(watched: &Watched) -> Result<String, String> {
+fn gather(watched: &MetricsSource) -> Result<String, String> {
     let (monitor, (connections, pool)) = (&watched.monitor, &watched.limits);
     let (status, store) = (status(monitor), &monitor.chain.store);
     let kept = store.incidents_before(None, usize::MAX);
@@ -73,7 +73,7 @@ fn gather(watched: &Watched) -> Result<String, String> {
         .filter(|incident| incident.repaired_nano.is_none());
     let evidence = store.evidence().map_err(|error| error.to_string())?;
     let memory = store.sizes().map_err(|error| error.to_string())?;
-    let standstill = monitor.situation.lock().waits(Instant::now());
+    let standstill = monitor.network_health.lock().waits(Instant::now());
     let unsigned = |seconds: i64| u64::try_from(seconds).unwrap_or(0);
     let mut metrics = Metrics::new("e2l_peer");
     #[rustfmt::skip]

@@ -2,20 +2,20 @@
 //! when the disk will be full, and the metrics.
 //!
 //! ```text
-//!   other rooms ─► Observation, every second ─► Situation ─► alarms, status, metrics, health check
+//!   other rooms ─► Observation, every second ─► NetworkHealth ─► alarms, status, metrics, health check
 //! ```
 //!
 //! The [`Monitor`] only observes. Nothing that it finds changes what the peer does.
 
-mod lookout;
 mod metrics;
+mod network_health;
+mod observer;
 mod silence;
-mod situation;
 mod status;
 mod storage;
 
-pub use lookout::{look_out, tell_expiry};
-pub use metrics::Watched;
+pub use metrics::MetricsSource;
+pub use observer::{watch_certificate, watch_network};
 pub use silence::watch_silence;
 pub use status::status;
 pub use storage::watch_storage;
@@ -27,9 +27,9 @@ use crate::integrity::Integrity;
 use crate::ordering::Ordering;
 use crate::sync::Peers;
 use e2l_transport::wire::Storage;
+use network_health::NetworkHealth;
 use parking_lot::Mutex;
 use silence::SilentCollectors;
-use situation::Situation;
 use std::sync::Arc;
 
 /// The observed state of the other rooms, for alarms, status and metrics.
@@ -41,7 +41,7 @@ pub struct Monitor {
     intake: Arc<Intake>,
     ordering: Arc<Ordering>,
     integrity: Arc<Integrity>,
-    situation: Mutex<Situation>,
+    network_health: Mutex<NetworkHealth>,
     /// The last measurement of the disk.
     storage: Mutex<Option<Storage>>,
     /// The collectors whose heartbeats have stopped.
@@ -63,7 +63,7 @@ impl Monitor {
             intake,
             ordering,
             integrity,
-            situation: Mutex::default(),
+            network_health: Mutex::default(),
             storage: Mutex::default(),
             silent: SilentCollectors::default(),
         })

@@ -3,7 +3,7 @@
 use super::Monitor;
 use crate::base::Cause;
 use crate::chain::{Chain, Executed};
-use crate::reading::{Heads, MOST_SENDERS, chaincodes, heads, heartbeat, interval};
+use crate::reading::{Heads, MAX_SENDERS, chaincodes, heads, heartbeat, interval};
 use e2l_ledger::{Certificate, Digest, Member, SenderHead, StateKey};
 use e2l_store::{StoreError, View};
 use parking_lot::Mutex;
@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How often the collectors are checked.
-const LOOK: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Most collectors that an alarm names.
 const NAMED: usize = 3;
 
@@ -30,7 +30,7 @@ impl SilentCollectors {
 
 /// One collector's last activity, as observed since this peer's start.
 #[derive(Debug)]
-struct Heard {
+struct Activity {
     head: SenderHead,
     at: Instant,
     every: Option<Duration>,
@@ -38,7 +38,7 @@ struct Heard {
     key: Option<Digest>,
 }
 
-impl Heard {
+impl Activity {
     /// Returns whether the collector has sent nothing for two and a half heartbeat intervals.
     fn is_silent(&self, now: Instant) -> bool {
         let timeout = self.every.map(|every| every.saturating_mul(5) / 2);
@@ -48,38 +48,38 @@ impl Heard {
 
 /// The last activity of every known collector.
 #[derive(Debug, Default)]
-struct Watch(BTreeMap<Member, Heard>);
+struct Activities(BTreeMap<Member, Activity>);
 
-impl Watch {
+impl Activities {
     /// Records which collectors have new batches since the last check. It uses this peer's monotonic clock,
     /// so neither a leader's clock nor this peer's downtime makes a collector silent.
-    fn look(&mut self, chain: &Chain, at: &Executed, now: Instant) -> Result<(), StoreError> {
+    fn update(&mut self, chain: &Chain, at: &Executed, now: Instant) -> Result<(), StoreError> {
         let names = chaincodes(chain);
         let Heads { collectors, cut } = heads(&at.view)?;
         cut.iter().for_each(|actor| report_unwatched(chain, actor));
         let heads = BTreeMap::from_iter(collectors);
         self.0.retain(|member, _| heads.contains_key(member));
         for (member, head) in heads {
-            if self.0.get(&member).is_some_and(|heard| heard.head == head) {
+            if self.0.get(&member).is_some_and(|activity| activity.head == head) {
                 continue;
             }
             let newest = heartbeat(&at.view, &names, &member)?;
-            let heard = Heard {
+            let activity = Activity {
                 head,
                 at: now,
                 every: newest.and_then(|(event, _)| interval(&event)),
                 key: None,
             };
-            self.0.insert(member, heard);
+            self.0.insert(member, activity);
         }
         Ok(())
     }
 
     /// Restarts the timers of the collectors that are not silent yet. Used during a standstill, when no
     /// collector can get a batch onto the ledger.
-    fn excuse(&mut self, now: Instant) {
-        for heard in self.0.values_mut().filter(|heard| !heard.is_silent(now)) {
-            heard.at = now;
+    fn reset_timers(&mut self, now: Instant) {
+        for activity in self.0.values_mut().filter(|activity| !activity.is_silent(now)) {
+            activity.at = now;
         }
     }
 
@@ -88,21 +88,24 @@ impl Watch {
         let config = chain.config();
         let all = self.0.iter_mut();
         let mut silent: Vec<_> = all
-            .filter(|(member, heard)| heard.is_silent(now) && config.actor(&member.actor).is_some())
+            .filter(|(member, activity)| activity.is_silent(now) && config.actor(&member.actor).is_some())
             .collect();
         find_keys(&at.view, &mut silent)?;
-        silent.retain(|(_, heard)| heard.key.is_none_or(|key| !config.revokes_key(&key)));
+        silent.retain(|(_, activity)| activity.key.is_none_or(|key| !config.revokes_key(&key)));
         Ok(silent.into_iter().map(|(member, _)| member.clone()).collect())
     }
 }
 
 /// Looks up the keys that have signed these collectors' last batches. One block may hold a thousand of them,
 /// so the lookups are sorted by height.
-fn find_keys(view: &View, collectors: &mut [(&Member, &mut Heard)]) -> Result<(), StoreError> {
+fn find_keys(view: &View, collectors: &mut [(&Member, &mut Activity)]) -> Result<(), StoreError> {
     let mut places = Vec::new();
-    for (member, heard) in collectors.iter_mut().filter(|(_, heard)| heard.key.is_none()) {
-        let place = view.batch(member, heard.head.incarnation, heard.head.sequence)?;
-        places.extend(place.map(|place| (place, &mut heard.key)));
+    for (member, activity) in collectors
+        .iter_mut()
+        .filter(|(_, activity)| activity.key.is_none())
+    {
+        let place = view.batch(member, activity.head.incarnation, activity.head.sequence)?;
+        places.extend(place.map(|place| (place, &mut activity.key)));
     }
     places.sort_by_key(|(place, _)| place.height);
     for (place, key) in places {
@@ -118,10 +121,10 @@ fn find_keys(view: &View, collectors: &mut [(&Member, &mut Heard)]) -> Result<()
 /// the peer stops.
 pub async fn watch_silence(monitor: Arc<Monitor>) {
     let mut stopping = monitor.process.shutdown.begun();
-    let mut watch = Watch::default();
+    let mut watch = Activities::default();
     loop {
         tokio::select! {
-            () = tokio::time::sleep(LOOK) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
             _ = stopping.wait_for(|stopping| *stopping) => return,
         }
         let Some(finalized) = monitor.chain.finalized() else {
@@ -130,10 +133,10 @@ pub async fn watch_silence(monitor: Arc<Monitor>) {
         let owned = monitor.clone();
         let found = monitor.process.blocking(move || {
             let now = Instant::now();
-            if owned.situation.lock().trouble(now).is_some() {
-                watch.excuse(now);
+            if owned.network_health.lock().local_alarm(now).is_some() {
+                watch.reset_timers(now);
             }
-            let silent = watch.look(&owned.chain, &finalized.at, now);
+            let silent = watch.update(&owned.chain, &finalized.at, now);
             let silent = silent.and_then(|()| watch.silent(&owned.chain, &finalized.at, now));
             (watch, silent)
         });
@@ -157,7 +160,7 @@ pub async fn watch_silence(monitor: Arc<Monitor>) {
 fn report_unwatched(chain: &Chain, actor: &str) {
     if chain.config().actor(actor).is_some() {
         let alarm = format!(
-            "unwatched collectors of {actor}: only its first {MOST_SENDERS} senders by name are watched, and shown by e2l status collectors"
+            "unwatched collectors of {actor}: only its first {MAX_SENDERS} senders by name are watched, and shown by e2l status collectors"
         );
         chain
             .process
@@ -176,14 +179,14 @@ fn update_alarms(chain: &Chain, silent: &BTreeSet<Member>) {
         |cause| matches!(cause, Cause::SilentCollectors(actor) if !of_actor.contains_key(actor.as_str())),
     );
     for (actor, members) in of_actor {
-        chain
-            .process
-            .alarms
-            .raise(Cause::SilentCollectors(actor.to_owned()), words(actor, &members));
+        chain.process.alarms.raise(
+            Cause::SilentCollectors(actor.to_owned()),
+            alarm_message(actor, &members),
+        );
     }
 }
 
-fn words(actor: &str, members: &[&Member]) -> String {
+fn alarm_message(actor: &str, members: &[&Member]) -> String {
     let named: Vec<String> = members.iter().take(NAMED).map(ToString::to_string).collect();
     let others = match members.len().saturating_sub(NAMED) {
         0 => String::new(),
@@ -203,28 +206,28 @@ mod tests {
     fn who_promised_heartbeats_and_brings_nothing_is_silent() {
         let start = Instant::now();
         let after = |millis| start + Duration::from_millis(millis);
-        let heard = |every| Heard {
+        let activity = |every| Activity {
             head: SenderHead::default(),
             at: start,
             every,
             key: None,
         };
-        let ten = heard(Some(Duration::from_secs(10)));
+        let ten = activity(Some(Duration::from_secs(10)));
         assert!(!ten.is_silent(start), "it was heard just now");
         assert!(!ten.is_silent(after(25_000)), "one may come late");
         assert!(ten.is_silent(after(25_001)));
         assert!(
-            !heard(None).is_silent(after(u64::from(u32::MAX))),
+            !activity(None).is_silent(after(u64::from(u32::MAX))),
             "it promised none"
         );
-        assert!(!heard(Some(Duration::MAX)).is_silent(after(u64::from(u32::MAX))));
+        assert!(!activity(Some(Duration::MAX)).is_silent(after(u64::from(u32::MAX))));
     }
 
     #[test]
     fn nobody_becomes_silent_while_nothing_gets_onto_the_ledger() {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
-        let heard = |at| Heard {
+        let activity = |at| Activity {
             head: SenderHead::default(),
             at,
             every: Some(Duration::from_secs(10)),
@@ -232,8 +235,14 @@ mod tests {
         };
         let member = |name: &str| name.parse::<Member>().expect("a member");
         let (silent, other) = (member("a/collector/silent"), member("a/collector/other"));
-        let mut watch = Watch([(silent.clone(), heard(start)), (other.clone(), heard(after(20)))].into());
-        watch.excuse(after(40));
+        let mut watch = Activities(
+            [
+                (silent.clone(), activity(start)),
+                (other.clone(), activity(after(20))),
+            ]
+            .into(),
+        );
+        watch.reset_timers(after(40));
         assert!(watch.0[&silent].is_silent(after(40)), "it was before");
         assert!(
             !watch.0[&other].is_silent(after(60)),
@@ -248,13 +257,13 @@ mod tests {
             .map(|number| format!("a/collector/c{number}").parse().expect("a member"))
             .collect();
         let members: Vec<&Member> = members.iter().collect();
-        let text = words("a", &members);
+        let text = alarm_message("a", &members);
         assert!(
             text.starts_with(
                 "silent collectors of a: a/collector/c0, a/collector/c1, a/collector/c2 and 2 more;"
             ),
             "{text}"
         );
-        assert!(words("a", &members[..1]).contains("of a: a/collector/c0; what"));
+        assert!(alarm_message("a", &members[..1]).contains("of a: a/collector/c0; what"));
     }
 }

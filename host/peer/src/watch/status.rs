@@ -1,7 +1,7 @@
 //! Builds the reply to the `Status` call.
 
 use super::Monitor;
-use super::situation::ALARM_DELAY;
+use super::network_health::ALARM_DELAY;
 use crate::chain::Chain;
 use e2l_identity::{Expiry, unix_now};
 use e2l_ledger::Signer;
@@ -12,17 +12,17 @@ use tokio::time::Instant;
 pub fn status(monitor: &Monitor) -> StatusReply {
     let chain = &monitor.chain;
     let newest = chain.newest().header;
-    let (situation, now) = (monitor.situation.lock().clone(), Instant::now());
+    let (network_health, now) = (monitor.network_health.lock().clone(), Instant::now());
     let expiry = Expiry::of(chain.me.signer().certificate());
     let leadership = monitor.ordering.leadership().borrow().clone();
     let (pool_envelopes, pool_bytes) = monitor.intake.pool.load();
     let me = chain.me.member();
     let config = chain.config();
     let leader = leadership.leader.and_then(|id| config.actor_of_raft_id(id));
-    let unheard = situation.unheard(ALARM_DELAY, now).map(|(actor, _)| actor);
+    let unheard = network_health.unheard(ALARM_DELAY, now).map(|(actor, _)| actor);
     let peers = config.voters().filter(|(actor, _)| actor.name != me.actor);
     let peers = peers.map(|(actor, peer)| {
-        let heard = monitor.peers.heard.get(&actor.name);
+        let heard = monitor.peers.contacts.get(&actor.name);
         let endorsed_height = chain.agreement.reached(&peer.signing_key);
         PeerStatus {
             actor: actor.name.clone(),
@@ -33,7 +33,9 @@ pub fn status(monitor: &Monitor) -> StatusReply {
             last_heard_nano: heard.map_or(0, |heard| heard.at_nano),
         }
     });
-    let trouble = situation.trouble(now).or_else(|| situation.rumour(now));
+    let trouble = network_health
+        .local_alarm(now)
+        .or_else(|| network_health.reported_alarm(now));
     StatusReply {
         network: config.network.clone(),
         network_hash: chain.network.0.to_vec().into(),
@@ -60,7 +62,7 @@ pub fn status(monitor: &Monitor) -> StatusReply {
         scrubbed_height: monitor.integrity.progress.height(),
         scrub_pass_nano: monitor.integrity.progress.last_pass_nano(),
         alarms: monitor.process.alarms.active(),
-        ledger: situation.motion(now).to_string(),
+        ledger: network_health.progress(now).to_string(),
         trouble: trouble.unwrap_or_default(),
         certificate_expires: expiry.ends,
         certificate_is_due: expiry.is_due(unix_now()),

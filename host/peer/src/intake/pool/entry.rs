@@ -99,12 +99,12 @@ impl Entry {
 }
 
 /// The remaining capacity of a block or message.
-pub struct Room {
+pub struct Capacity {
     left: Load,
     empty: bool,
 }
 
-impl Room {
+impl Capacity {
     pub fn new(left: Load) -> Self {
         Self { left, empty: true }
     }

@@ -4,12 +4,12 @@
 //! order. Actors take turns, and so do the senders of each actor.
 
 mod entry;
-mod inner;
+mod fair_queue;
 mod queue;
 mod requests;
+mod state;
 #[cfg(test)]
 mod tests;
-mod turns;
 
 pub use entry::{Load, Pooled};
 
@@ -20,14 +20,14 @@ use e2l_ledger::{
 use e2l_transport::refusal;
 use e2l_transport::wire::Refusal;
 use e2l_transport::wire::refusal::Reason;
-use entry::{Entry, Room};
-use inner::Inner;
+use entry::{Capacity, Entry};
+use fair_queue::FairQueue;
 use parking_lot::Mutex;
 use queue::Queue;
+use state::PoolState;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use tokio::sync::watch;
-use turns::Turns;
 
 /// Most envelopes in one message to the leader.
 pub const MAX_FORWARDED: usize = 4096;
@@ -38,7 +38,7 @@ const SMALL_REQUEST: usize = 4096;
 
 /// The outcome of adding an envelope to the pool.
 #[derive(Debug)]
-pub enum Taken {
+pub enum Admission {
     /// The envelope is in the pool, whether new or already there.
     Waiting,
     /// The batch is at or below its sender's head, so this peer has executed its number.
@@ -46,7 +46,7 @@ pub enum Taken {
 }
 
 /// The batches that have left the pool because of a block.
-pub struct Left {
+pub struct RemovedBatches {
     /// All removed batches, whether the block holds them or not.
     pub batches: Vec<EnvelopeSource>,
     /// The removed batches that conflict with a batch of the same number in the block.
@@ -56,7 +56,7 @@ pub struct Left {
 /// The bounded pool of envelopes that wait for a block.
 pub struct Pool {
     options: PoolOptions,
-    inner: Mutex<Inner>,
+    inner: Mutex<PoolState>,
     changed: watch::Sender<u64>,
 }
 
@@ -88,7 +88,7 @@ impl Pool {
         pooled: Pooled,
         ledger_head: impl FnOnce(&Member) -> Result<SenderHead, E>,
         is_on_ledger: impl FnOnce(&Envelope) -> bool,
-    ) -> Result<Result<Taken, Refusal>, E> {
+    ) -> Result<Result<Admission, Refusal>, E> {
         let mut inner = self.inner.lock();
         let taken = match &*pooled.envelope.clone() {
             Envelope::Batch(batch) => {
@@ -111,13 +111,18 @@ impl Pool {
             }
         };
         drop(inner);
-        if matches!(taken, Ok(Taken::Waiting)) {
+        if matches!(taken, Ok(Admission::Waiting)) {
             self.changed.send_modify(|version| *version += 1);
         }
         Ok(taken)
     }
 
-    fn take_batch(&self, inner: &mut Inner, batch: &SignedBatch, pooled: Pooled) -> Result<Taken, Refusal> {
+    fn take_batch(
+        &self,
+        inner: &mut PoolState,
+        batch: &SignedBatch,
+        pooled: Pooled,
+    ) -> Result<Admission, Refusal> {
         // Requests have a separate limit. If they counted here, one actor could fill the pool with both
         // kinds.
         let free = self
@@ -132,11 +137,11 @@ impl Pool {
             ));
         };
         if queue.head().covers(header) {
-            return Ok(Taken::OnLedger);
+            return Ok(Admission::OnLedger);
         }
         if let Some(waiting) = queue.get((header.incarnation, header.sequence)) {
             if waiting.digest == pooled.envelope.signed_digest() {
-                return Ok(Taken::Waiting);
+                return Ok(Admission::Waiting);
             }
             return Err(refusal(
                 Reason::Conflict,
@@ -177,12 +182,12 @@ impl Pool {
                 .round
                 .push(&header.sender.actor, (header.sender.clone(), inner.clock));
         }
-        Ok(Taken::Waiting)
+        Ok(Admission::Waiting)
     }
 
-    fn take_request(&self, inner: &mut Inner, id: Digest, pooled: Pooled) -> Result<Taken, Refusal> {
+    fn take_request(&self, inner: &mut PoolState, id: Digest, pooled: Pooled) -> Result<Admission, Refusal> {
         if inner.requests.get(&id).is_some() {
-            return Ok(Taken::Waiting);
+            return Ok(Admission::Waiting);
         }
         // An actor's requests count twice, so that it takes at most half of what the others leave free.
         let entries = inner.requests.values().map(|request| &request.entry);
@@ -206,7 +211,7 @@ impl Pool {
         inner.held += entry.held();
         inner.unproposed += entry.load;
         inner.requests.insert(id, entry);
-        Ok(Taken::Waiting)
+        Ok(Admission::Waiting)
     }
 
     /// Selects the envelopes for the next block proposal of `term`, and marks them as proposed.
@@ -216,7 +221,7 @@ impl Pool {
     pub fn cut(&self, term: u64, limit: Load) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
         inner.propose_in(term);
-        let mut room = Room::new(limit);
+        let mut room = Capacity::new(limit);
         // Batches and requests alternate in going first, so a flood of one kind delays the other by at most a
         // block.
         inner.batches_first = !inner.batches_first;
@@ -251,12 +256,12 @@ impl Pool {
         self.changed.send_modify(|version| *version += 1);
     }
 
-    /// Returns envelopes that were not forwarded in the round `lead`, chosen fairly among actors, up to
-    /// `max_bytes` and [`MAX_FORWARDED`]. The first always fits.
-    pub fn to_forward(&self, lead: u64, max_bytes: usize) -> Vec<Pooled> {
+    /// Returns envelopes that were not forwarded in the round `forwarding_round`, chosen fairly among actors,
+    /// up to `max_bytes` and [`MAX_FORWARDED`]. The first always fits.
+    pub fn to_forward(&self, forwarding_round: u64, max_bytes: usize) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
-        inner.forward_in(lead);
-        let mut turns: Turns<Box<dyn Iterator<Item = &Entry>>> = Turns::default();
+        inner.forward_in(forwarding_round);
+        let mut turns: FairQueue<Box<dyn Iterator<Item = &Entry>>> = FairQueue::default();
         for request in inner.requests.values().filter(|request| !request.forwarded) {
             turns.push(request.entry.actor(), Box::new(std::iter::once(&request.entry)));
         }
@@ -270,7 +275,7 @@ impl Pool {
         // Actors take turns to go first. Otherwise one large envelope that the leader refuses could fill
         // every message.
         turns.begin_after(&inner.began_forwarding);
-        let mut room = Room::new(Load {
+        let mut room = Capacity::new(Load {
             transactions: MAX_FORWARDED as u64,
             bytes: max_bytes as u64,
         });
@@ -298,10 +303,10 @@ impl Pool {
         found
     }
 
-    /// Marks an envelope as accepted by the leader in the forwarding round `lead`.
-    pub fn forwarded(&self, source: &EnvelopeSource, lead: u64) {
+    /// Marks an envelope as accepted by the leader in the forwarding round `forwarding_round`.
+    pub fn forwarded(&self, source: &EnvelopeSource, forwarding_round: u64) {
         let mut inner = self.inner.lock();
-        inner.forward_in(lead);
+        inner.forward_in(forwarding_round);
         match source {
             EnvelopeSource::Batch(sender, incarnation, sequence) => {
                 if let Some(queue) = inner.queues.get_mut(sender) {
@@ -353,7 +358,11 @@ impl Pool {
 
     /// Advances the senders' `heads` after a block. Removes the block's envelopes, and the batches that can
     /// no longer follow them.
-    pub fn executed(&self, block: &Block, heads: impl IntoIterator<Item = (Member, SenderHead)>) -> Left {
+    pub fn executed(
+        &self,
+        block: &Block,
+        heads: impl IntoIterator<Item = (Member, SenderHead)>,
+    ) -> RemovedBatches {
         let mut gone_from_queues = Vec::new();
         let mut inner = self.inner.lock();
         for outcome in block.outcomes().filter(|outcome| !outcome.refused) {
@@ -372,7 +381,7 @@ impl Pool {
             inner.forget_if_empty(&member);
         }
         drop(inner);
-        Left {
+        RemovedBatches {
             batches: gone_from_queues
                 .iter()
                 .map(|entry| entry.pooled.envelope.source())

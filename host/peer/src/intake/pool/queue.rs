@@ -5,7 +5,7 @@ use e2l_ledger::{Envelope, SenderHead};
 use std::collections::VecDeque;
 
 /// A batch's number among its sender's batches: incarnation and sequence number.
-pub type Place = (u64, u64);
+pub type BatchNumber = (u64, u64);
 
 /// One sender's waiting batches, without gaps. Batches are proposed and forwarded in order, so `proposed` and
 /// `forwarded` are the lengths of prefixes.
@@ -22,14 +22,14 @@ pub struct Queue {
 
 /// The entries that were removed from a queue.
 #[derive(Default)]
-pub struct Gone {
+pub struct Removed {
     /// The entries, in order.
     pub entries: Vec<Entry>,
     /// The total size of the entries that had not been proposed.
     pub unproposed: Load,
 }
 
-impl Gone {
+impl Removed {
     /// Returns the bytes that the removal frees.
     pub fn held(&self) -> usize {
         self.entries.iter().map(Entry::held).sum()
@@ -80,15 +80,15 @@ impl Queue {
     }
 
     /// Returns the batch with this number.
-    pub fn get(&self, place: Place) -> Option<&Entry> {
+    pub fn get(&self, number: BatchNumber) -> Option<&Entry> {
         self.waiting
-            .get(self.position(place))
-            .filter(|entry| place_of(entry) == place)
+            .get(self.position(number))
+            .filter(|entry| number_of(entry) == number)
     }
 
     /// Returns the index of the first batch with this number or a higher one.
-    fn position(&self, place: Place) -> usize {
-        self.waiting.partition_point(|entry| place_of(entry) < place)
+    fn position(&self, number: BatchNumber) -> usize {
+        self.waiting.partition_point(|entry| number_of(entry) < number)
     }
 
     /// Returns the first batch that is not proposed yet.
@@ -117,9 +117,9 @@ impl Queue {
     }
 
     /// Marks the batches up to this number as forwarded.
-    pub fn forwarded(&mut self, place: Place) {
-        if self.get(place).is_some() {
-            self.forwarded = self.forwarded.max(self.position(place) + 1);
+    pub fn forwarded(&mut self, number: BatchNumber) {
+        if self.get(number).is_some() {
+            self.forwarded = self.forwarded.max(self.position(number) + 1);
         }
     }
 
@@ -129,9 +129,9 @@ impl Queue {
     }
 
     /// Removes a batch and those that follow it.
-    pub fn drop_from(&mut self, place: Place) -> Gone {
-        let at = self.position(place);
-        let gone = Gone {
+    pub fn drop_from(&mut self, number: BatchNumber) -> Removed {
+        let at = self.position(number);
+        let gone = Removed {
             unproposed: load_of(self.waiting.iter().skip(at.max(self.proposed))),
             entries: self.waiting.split_off(at).into(),
         };
@@ -148,20 +148,20 @@ impl Queue {
 
     /// Removes all batches if the first does not follow the head. A block would refuse them, at the cost of
     /// its leader's quota.
-    pub fn drop_orphans(&mut self) -> Gone {
+    pub fn drop_orphans(&mut self) -> Removed {
         match self.waiting.front().map(|entry| &*entry.pooled.envelope) {
             Some(Envelope::Batch(first)) if self.head.check_next(&first.header).is_err() => {
                 self.drop_from((0, 0))
             }
-            _ => Gone::default(),
+            _ => Removed::default(),
         }
     }
 
     /// Sets the sender's head, and removes the batches at or below it.
-    pub fn advance(&mut self, head: SenderHead) -> Gone {
+    pub fn advance(&mut self, head: SenderHead) -> Removed {
         let above = self.position((head.incarnation, head.sequence + 1));
         self.head = head;
-        let gone = Gone {
+        let gone = Removed {
             unproposed: load_of(self.waiting.iter().take(above).skip(self.proposed)),
             entries: self.waiting.drain(..above).collect(),
         };
@@ -172,7 +172,7 @@ impl Queue {
     }
 }
 
-fn place_of(entry: &Entry) -> Place {
+fn number_of(entry: &Entry) -> BatchNumber {
     match &*entry.pooled.envelope {
         Envelope::Batch(batch) => (batch.header.incarnation, batch.header.sequence),
         // Requests are not in queues.

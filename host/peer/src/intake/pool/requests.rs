@@ -1,7 +1,7 @@
 //! The waiting requests of admins and peers. Actors take turns, and so do the keys of each actor, oldest
 //! request first.
 
-use super::entry::{Entry, Load, Pooled, Room};
+use super::entry::{Capacity, Entry, Load, Pooled};
 use e2l_ledger::Digest;
 use e2l_ledger::governance::CALLS_PER_BLOCK;
 use std::collections::{BTreeMap, HashMap};
@@ -90,7 +90,7 @@ impl Requests {
     ///
     /// The actor that has waited longest goes first, because one request may fill a block. An actor's
     /// requests beyond [`CALLS_PER_BLOCK`] wait for the next block.
-    pub fn cut(&mut self, room: &mut Room) -> CutRequests {
+    pub fn cut(&mut self, room: &mut Capacity) -> CutRequests {
         let waiting = self.waiting.values_mut();
         let mut waiting: Vec<&mut Request> = waiting.filter(|request| !request.proposed).collect();
         let mut cut = CutRequests::default();

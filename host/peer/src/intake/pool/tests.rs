@@ -1,7 +1,7 @@
 //! Tests of the pool's order, fairness and bounds.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-use super::{Load, MAX_FORWARDED, Pool, PoolOptions, Pooled, Taken};
+use super::{Admission, Load, MAX_FORWARDED, Pool, PoolOptions, Pooled};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::governance::CALLS_PER_BLOCK;
 use e2l_ledger::{
@@ -72,7 +72,7 @@ impl Collector {
     }
 }
 
-fn take(pool: &Pool, pooled: Pooled) -> Result<Taken, Refusal> {
+fn take(pool: &Pool, pooled: Pooled) -> Result<Admission, Refusal> {
     let known = pool.take(pooled, |_| Ok::<_, Infallible>(SenderHead::default()), |_| false);
     known.unwrap()
 }
@@ -217,7 +217,7 @@ fn a_sender_with_nothing_waiting_leaves_no_queue_behind() {
         |_| Ok::<_, Infallible>(collector.head.clone()),
         |_| false,
     );
-    assert!(matches!(on_ledger, Ok(Ok(Taken::OnLedger))));
+    assert!(matches!(on_ledger, Ok(Ok(Admission::OnLedger))));
     assert!(pool.inner.lock().queues.is_empty());
     take(&pool, first.clone()).unwrap();
     pool.drop_envelope(&first.envelope);

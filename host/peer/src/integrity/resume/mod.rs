@@ -5,11 +5,11 @@
 //!   next start:    reach the base ──► execute the resume ──► sign it with the new key
 //! ```
 //!
-//! `e2l network resume` runs the first three as [`Step`]s, and [`Pending`] does the rest. Only the peers of
-//! the resume's signers do this. Any other peer follows by fetching blocks.
+//! `e2l network resume` runs the first three as [`Step`]s, and [`InstalledResume`] does the rest. Only the
+//! peers of the resume's signers do this. Any other peer follows by fetching blocks.
 
-mod pending;
+mod installed;
 mod steps;
 
-pub use pending::{ABANDONED, Pending};
+pub use installed::InstalledResume;
 pub use steps::Step;

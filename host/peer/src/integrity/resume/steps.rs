@@ -1,13 +1,12 @@
 //! The steps of `e2l network resume` on the files of a stopped peer. Each step can be repeated.
 
-use super::pending::{ABANDONED, FILE, Pending};
-use crate::base::{PeerOptions, Platform, read_genesis};
-use crate::chain::{change_of, know_configs, sign_receipt, stored_proof};
-use crate::integrity::open_ledger::CLOSING;
+use super::installed::InstalledResume;
+use crate::base::{PeerOptions, Platform, data_dir, read_genesis};
+use crate::chain::{change_of, load_configs, sign_receipt, stored_proof};
 use anyhow::{Context, Result, ensure};
 use e2l_consensus::System;
 use e2l_core::{ResumeError, SignerFile};
-use e2l_identity::{create_signing_key, read_signing_key};
+use e2l_identity::{create_signing_key, read_signing_key, replace_file};
 use e2l_ledger::governance::{Resume, ResumeSigner};
 use e2l_ledger::proof::{Anchor, REPORTED_HEADERS, Report};
 use e2l_ledger::{Canonical, Genesis, PublicKey, SignedVote, Signer};
@@ -38,7 +37,7 @@ impl Step {
         match self {
             Self::Report => output.write_all(&peer.report()?.encode())?,
             Self::Retire => peer.retire(&Resume::decode(&bytes)?)?,
-            Self::Install => peer.install(&Pending::decode(&bytes)?)?,
+            Self::Install => peer.install(&InstalledResume::decode(&bytes)?)?,
         }
         Ok(output.flush()?)
     }
@@ -53,7 +52,10 @@ struct StoppedPeer<'a> {
 
 impl<'a> StoppedPeer<'a> {
     fn open(options: &'a PeerOptions) -> Result<Self> {
-        let (genesis, dir) = (read_genesis(&options.genesis)?, options.data_dir.join("ledger"));
+        let (genesis, dir) = (
+            read_genesis(&options.genesis)?,
+            options.data_dir.join(data_dir::LEDGER),
+        );
         let open = || {
             let store = LedgerStore::open(&dir, &options.store())?;
             store.initialize(&genesis).map(|()| store)
@@ -84,7 +86,7 @@ impl<'a> StoppedPeer<'a> {
         };
         let (identity, installed) = (
             self.options.identity_in_files().ok(),
-            Pending::read(&self.options.data_dir)?,
+            InstalledResume::read(&self.options.data_dir)?,
         );
         if let Some(installed) = &installed {
             installed.check_replayed(self.ledger.as_ref(), self.options)?;
@@ -111,7 +113,7 @@ impl<'a> StoppedPeer<'a> {
 
     fn describe(&self, store: &LedgerStore, report: &mut Report) -> Result<()> {
         let (view, anchor) = (store.view(), Anchor::checked(&self.genesis));
-        know_configs(&anchor, &view)?;
+        load_configs(&anchor, &view)?;
         let proof = |height| stored_proof(store, &view, &anchor, height, SignedVote::is_authentic);
         // The saved final height may be lower than the stored votes prove.
         for height in (store.final_height().max(1)..=view.height()).rev() {
@@ -163,7 +165,7 @@ impl<'a> StoppedPeer<'a> {
         );
         let key = &self.options.signing_key;
         // Without its key or its signer file, the peer cannot start anyway.
-        if key.try_exists()? && self.options.data_dir.join("signer").try_exists()? {
+        if key.try_exists()? && self.options.data_dir.join(data_dir::SIGNER_FILE).try_exists()? {
             match SignerStore::open(&self.options.data_dir, read_signing_key(key)?.public_key()) {
                 Ok(mut store) => store.save(SignerFile {
                     is_retired: true,
@@ -178,14 +180,14 @@ impl<'a> StoppedPeer<'a> {
 
     /// Installs the resume. The new key is moved into place last: until then the peer is retired, and this
     /// step can be repeated.
-    fn install(self, pending: &Pending) -> Result<()> {
+    fn install(self, pending: &InstalledResume) -> Result<()> {
         let (options, next_key) = (self.options, self.next_key_file());
         let (data_dir, bytes) = (&options.data_dir, pending.approved.encode());
         let is_installed = |path: &Path| {
             read_signing_key(path).map(|key| own_part(&pending.resume, key.public_key()).is_ok())
         };
         if is_installed(&options.signing_key).unwrap_or(false) {
-            return replace_file(&data_dir.join(FILE), &bytes);
+            return Ok(replace_file(&data_dir.join(data_dir::RESUME), &bytes, 0o600)?);
         }
         let key = read_signing_key(&next_key)?;
         own_part(&pending.resume, key.public_key())?;
@@ -203,21 +205,24 @@ impl<'a> StoppedPeer<'a> {
         });
         drop(self);
         if is_abandoned {
-            ensure!(wait_until_closed(CLOSING), "the ledger cannot be closed");
+            ensure!(
+                wait_until_closed(data_dir::CLOSE_TIMEOUT),
+                "the ledger cannot be closed"
+            );
             set_aside(
-                &data_dir.join("ledger"),
-                &data_dir.join(ABANDONED),
+                &data_dir.join(data_dir::LEDGER),
+                &data_dir.join(data_dir::ABANDONED),
                 &pending.abandoned_name(),
             )?;
         }
         std::fs::create_dir_all(data_dir)?;
-        if data_dir.join("raft").try_exists()? {
-            std::fs::remove_dir_all(data_dir.join("raft"))?;
+        if data_dir.join(data_dir::RAFT_LOG).try_exists()? {
+            std::fs::remove_dir_all(data_dir.join(data_dir::RAFT_LOG))?;
         }
-        replace_file(&data_dir.join(FILE), &bytes)?;
+        replace_file(&data_dir.join(data_dir::RESUME), &bytes, 0o600)?;
         // Erase the old key first: with an empty signer file it could sign a second chain.
-        replace_file(&options.signing_key, b"")?;
-        replace_file(&data_dir.join("signer"), b"")?;
+        replace_file(&options.signing_key, b"", 0o600)?;
+        replace_file(&data_dir.join(data_dir::SIGNER_FILE), b"", 0o600)?;
         rename(&next_key, &options.signing_key)
     }
 }
@@ -228,11 +233,6 @@ fn own_part(resume: &Resume, key: PublicKey) -> Result<&ResumeSigner> {
         .values()
         .find(|signer| signer.peer.signing_key == key);
     own.context("this peer's report is not among those of the resume")
-}
-
-/// Writes a file whole or not at all. Durable on return.
-fn replace_file(path: &Path, content: &[u8]) -> Result<()> {
-    Ok(e2l_identity::replace_file(path, content, 0o600)?)
 }
 
 fn rename(from: &Path, to: &Path) -> Result<()> {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Least bytes per second, from all peers together, for a download to count as making progress.
-const HARDLY_ANYTHING: u64 = 4 << 10;
+const MIN_BYTES_PER_SECOND: u64 = 4 << 10;
 /// Periods for which a connection may stall once its reply has begun. On a saturated link, TCP can starve one
 /// connection for seconds.
 const SILENT_PERIODS: u32 = 3;
@@ -23,11 +23,11 @@ const HEAD_START: Duration = Duration::from_secs(120);
 pub struct Downloads {
     /// The connections for large messages, by actor.
     connections: Mutex<BTreeMap<String, Target>>,
-    answers: Mutex<Vec<Weak<Awaited>>>,
+    answers: Mutex<Vec<Weak<Download>>>,
 }
 
 /// A download in progress from one actor's peer.
-pub struct Awaited {
+pub struct Download {
     actor: String,
     since: Instant,
 }
@@ -44,8 +44,8 @@ impl Downloads {
     }
 
     /// Registers a download from `actor`'s peer, until the result is dropped.
-    pub fn begin(&self, actor: &str) -> Arc<Awaited> {
-        let awaited = Arc::new(Awaited {
+    pub fn begin(&self, actor: &str) -> Arc<Download> {
+        let awaited = Arc::new(Download {
             actor: actor.to_owned(),
             since: Instant::now(),
         });
@@ -77,20 +77,20 @@ impl Downloads {
 }
 
 fn is_busy(bytes: u64, period: Duration) -> bool {
-    bytes >= period.as_secs() * HARDLY_ANYTHING
+    bytes >= period.as_secs() * MIN_BYTES_PER_SECOND
 }
 
 /// Decides whether one download is still making progress.
 #[derive(Default)]
-pub struct Arrival {
+pub struct DownloadProgress {
     /// The remaining periods for which the connection may stall.
     may_pause: u32,
 }
 
-impl Arrival {
+impl DownloadProgress {
     /// Returns whether to wait for another period. In the last one, `own` bytes arrived on this connection,
     /// and `all` on all connections.
-    pub fn goes_on(&mut self, own: u64, all: u64, period: Duration) -> bool {
+    pub fn is_progressing(&mut self, own: u64, all: u64, period: Duration) -> bool {
         self.may_pause = match own {
             0 => self.may_pause.saturating_sub(1),
             _ => SILENT_PERIODS,
@@ -108,10 +108,10 @@ mod tests {
     #[test]
     fn a_small_share_of_a_busy_line_is_enough_and_silence_is_not() {
         let busy = 100_000;
-        assert!(!Arrival::default().goes_on(0, busy, PERIOD));
-        assert!(!Arrival::default().goes_on(1000, 1000, PERIOD));
-        let mut arrival = Arrival::default();
-        let waits = [1000, 0, 1000, 0, 0, 0].map(|own| arrival.goes_on(own, busy, PERIOD));
+        assert!(!DownloadProgress::default().is_progressing(0, busy, PERIOD));
+        assert!(!DownloadProgress::default().is_progressing(1000, 1000, PERIOD));
+        let mut arrival = DownloadProgress::default();
+        let waits = [1000, 0, 1000, 0, 0, 0].map(|own| arrival.is_progressing(own, busy, PERIOD));
         assert_eq!(waits, [true, true, true, true, true, false]);
     }
 

@@ -1,15 +1,15 @@
 //! The pool's state: the waiting envelopes and their running totals.
 
-use super::entry::{Entry, Load, Pooled, Room};
-use super::queue::{Gone, Queue};
+use super::entry::{Capacity, Entry, Load, Pooled};
+use super::fair_queue::FairQueue;
+use super::queue::{Queue, Removed};
 use super::requests::{CutRequests, Requests};
-use super::turns::Turns;
 use e2l_ledger::{Digest, Member};
 use std::collections::{BTreeMap, HashMap};
 
 /// The state that the pool's lock guards.
 #[derive(Default)]
-pub struct Inner {
+pub struct PoolState {
     pub queues: BTreeMap<Member, Queue>,
     pub requests: Requests,
     /// The last ticket given to a sender in `round`.
@@ -24,7 +24,7 @@ pub struct Inner {
     pub held_by: HashMap<String, usize>,
     /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the
     /// sender's queue has another ticket.
-    pub round: Turns<(Member, u64)>,
+    pub round: FairQueue<(Member, u64)>,
     /// The forwarding round for which the `forwarded` marks are valid.
     forwarding: u64,
     /// The actor whose envelope began the last message to the leader.
@@ -33,7 +33,7 @@ pub struct Inner {
     pub batches_first: bool,
 }
 
-impl Inner {
+impl PoolState {
     /// Sets the Raft term. In a new term, every envelope counts as not proposed.
     pub fn propose_in(&mut self, term: u64) {
         if self.proposing != term {
@@ -44,7 +44,7 @@ impl Inner {
 
     pub fn unpropose(&mut self) {
         self.unproposed = Load::default();
-        self.round = Turns::default();
+        self.round = FairQueue::default();
         for request in self.requests.values_mut() {
             request.proposed = false;
             self.unproposed += request.entry.load;
@@ -59,9 +59,9 @@ impl Inner {
     }
 
     /// Sets the forwarding round. In a new round, every envelope counts as not forwarded.
-    pub fn forward_in(&mut self, lead: u64) {
-        if self.forwarding != lead {
-            self.forwarding = lead;
+    pub fn forward_in(&mut self, forwarding_round: u64) {
+        if self.forwarding != forwarding_round {
+            self.forwarding = forwarding_round;
             self.requests
                 .values_mut()
                 .for_each(|request| request.forwarded = false);
@@ -70,7 +70,7 @@ impl Inner {
     }
 
     /// See [`Requests::cut`].
-    pub fn cut_requests(&mut self, room: &mut Room) -> CutRequests {
+    pub fn cut_requests(&mut self, room: &mut Capacity) -> CutRequests {
         let cut = self.requests.cut(room);
         self.unproposed -= cut.load;
         cut
@@ -78,9 +78,9 @@ impl Inner {
 
     /// Takes unproposed batches from the senders in turn while they fit into `room`, and marks them as
     /// proposed.
-    pub fn cut_batches(&mut self, room: &mut Room) -> Vec<Pooled> {
+    pub fn cut_batches(&mut self, room: &mut Capacity) -> Vec<Pooled> {
         let mut cut = Vec::new();
-        let Inner {
+        let PoolState {
             queues,
             round,
             unproposed,
@@ -136,7 +136,7 @@ impl Inner {
         }
     }
 
-    pub fn account(&mut self, gone: &Gone) {
+    pub fn account(&mut self, gone: &Removed) {
         self.held -= gone.held();
         if let Some(held) = gone
             .entries

@@ -2,11 +2,11 @@
 //! standstill.
 
 use super::Monitor;
-use super::situation::{ALARM_DELAY, Leaderless, Observation};
+use super::network_health::{ALARM_DELAY, Leaderless, Observation};
 use crate::base::Cause;
 use crate::chain::Chain;
 use crate::ordering::{check_ledger_time, compare_clocks, does_not_call};
-use crate::sync::{Peers, named_by_others};
+use crate::sync::{Peers, reported_leader};
 use e2l_identity::{EndsIn, Expiry, unix_now, watch_expiry};
 use e2l_ledger::ActorConfig;
 use std::collections::BTreeSet;
@@ -15,11 +15,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Observes the network and updates the alarms every second, until the peer stops.
-pub async fn look_out(monitor: Arc<Monitor>) {
+pub async fn watch_network(monitor: Arc<Monitor>) {
     let mut stopping = monitor.process.shutdown.begun();
     loop {
         let now = Instant::now();
-        monitor.situation.lock().see(observation(&monitor, now), now);
+        monitor
+            .network_health
+            .lock()
+            .observe(observation(&monitor, now), now);
         update_alarms(&monitor, now);
         compare_clocks(&monitor.peers);
         check_ledger_time(&monitor.chain);
@@ -36,12 +39,12 @@ fn observation(monitor: &Monitor, now: Instant) -> Observation {
     let me = &chain.me.member().actor;
     let (mut away, mut work_of_others) = (BTreeSet::new(), BTreeSet::new());
     for (actor, _) in config.voters().filter(|(actor, _)| actor.name != *me) {
-        if !monitor.peers.heard.is_linked(&actor.name) {
+        if !monitor.peers.contacts.is_linked(&actor.name) {
             away.insert(actor.name.clone());
         }
         if monitor
             .peers
-            .heard
+            .contacts
             .outlook(&actor.name, now)
             .is_some_and(|said| said.has_work)
         {
@@ -66,7 +69,7 @@ fn leaderless(monitor: &Monitor, away: &BTreeSet<String>, now: Instant) -> Optio
     let (config, me) = (monitor.chain.config(), &monitor.chain.me.member().actor);
     let leader = monitor.ordering.leadership().borrow().leader;
     let Some((leader, _)) = leader.and_then(|leader| config.actor_of_raft_id(leader)) else {
-        return Some(as_others_say(&monitor.peers, away, now));
+        return Some(reported_by_others(&monitor.peers, away, now));
     };
     if leader.name != *me {
         return away
@@ -78,9 +81,9 @@ fn leaderless(monitor: &Monitor, away: &BTreeSet<String>, now: Instant) -> Optio
 }
 
 /// Determines the leader's state from the other peers' reports, when this peer hears no leader.
-fn as_others_say(peers: &Peers, away: &BTreeSet<String>, now: Instant) -> Leaderless {
+fn reported_by_others(peers: &Peers, away: &BTreeSet<String>, now: Instant) -> Leaderless {
     let (config, me) = (peers.chain.config(), &peers.chain.me.member().actor);
-    let Some(named) = named_by_others(peers, now) else {
+    let Some(named) = reported_leader(peers, now) else {
         return Leaderless::Nobody;
     };
     match config.actor_of_raft_id(named.raft_id) {
@@ -95,22 +98,22 @@ fn as_others_say(peers: &Peers, away: &BTreeSet<String>, now: Instant) -> Leader
 /// Raises and clears the alarms about a standstill and about unreachable peers. Clears all alarms about
 /// removed actors.
 fn update_alarms(monitor: &Monitor, now: Instant) {
-    let situation = monitor.situation.lock().clone();
+    let network_health = monitor.network_health.lock().clone();
     // A leader that cannot call this peer is covered by the `NotReached` alarm.
-    let uncalled = situation
+    let uncalled = network_health
         .unheard(ALARM_DELAY, now)
         .is_some_and(|(leader, _)| does_not_call(&monitor.peers, leader));
-    let rumour = || situation.rumour(now).filter(|_| !uncalled);
+    let reported_alarm = || network_health.reported_alarm(now).filter(|_| !uncalled);
     // A halted peer has an alarm of its own.
-    match situation
-        .trouble(now)
-        .or_else(rumour)
+    match network_health
+        .local_alarm(now)
+        .or_else(reported_alarm)
         .filter(|_| !monitor.chain.agreement.is_halted())
     {
         Some(trouble) => monitor.process.alarms.raise(Cause::Standstill, trouble),
         None => monitor.process.alarms.clear(&Cause::Standstill),
     }
-    let away = situation.away(now);
+    let away = network_health.away(now);
     let config = monitor.chain.config();
     monitor.process.alarms.clear_if(|cause| match cause {
         Cause::PeerAway(actor) => !away.contains(actor.as_str()),
@@ -143,7 +146,7 @@ fn why_away(peers: &Peers, actor: &str, address: &str) -> String {
 
 /// Logs when this peer's certificate is due for renewal, and raises an alarm when it expires soon. Runs until
 /// the process ends.
-pub async fn tell_expiry(chain: Arc<Chain>) {
+pub async fn watch_certificate(chain: Arc<Chain>) {
     let identity = chain.me.identity.clone();
     let tell = move |expiry: Expiry| {
         let (ends, now) = (expiry.ends, unix_now());

@@ -16,9 +16,9 @@ const INTERVAL: Duration = Duration::from_secs(10);
 
 /// The digest and the time of each key's decision within the last [`INTERVAL`].
 #[derive(Default)]
-pub struct DecisionPace(Mutex<HashMap<Digest, (Digest, Instant)>>);
+pub struct DecisionLimit(Mutex<HashMap<Digest, (Digest, Instant)>>);
 
-impl DecisionPace {
+impl DecisionLimit {
     /// Returns whether `key` may submit `request` now. The same request may be repeated.
     pub fn admits(&self, key: Digest, request: Digest, now: Instant) -> bool {
         let mut recent = self.0.lock();
@@ -34,7 +34,7 @@ mod tests {
     #[test]
     fn each_key_gets_one_decision_in_an_interval() {
         let [thief, owner, first, second] = [1, 2, 3, 4].map(|byte| Digest([byte; 32]));
-        let (pace, now) = (DecisionPace::default(), Instant::now());
+        let (pace, now) = (DecisionLimit::default(), Instant::now());
         assert!(pace.admits(thief, first, now));
         assert!(!pace.admits(thief, second, now));
         assert!(pace.admits(thief, first, now));

@@ -12,7 +12,7 @@ const FRESH: Duration = Duration::from_secs(3);
 
 /// The last known state of another actor's peer.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Heard {
+pub struct Contact {
     /// Whether the peer currently answers.
     pub linked: bool,
     /// When the peer was last heard, in nanoseconds since the Unix epoch; 0 for never.
@@ -27,53 +27,53 @@ pub struct Heard {
 
 /// The last known state of each other peer, by actor.
 #[derive(Default)]
-pub struct HeardPeers(Mutex<BTreeMap<String, Heard>>);
+pub struct Contacts(Mutex<BTreeMap<String, Contact>>);
 
-impl HeardPeers {
+impl Contacts {
     /// Returns the state of `actor`'s peer, or `None` before the first contact or attempt.
-    pub fn get(&self, actor: &str) -> Option<Heard> {
+    pub fn get(&self, actor: &str) -> Option<Contact> {
         self.0.lock().get(actor).copied()
     }
 
     /// Returns whether `actor`'s peer currently answers.
     pub fn is_linked(&self, actor: &str) -> bool {
-        self.get(actor).is_some_and(|heard| heard.linked)
+        self.get(actor).is_some_and(|contact| contact.linked)
     }
 
     /// Returns the status that `actor`'s peer has announced, or `None` if it is not recent.
     pub fn outlook(&self, actor: &str, now: Instant) -> Option<Outlook> {
-        let (at, said) = self.get(actor).and_then(|heard| heard.outlook)?;
-        (now.saturating_duration_since(at) < FRESH).then_some(said)
+        let (at, announced) = self.get(actor).and_then(|contact| contact.outlook)?;
+        (now.saturating_duration_since(at) < FRESH).then_some(announced)
     }
 
     /// Records the status that `actor`'s peer has announced. That peer may be one that calls but does not
     /// answer.
-    pub fn on_outlook(&self, actor: &str, said: Option<Outlook>, now_nano: i64) {
-        let mut heard = self.0.lock();
-        let entry = heard.entry(actor.to_owned()).or_default();
+    pub fn on_outlook(&self, actor: &str, announced: Option<Outlook>, now_nano: i64) {
+        let mut contact = self.0.lock();
+        let entry = contact.entry(actor.to_owned()).or_default();
         entry.at_nano = now_nano;
-        entry.outlook = said.map(|said| (Instant::now(), said));
+        entry.outlook = announced.map(|announced| (Instant::now(), announced));
     }
 
     /// Returns the executed and the final height that `actor`'s peer claims. Both are 0 while it does not
     /// answer.
     pub fn heights(&self, actor: &str) -> (u64, u64) {
-        let heard = self.get(actor).unwrap_or_default();
-        (heard.applied_height, heard.final_height)
+        let contact = self.get(actor).unwrap_or_default();
+        (contact.applied_height, contact.final_height)
     }
 
     /// Records the outcome of a call to `actor`'s peer: its executed and final heights, or `None` if it did
     /// not answer.
     pub fn on_link(&self, actor: &str, heights: Option<(u64, u64)>, now_nano: i64) {
         let linked = heights.is_some();
-        let mut heard = self.0.lock();
-        let entry = heard.entry(actor.to_owned()).or_default();
+        let mut contact = self.0.lock();
+        let entry = contact.entry(actor.to_owned()).or_default();
         (entry.applied_height, entry.final_height) = heights.unwrap_or_default();
         let changed = std::mem::replace(&mut entry.linked, linked) != linked;
         if linked {
             entry.at_nano = now_nano;
         }
-        drop(heard);
+        drop(contact);
         match (changed, linked) {
             (true, true) => tracing::info!(peer = actor, "the other peer answers"),
             (true, false) => tracing::warn!(peer = actor, "the other peer does not answer any more"),

@@ -13,13 +13,13 @@ const TICK: Duration = Duration::from_millis(50);
 
 /// Lets this peer sign and vote once a majority of the voters, itself included, has answered. Without a
 /// majority nothing is ordered anyway.
-pub async fn check_own_files(peers: Arc<Peers>) {
+pub async fn check_for_rollback(peers: Arc<Peers>) {
     let answered = || {
         let config = peers.chain.config();
         peers
             .chain
             .other_voters(&config)
-            .filter(|actor| peers.heard.is_linked(actor))
+            .filter(|actor| peers.contacts.is_linked(actor))
             .count()
     };
     while answered() < peers.chain.majority_of_others() {
@@ -29,7 +29,7 @@ pub async fn check_own_files(peers: Arc<Peers>) {
     let signed = peers.process.blocking(move || {
         owned.chain.agreement.release();
         if let Err(error) = owned.chain.sign() {
-            owned.process.shutdown.demand(error.to_string());
+            owned.process.shutdown.request(error.to_string());
         }
     });
     // The job fails only when the process ends.

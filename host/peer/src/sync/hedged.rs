@@ -13,7 +13,7 @@ const AT_ONCE: usize = 4;
 ///
 /// # Errors
 /// Every source has failed. Returns their errors.
-pub async fn first_good<S, T, E, A, P>(
+pub async fn hedged_request<S, T, E, A, P>(
     sources: impl IntoIterator<Item = S>,
     pause: impl Fn() -> P,
     ask: impl Fn(S) -> A,
@@ -61,7 +61,7 @@ mod tests {
     async fn a_slow_source_holds_nothing_up_and_may_still_be_the_only_one() {
         let began = Instant::now();
         let never = |name| (name, None, true);
-        let found = first_good(
+        let found = hedged_request(
             [never(1), never(2), (3, Some(SOON), true)],
             || sleep(SOON),
             answer,
@@ -71,7 +71,7 @@ mod tests {
         assert!(began.elapsed() < Duration::from_secs(5));
 
         let slow = (1, Some(10 * SOON), true);
-        let found = first_good([slow, (2, Some(SOON), false)], || sleep(SOON), answer).await;
+        let found = hedged_request([slow, (2, Some(SOON), false)], || sleep(SOON), answer).await;
         assert_eq!(found, Ok(1), "the others have nothing");
     }
 
@@ -79,7 +79,7 @@ mod tests {
     async fn a_failure_is_followed_by_the_next_at_once() {
         let bad = |name| (name, Some(Duration::ZERO), false);
         let max_wait = || sleep(Duration::from_secs(60));
-        let found = first_good(
+        let found = hedged_request(
             [bad(1), bad(2), (3, Some(Duration::ZERO), true)],
             max_wait,
             answer,
@@ -87,9 +87,9 @@ mod tests {
         .await;
         assert_eq!(found, Ok(3));
         assert_eq!(
-            first_good([bad(1), bad(2)], max_wait, answer).await,
+            hedged_request([bad(1), bad(2)], max_wait, answer).await,
             Err(vec![1, 2])
         );
-        assert_eq!(first_good([], max_wait, answer).await, Err(vec![]));
+        assert_eq!(hedged_request([], max_wait, answer).await, Err(vec![]));
     }
 }

@@ -5,7 +5,7 @@ use e2l_ledger::{Member, NetworkConfig, PublicKey};
 use std::sync::{Arc, OnceLock};
 
 /// This peer's member identity, signing key and Raft id.
-pub struct Me {
+pub struct LocalPeer {
     /// This peer's current certificate and its key.
     pub identity: Arc<CurrentIdentity>,
     signing_key: PublicKey,
@@ -13,7 +13,7 @@ pub struct Me {
     raft_id: OnceLock<u64>,
 }
 
-impl Me {
+impl LocalPeer {
     /// Creates the identity of a peer that is not admitted yet.
     pub(super) fn new(identity: Arc<CurrentIdentity>, signing_key: PublicKey) -> Self {
         Self {
@@ -47,7 +47,7 @@ impl Me {
     }
 
     /// Sets this peer's Raft id. Later calls are ignored.
-    pub fn take_part_as(&self, raft_id: u64) {
+    pub fn set_raft_id(&self, raft_id: u64) {
         // A Raft id belongs to one disk, so it never changes while the peer runs.
         let _ = self.raft_id.set(raft_id);
     }

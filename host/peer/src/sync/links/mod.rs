@@ -1,9 +1,13 @@
 //! Connections to the other actors' peers.
 
-use super::downloads::Downloads;
-use super::link::{BLOCK_TIMEOUT, Link};
+mod downloads;
+mod link;
+
+pub use link::{Announcements, BLOCK_TIMEOUT, Fetch, Link};
+
 use crate::base::{Cause, MovedPeer};
 use crate::chain::Chain;
+use downloads::Downloads;
 use e2l_ledger::{ActorConfig, Member, PeerConfig};
 use e2l_transport::Target;
 use parking_lot::RwLock;

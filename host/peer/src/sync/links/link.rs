@@ -1,6 +1,6 @@
 //! The connection to one other actor's peer.
 
-use super::downloads::{Arrival, Downloads};
+use super::downloads::{DownloadProgress, Downloads};
 use crate::base::{Connection, Platform};
 use bytes::Bytes;
 use e2l_ledger::{ActorConfig, PeerConfig, StateKey};
@@ -64,14 +64,14 @@ pub enum Fetch {
 /// The two connections to one peer. On a slow link a block or a contract takes seconds, and elections,
 /// heartbeats and votes must not queue behind it.
 #[derive(Clone)]
-pub struct Lines {
+pub struct Connections {
     /// The connection for small, urgent messages.
     quick: Connection,
     /// The connection for everything else.
     bulk: Connection,
 }
 
-impl Lines {
+impl Connections {
     fn to(platform: &dyn Platform, quick: &Target, bulk: &Target) -> Self {
         Self {
             quick: platform.connect(quick),
@@ -92,7 +92,7 @@ pub struct Link {
     bulk: Target,
     /// The downloads of all links.
     downloads: Arc<Downloads>,
-    lines: watch::Sender<Lines>,
+    connections: watch::Sender<Connections>,
     /// Notified when this peer has a new certificate.
     renewal: Notify,
     /// When the other peer last let a download time out.
@@ -121,7 +121,7 @@ impl Link {
         Ok(Self {
             actor: actor.name.clone(),
             peer: peer.clone(),
-            lines: watch::Sender::new(Lines::to(&*platform, &target, &bulk)),
+            connections: watch::Sender::new(Connections::to(&*platform, &target, &bulk)),
             platform,
             target,
             bulk,
@@ -153,8 +153,8 @@ impl Link {
     }
 
     /// Subscribes to the connections, which are replaced when this peer's certificate is renewed.
-    pub fn connection(&self) -> watch::Receiver<Lines> {
-        self.lines.subscribe()
+    pub fn connection(&self) -> watch::Receiver<Connections> {
+        self.connections.subscribe()
     }
 
     /// Asks [`keep_renewed`](Self::keep_renewed) to open new connections, which present this peer's new
@@ -179,24 +179,24 @@ impl Link {
     }
 
     async fn reconnect(&self) -> Result<(), Status> {
-        let lines = Lines::to(&*self.platform, &self.target, &self.bulk);
+        let connections = Connections::to(&*self.platform, &self.target, &self.bulk);
         let nothing = tokio_stream::empty::<AnnounceRequest>();
-        within(RENEWAL_TIMEOUT, peering(&lines.quick).announce(nothing)).await?;
-        self.lines.send_replace(lines);
+        within(RENEWAL_TIMEOUT, peering(&connections.quick).announce(nothing)).await?;
+        self.connections.send_replace(connections);
         Ok(())
     }
 
     fn quick(&self) -> PeeringClient<Connection> {
-        peering(&self.lines.borrow().quick)
+        peering(&self.connections.borrow().quick)
     }
 
     fn bulk(&self) -> PeeringClient<Connection> {
-        peering(&self.lines.borrow().bulk)
+        peering(&self.connections.borrow().bulk)
     }
 
     /// Returns a client for the `Ledger` service, which all members use.
     fn ledger(&self) -> LedgerClient<Connection> {
-        LedgerClient::new(self.lines.borrow().bulk.clone()).max_decoding_message_size(MAX_MESSAGE_BYTES)
+        LedgerClient::new(self.connections.borrow().bulk.clone()).max_decoding_message_size(MAX_MESSAGE_BYTES)
     }
 }
 
@@ -298,7 +298,7 @@ impl Link {
         answer: impl Future<Output = T>,
     ) -> Result<T, String> {
         let _awaited = self.downloads.begin(&self.actor);
-        let (latest, mut arrival) = (Instant::now() + first + further, Arrival::default());
+        let (latest, mut arrival) = (Instant::now() + first + further, DownloadProgress::default());
         let (mut wait, period) = (first, first.min(BLOCK_TIMEOUT));
         tokio::pin!(answer);
         loop {
@@ -309,7 +309,7 @@ impl Link {
             }
             let own = self.bulk.received().saturating_sub(own);
             let all = self.downloads.received().saturating_sub(all);
-            if !arrival.goes_on(own, all, period) || Instant::now() >= latest {
+            if !arrival.is_progressing(own, all, period) || Instant::now() >= latest {
                 return Err(format!("it has sent {own} bytes in {} s", wait.as_secs()));
             }
             wait = period;

@@ -23,10 +23,10 @@ fn is_majority(calling: usize, voters: usize) -> bool {
 }
 
 /// Keeps this peer from leading while too few of the others reach it. Runs until the process ends.
-pub async fn watch_reach(ordering: Arc<Ordering>) {
-    let chain = &ordering.chain;
+pub async fn watch_reachability(ordering: Arc<Ordering>) {
+    let chain = &ordering.peers.chain;
     loop {
-        ordering.process.tick().await;
+        ordering.peers.process.tick().await;
         let config = chain.config();
         if !chain.me.votes_under(&config) {
             continue;
@@ -48,9 +48,10 @@ pub async fn watch_reach(ordering: Arc<Ordering>) {
         let mut one_way = others;
         one_way.retain(|actor| does_not_call(&ordering.peers, actor));
         if one_way.is_empty() {
-            ordering.process.alarms.clear(&Cause::NotReached);
+            ordering.peers.process.alarms.clear(&Cause::NotReached);
         } else {
             ordering
+                .peers
                 .process
                 .alarms
                 .raise(Cause::NotReached, unreached(chain, &one_way));
@@ -60,7 +61,7 @@ pub async fn watch_reach(ordering: Arc<Ordering>) {
 
 /// Returns whether `actor`'s peer answers this peer's calls, but has not called it for [`ALARM_DELAY`].
 pub fn does_not_call(peers: &Peers, actor: &str) -> bool {
-    peers.callers.silent_for(actor, ALARM_DELAY) && peers.heard.is_linked(actor)
+    peers.callers.silent_for(actor, ALARM_DELAY) && peers.contacts.is_linked(actor)
 }
 
 fn unreached(chain: &Chain, by: &[&str]) -> String {

@@ -1,7 +1,7 @@
 //! Verifies stored blocks against their endorsements before they are served.
 
 use super::Chain;
-use super::executor::ChainError;
+use super::error::ChainError;
 use super::finality_proofs::{NoProof, final_header};
 use super::proposals::leader_certificate;
 use e2l_execution::check_proposal;
@@ -12,7 +12,7 @@ use e2l_store::StoreError;
 
 /// Why a stored block cannot be served.
 #[derive(Debug, thiserror::Error)]
-pub enum Unsound {
+pub enum BlockReadError {
     /// The stored block differs from what its endorsers signed.
     #[error("block {height} in this peer's database is damaged: {why}")]
     Damaged {
@@ -26,7 +26,7 @@ pub enum Unsound {
     Unproven(NoProof),
 }
 
-impl From<NoProof> for Unsound {
+impl From<NoProof> for BlockReadError {
     fn from(error: NoProof) -> Self {
         match error {
             NoProof::Store(error) => error.into(),
@@ -39,13 +39,13 @@ impl From<NoProof> for Unsound {
     }
 }
 
-impl From<ChainError> for Unsound {
+impl From<ChainError> for BlockReadError {
     fn from(error: ChainError) -> Self {
         NoProof::from(error).into()
     }
 }
 
-impl From<StoreError> for Unsound {
+impl From<StoreError> for BlockReadError {
     fn from(error: StoreError) -> Self {
         match (error.damaged_height(), &error) {
             (
@@ -66,9 +66,12 @@ impl From<StoreError> for Unsound {
 /// `None` above the newest height.
 ///
 /// # Errors
-/// See [`Unsound`].
-pub fn sound_block(chain: &Chain, height: u64) -> Result<Option<(Block, FinalHeaderProof)>, Unsound> {
-    let damaged = |why: String| Unsound::Damaged { height, why };
+/// See [`BlockReadError`].
+pub fn verified_block(
+    chain: &Chain,
+    height: u64,
+) -> Result<Option<(Block, FinalHeaderProof)>, BlockReadError> {
+    let damaged = |why: String| BlockReadError::Damaged { height, why };
     // Take a fresh view: an older one would not see a repair.
     let view = chain.store.view();
     let block = match view.block(height) {
@@ -96,9 +99,9 @@ pub fn sound_block(chain: &Chain, height: u64) -> Result<Option<(Block, FinalHea
 /// damage.
 ///
 /// # Errors
-/// See [`Unsound`].
-pub fn verified_proof(chain: &Chain, height: u64) -> Result<FinalHeaderProof, Unsound> {
-    let damaged = |why: String| Unsound::Damaged { height, why };
+/// See [`BlockReadError`].
+pub fn verified_proof(chain: &Chain, height: u64) -> Result<FinalHeaderProof, BlockReadError> {
+    let damaged = |why: String| BlockReadError::Damaged { height, why };
     // Read the final height first, because the block may become final after the search for its proof has
     // failed.
     let is_final = height <= chain.agreement.final_height();
@@ -112,26 +115,26 @@ pub fn verified_proof(chain: &Chain, height: u64) -> Result<FinalHeaderProof, Un
     })
 }
 
-/// Verifies a block like [`sound_block`], and also every stored vote of its height. Only valid votes are
+/// Verifies a block like [`verified_block`], and also every stored vote of its height. Only valid votes are
 /// stored, so an invalid one is damage.
 ///
 /// # Errors
-/// See [`Unsound`].
-pub fn check_block(chain: &Chain, height: u64) -> Result<Option<Block>, Unsound> {
-    let Some((block, _)) = sound_block(chain, height)? else {
+/// See [`BlockReadError`].
+pub fn check_block(chain: &Chain, height: u64) -> Result<Option<Block>, BlockReadError> {
+    let Some((block, _)) = verified_block(chain, height)? else {
         return Ok(None);
     };
     for (actor, vote) in chain.store.votes(height)? {
-        if !vote_holds(chain, height, &actor, &vote) {
+        if !is_valid_vote(chain, height, &actor, &vote) {
             let why = format!("a stored vote in the name of {actor} is invalid");
-            return Err(Unsound::Damaged { height, why });
+            return Err(BlockReadError::Damaged { height, why });
         }
     }
     Ok(Some(block))
 }
 
 /// Returns whether a stored vote is for `height` and was signed by a peer of `actor`.
-pub fn vote_holds(chain: &Chain, height: u64, actor: &str, vote: &SignedVote) -> bool {
+pub fn is_valid_vote(chain: &Chain, height: u64, actor: &str, vote: &SignedVote) -> bool {
     let has_key = |config: &NetworkConfig| {
         config
             .voter_with(&vote.key)

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 /// A two-level fair queue: the least served actor goes next, and its senders take turns round robin.
-pub struct Turns<T>(BTreeMap<String, Share<T>>);
+pub struct FairQueue<T>(BTreeMap<String, Share<T>>);
 
 struct Share<T> {
     /// The total cost of the actor's turns. A newly waiting actor starts with the lowest total of the others.
@@ -13,13 +13,13 @@ struct Share<T> {
     senders: VecDeque<T>,
 }
 
-impl<T> Default for Turns<T> {
+impl<T> Default for FairQueue<T> {
     fn default() -> Self {
         Self(BTreeMap::new())
     }
 }
 
-impl<T> Turns<T> {
+impl<T> FairQueue<T> {
     /// Appends `sender` to its actor's senders.
     pub fn push(&mut self, actor: &str, sender: T) {
         let served = self.0.values().map(|share| share.served).min().unwrap_or(0);

@@ -3,7 +3,7 @@
 //!
 //! This module is pure: observations and the time are arguments.
 
-use crate::sync::NamedLeader;
+use crate::sync::ReportedLeader;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
@@ -14,7 +14,7 @@ pub const ALARM_DELAY: Duration = Duration::from_secs(10);
 
 /// Whether the ledger advances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Motion {
+pub enum LedgerProgress {
     /// Blocks become final, or the next one will soon.
     Moves,
     /// No work is pending.
@@ -23,7 +23,7 @@ pub enum Motion {
     StandsStill,
 }
 
-impl fmt::Display for Motion {
+impl fmt::Display for LedgerProgress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Moves => "moves",
@@ -44,7 +44,7 @@ pub enum Leaderless {
     OutOfReach(String),
     /// The others report that this actor's peer leads. It answers this peer's calls, but this peer does not
     /// follow it in Raft. Envelopes are forwarded to it, and blocks are fetched from all peers.
-    Unheard(String, NamedLeader),
+    Unheard(String, ReportedLeader),
 }
 
 impl Leaderless {
@@ -102,7 +102,7 @@ pub struct Observation {
 
 /// The latest observation, and since when each of its conditions has held.
 #[derive(Debug, Clone, Default)]
-pub struct Situation {
+pub struct NetworkHealth {
     now: Observation,
     /// Since when this peer's work has waited without a block becoming final.
     work: Option<Instant>,
@@ -111,9 +111,9 @@ pub struct Situation {
     away: BTreeMap<String, Instant>,
 }
 
-impl Situation {
+impl NetworkHealth {
     /// Records a new observation.
-    pub fn see(&mut self, observation: Observation, now: Instant) {
+    pub fn observe(&mut self, observation: Observation, now: Instant) {
         if observation.final_height != self.now.final_height {
             self.work = None;
             self.work_of_others.clear();
@@ -134,15 +134,15 @@ impl Situation {
     }
 
     /// Returns whether the ledger advances.
-    pub fn motion(&self, now: Instant) -> Motion {
+    pub fn progress(&self, now: Instant) -> LedgerProgress {
         let stopped = self.now.leaderless.as_ref().is_some_and(Leaderless::stops_ledger);
         let cannot_move = stopped && lasts(self.leaderless, now);
         if cannot_move || self.waits(now) >= ALARM_DELAY {
-            Motion::StandsStill
+            LedgerProgress::StandsStill
         } else if self.now.work || !self.now.work_of_others.is_empty() {
-            Motion::Moves
+            LedgerProgress::Moves
         } else {
-            Motion::Idle
+            LedgerProgress::Idle
         }
     }
 
@@ -160,7 +160,7 @@ impl Situation {
 
     /// Returns an alarm message if this peer cannot get work onto the ledger. It relies only on this peer's
     /// own observations.
-    pub fn trouble(&self, now: Instant) -> Option<String> {
+    pub fn local_alarm(&self, now: Instant) -> Option<String> {
         match &self.now.leaderless {
             Some(why) if !matches!(why, Leaderless::Unheard(..)) && lasts(self.leaderless, now) => {
                 Some(why.to_string())
@@ -187,7 +187,7 @@ impl Situation {
     }
 
     /// Returns the leader that the others report, if this peer has not followed any leader for `least`.
-    pub fn unheard(&self, least: Duration, now: Instant) -> Option<(&str, &NamedLeader)> {
+    pub fn unheard(&self, least: Duration, now: Instant) -> Option<(&str, &ReportedLeader)> {
         match &self.now.leaderless {
             Some(Leaderless::Unheard(actor, named)) if lasts_for(least, self.leaderless, now) => {
                 Some((actor, named))
@@ -198,7 +198,7 @@ impl Situation {
 
     /// Returns an alarm message that rests only on other peers' claims: that some peer leads, or that the
     /// ledger stands still. A liar can claim this at any time, so it must cause nothing but a message.
-    pub fn rumour(&self, now: Instant) -> Option<String> {
+    pub fn reported_alarm(&self, now: Instant) -> Option<String> {
         if let Some(why) = self
             .now
             .leaderless
@@ -249,9 +249,9 @@ mod tests {
     }
 
     /// A situation, and moments after its beginning.
-    fn begin() -> (Situation, impl Fn(u64) -> Instant) {
+    fn begin() -> (NetworkHealth, impl Fn(u64) -> Instant) {
         let start = Instant::now();
-        (Situation::default(), move |seconds| {
+        (NetworkHealth::default(), move |seconds| {
             start + Duration::from_secs(seconds)
         })
     }
@@ -266,124 +266,143 @@ mod tests {
 
     #[test]
     fn a_standstill_names_the_actor_whose_endorsement_is_missing() {
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         let observation = Observation {
             awaited: actors(["user"]),
             ..working(6)
         };
-        situation.see(observation, at(0));
-        let trouble = situation.trouble(at(10)).unwrap();
+        network_health.observe(observation, at(0));
+        let trouble = network_health.local_alarm(at(10)).unwrap();
         assert!(trouble.contains("block 7 is not endorsed by user"), "{trouble}");
     }
 
     #[test]
     fn an_idle_ledger_is_no_trouble_and_one_that_leaves_work_waiting_is() {
-        let (mut situation, at) = begin();
-        situation.see(Observation::default(), at(0));
-        assert_eq!(situation.motion(at(1000)), Motion::Idle);
-        assert_eq!(situation.trouble(at(1000)), None);
+        let (mut network_health, at) = begin();
+        network_health.observe(Observation::default(), at(0));
+        assert_eq!(network_health.progress(at(1000)), LedgerProgress::Idle);
+        assert_eq!(network_health.local_alarm(at(1000)), None);
 
-        situation.see(working(0), at(1000));
+        network_health.observe(working(0), at(1000));
         assert_eq!(
-            situation.motion(at(1009)),
-            Motion::Moves,
+            network_health.progress(at(1009)),
+            LedgerProgress::Moves,
             "a block may take a while"
         );
-        situation.see(working(0), at(1010));
-        assert_eq!(situation.motion(at(1010)), Motion::StandsStill);
-        assert!(situation.trouble(at(1010)).unwrap().contains("stands still"));
-        assert_eq!(situation.waits(at(1010)), Duration::from_secs(10));
+        network_health.observe(working(0), at(1010));
+        assert_eq!(network_health.progress(at(1010)), LedgerProgress::StandsStill);
+        assert!(
+            network_health
+                .local_alarm(at(1010))
+                .unwrap()
+                .contains("stands still")
+        );
+        assert_eq!(network_health.waits(at(1010)), Duration::from_secs(10));
 
         // There is always work, and blocks become final.
         for height in 1..100 {
             let now = at(1010 + 9 * height);
-            situation.see(working(height), now);
+            network_health.observe(working(height), now);
             assert_eq!(
-                (situation.motion(now), situation.trouble(now)),
-                (Motion::Moves, None)
+                (network_health.progress(now), network_health.local_alarm(now)),
+                (LedgerProgress::Moves, None)
             );
         }
-        situation.see(Observation::default(), at(3000));
-        assert_eq!(situation.motion(at(4000)), Motion::Idle);
-        assert_eq!(situation.waits(at(4000)), Duration::ZERO);
+        network_health.observe(Observation::default(), at(3000));
+        assert_eq!(network_health.progress(at(4000)), LedgerProgress::Idle);
+        assert_eq!(network_health.waits(at(4000)), Duration::ZERO);
     }
 
     #[test]
     fn what_waits_as_the_actors_have_agreed_is_no_standstill() {
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         let observation = Observation {
             block_timeout: Duration::from_secs(60),
             work_of_others: actors(["provider"]),
             ..working(0)
         };
-        situation.see(observation, at(0));
-        assert_eq!(situation.motion(at(69)), Motion::Moves);
+        network_health.observe(observation, at(0));
+        assert_eq!(network_health.progress(at(69)), LedgerProgress::Moves);
         assert_eq!(
-            (situation.trouble(at(69)), situation.rumour(at(69))),
+            (
+                network_health.local_alarm(at(69)),
+                network_health.reported_alarm(at(69))
+            ),
             (None, None)
         );
-        assert_eq!(situation.waits(at(69)), Duration::from_secs(9));
-        assert_eq!(situation.motion(at(70)), Motion::StandsStill);
-        assert!(situation.trouble(at(70)).is_some() && situation.rumour(at(70)).is_some());
+        assert_eq!(network_health.waits(at(69)), Duration::from_secs(9));
+        assert_eq!(network_health.progress(at(70)), LedgerProgress::StandsStill);
+        assert!(
+            network_health.local_alarm(at(70)).is_some() && network_health.reported_alarm(at(70)).is_some()
+        );
     }
 
     #[test]
     fn an_idle_ledger_without_a_leader_stands_still() {
-        for (why, motion) in [
-            (Leaderless::Nobody, Motion::StandsStill),
-            (Leaderless::Alone, Motion::StandsStill),
+        for (why, progress) in [
+            (Leaderless::Nobody, LedgerProgress::StandsStill),
+            (Leaderless::Alone, LedgerProgress::StandsStill),
             // Others may reach it.
-            (Leaderless::OutOfReach("user".to_owned()), Motion::Idle),
+            (Leaderless::OutOfReach("user".to_owned()), LedgerProgress::Idle),
         ] {
-            let (mut situation, at) = begin();
+            let (mut network_health, at) = begin();
             let observation = Observation {
                 leaderless: Some(why.clone()),
                 ..Observation::default()
             };
-            situation.see(observation.clone(), at(0));
-            assert_eq!(situation.trouble(at(9)), None, "an election is no trouble");
-            situation.see(observation, at(9));
-            assert_eq!(situation.trouble(at(10)), Some(why.to_string()));
-            assert_eq!(situation.motion(at(10)), motion);
-            situation.see(Observation::default(), at(11));
-            assert_eq!(situation.trouble(at(100)), None);
+            network_health.observe(observation.clone(), at(0));
+            assert_eq!(
+                network_health.local_alarm(at(9)),
+                None,
+                "an election is no trouble"
+            );
+            network_health.observe(observation, at(9));
+            assert_eq!(network_health.local_alarm(at(10)), Some(why.to_string()));
+            assert_eq!(network_health.progress(at(10)), progress);
+            network_health.observe(Observation::default(), at(11));
+            assert_eq!(network_health.local_alarm(at(100)), None);
         }
     }
 
     #[test]
     fn a_ledger_whose_blocks_become_final_moves_whatever_this_peer_hears() {
         for why in [Leaderless::Nobody, Leaderless::Alone] {
-            let (mut situation, at) = begin();
+            let (mut network_health, at) = begin();
             for height in 1..10 {
                 let now = at(4 * height);
                 let observation = Observation {
                     leaderless: Some(why.clone()),
                     ..working(height)
                 };
-                situation.see(observation, now);
+                network_health.observe(observation, now);
                 assert_eq!(
-                    (situation.motion(now), situation.trouble(now)),
-                    (Motion::Moves, None)
+                    (network_health.progress(now), network_health.local_alarm(now)),
+                    (LedgerProgress::Moves, None)
                 );
             }
         }
         // Where it takes its own work is another matter.
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         for height in 1..10 {
             let observation = Observation {
                 leaderless: Some(Leaderless::OutOfReach("user".to_owned())),
                 ..working(height)
             };
-            situation.see(observation, at(4 * height));
+            network_health.observe(observation, at(4 * height));
         }
-        assert_eq!(situation.motion(at(36)), Motion::Moves);
-        assert!(situation.trouble(at(36)).unwrap().contains("cannot be reached"));
+        assert_eq!(network_health.progress(at(36)), LedgerProgress::Moves);
+        assert!(
+            network_health
+                .local_alarm(at(36))
+                .unwrap()
+                .contains("cannot be reached")
+        );
     }
 
     #[test]
     fn a_leader_that_only_others_hear_is_named_and_is_no_trouble() {
-        let (mut situation, at) = begin();
-        let named = NamedLeader {
+        let (mut network_health, at) = begin();
+        let named = ReportedLeader {
             raft_id: 3,
             term: 7,
             by: actors(["developer", "user"]),
@@ -392,19 +411,25 @@ mod tests {
             leaderless: Some(Leaderless::Unheard("user".to_owned(), named.clone())),
             ..Observation::default()
         };
-        situation.see(observation.clone(), at(0));
+        network_health.observe(observation.clone(), at(0));
         assert_eq!(
-            situation.unheard(ALARM_DELAY, at(9)),
+            network_health.unheard(ALARM_DELAY, at(9)),
             None,
             "it may be an election"
         );
-        situation.see(observation, at(10));
-        assert_eq!(situation.unheard(ALARM_DELAY, at(10)), Some(("user", &named)));
+        network_health.observe(observation, at(10));
         assert_eq!(
-            (situation.motion(at(10)), situation.trouble(at(10))),
-            (Motion::Idle, None)
+            network_health.unheard(ALARM_DELAY, at(10)),
+            Some(("user", &named))
         );
-        let said = situation.rumour(at(10)).unwrap();
+        assert_eq!(
+            (
+                network_health.progress(at(10)),
+                network_health.local_alarm(at(10))
+            ),
+            (LedgerProgress::Idle, None)
+        );
+        let said = network_health.reported_alarm(at(10)).unwrap();
         assert!(
             said.contains("the peer of user leads, as the peers of developer, user say"),
             "{said}"
@@ -414,40 +439,45 @@ mod tests {
             leaderless: Some(Leaderless::Unheard("user".to_owned(), named)),
             ..working(0)
         };
-        situation.see(observation, at(20));
-        assert!(situation.trouble(at(30)).unwrap().contains("stands still"));
-        assert_eq!(situation.motion(at(30)), Motion::StandsStill);
+        network_health.observe(observation, at(20));
+        assert!(
+            network_health
+                .local_alarm(at(30))
+                .unwrap()
+                .contains("stands still")
+        );
+        assert_eq!(network_health.progress(at(30)), LedgerProgress::StandsStill);
     }
 
     #[test]
     fn what_others_say_of_their_work_is_told_and_is_no_trouble_of_this_peer() {
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         let observation = Observation {
             work_of_others: actors(["provider"]),
             ..Observation::default()
         };
-        situation.see(observation, at(0));
-        assert_eq!(situation.rumour(at(9)), None);
-        assert_eq!(situation.motion(at(10)), Motion::StandsStill);
-        assert_eq!(situation.trouble(at(10)), None);
-        let said = situation.rumour(at(10)).unwrap();
+        network_health.observe(observation, at(0));
+        assert_eq!(network_health.reported_alarm(at(9)), None);
+        assert_eq!(network_health.progress(at(10)), LedgerProgress::StandsStill);
+        assert_eq!(network_health.local_alarm(at(10)), None);
+        let said = network_health.reported_alarm(at(10)).unwrap();
         assert!(said.contains("the peer of provider says"), "{said}");
     }
 
     #[test]
     fn who_does_not_answer_for_a_while_is_away_until_it_does() {
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         let away = |names| Observation {
             away: names,
             ..Observation::default()
         };
-        situation.see(away(actors(["developer", "user"])), at(0));
-        situation.see(away(actors(["user"])), at(5));
-        situation.see(away(actors(["developer", "user"])), at(6));
-        assert_eq!(situation.away(at(9)), BTreeSet::new());
-        assert_eq!(situation.away(at(10)), BTreeSet::from(["user"]));
-        assert_eq!(situation.away(at(16)), BTreeSet::from(["developer", "user"]));
-        situation.see(away(actors([])), at(17));
-        assert_eq!(situation.away(at(100)), BTreeSet::new());
+        network_health.observe(away(actors(["developer", "user"])), at(0));
+        network_health.observe(away(actors(["user"])), at(5));
+        network_health.observe(away(actors(["developer", "user"])), at(6));
+        assert_eq!(network_health.away(at(9)), BTreeSet::new());
+        assert_eq!(network_health.away(at(10)), BTreeSet::from(["user"]));
+        assert_eq!(network_health.away(at(16)), BTreeSet::from(["developer", "user"]));
+        network_health.observe(away(actors([])), at(17));
+        assert_eq!(network_health.away(at(100)), BTreeSet::new());
     }
 }

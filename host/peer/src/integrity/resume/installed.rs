@@ -1,6 +1,6 @@
 //! Brings the ledger to the base of an installed resume, and executes the resume.
 
-use crate::base::{MovedPeer, PeerOptions};
+use crate::base::{MovedPeer, PeerOptions, data_dir};
 use crate::chain::{Chain, ChainError};
 use crate::sync::{
     Fetch, Link, Peers, checked_proof, endorsed_block, fetch_one, fetch_proof, fetch_up_to, learn_changes,
@@ -16,28 +16,24 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The file in the data directory that holds the newest [`ApprovedResume`].
-pub(super) const FILE: &str = "resume";
-/// The directory in the data directory that holds the ledgers with abandoned blocks.
-pub const ABANDONED: &str = "abandoned";
 /// Pause before the other signers are asked again.
 const PAUSE: Duration = Duration::from_millis(500);
 /// Pauses between two log messages that say that this peer is still waiting.
 const PAUSES_BETWEEN_NOTES: u64 = 20;
 
 /// A resume that this peer's administrator has installed.
-pub struct Pending {
+pub struct InstalledResume {
     pub(super) approved: ApprovedResume,
     pub(super) resume: Resume,
 }
 
-impl Pending {
+impl InstalledResume {
     /// Reads the resume that is installed in `data_dir`, if any. It may already be executed.
     ///
     /// # Errors
     /// The file cannot be read, or is damaged.
     pub fn read(data_dir: &Path) -> Result<Option<Self>> {
-        let path = data_dir.join(FILE);
+        let path = data_dir.join(data_dir::RESUME);
         let read = match std::fs::read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             read => read
@@ -92,7 +88,10 @@ impl Pending {
 
     /// Opens the ledger that was set aside for this resume, if any.
     fn former_ledger(&self, options: &PeerOptions) -> Result<Option<LedgerStore>> {
-        let dir = options.data_dir.join(ABANDONED).join(self.abandoned_name());
+        let dir = options
+            .data_dir
+            .join(data_dir::ABANDONED)
+            .join(self.abandoned_name());
         let open = || LedgerStore::open(&dir, &options.store());
         Ok(is_database(&dir)?.then(open).transpose()?)
     }
