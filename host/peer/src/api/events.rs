@@ -1,8 +1,10 @@
-//! The ledger as a stream of events. It is read piece by piece, each when the caller has taken what came before: so a stream holds
-//! little, whatever its caller asks for, and ends with him.
+//! Serves the ledger's events as a stream.
+//!
+//! Blocks are read in chunks, and only after the caller has taken the previous chunk. So a stream holds
+//! little memory whatever the request, and reading stops when the caller hangs up.
 
-use super::ledger::unsound;
-use crate::chain::{Finalized, Unsound, sound_block};
+use super::errors::read_error_status;
+use crate::chain::{BlockReadError, Finalized, verified_block};
 use crate::integrity::Integrity;
 use e2l_client::{FoundEvents, block_events};
 use e2l_reader::Endorsers;
@@ -18,17 +20,18 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tonic::Status;
 
-/// Events in one message.
+/// Most events in one message.
 const PAGE: usize = 500;
-/// Bytes of events in one message, unless a single one has more: whoever starts a container chooses how long its labels are, and
-/// a message may have 64 MiB.
+/// Most bytes of events in one message, unless a single event is larger. A count alone is not enough: labels
+/// can be long, and a message may have at most 64 MiB.
 const PAGE_BYTES: usize = 1 << 20;
-/// Blocks in one piece, so that a caller of a rare filter sees progress.
+/// Most blocks in one chunk, so that a caller whose filter rarely matches still sees progress.
 const STRIDE: u64 = 256;
-/// Time after which a piece ends: others wait for the thread.
+/// Longest time spent on one chunk, because other calls wait for the thread.
 const TIME_SLICE: Duration = Duration::from_millis(100);
 
-/// Events from a height on, in ledger order, and then as they become final if the caller follows.
+/// Streams the events that `request` selects, in ledger order. With `follow`, continues with new events as
+/// their blocks become final.
 pub fn event_stream(
     integrity: Arc<Integrity>,
     request: EventsRequest,
@@ -40,7 +43,8 @@ pub fn event_stream(
     .boxed()
 }
 
-/// Up to where a stream reads. No more of it is held: a state that somebody holds for long is kept on the disk for as long.
+/// The last block that a stream reads. It holds no snapshot, because a long-lived snapshot keeps old data on
+/// the disk.
 #[derive(Clone, Copy)]
 struct End {
     height: u64,
@@ -57,43 +61,44 @@ impl From<Finalized> for End {
     }
 }
 
-/// What one stream has come to.
+/// The position and state of one event stream.
 struct Cursor {
     integrity: Arc<Integrity>,
     filter: Arc<EventFilter>,
     follow: bool,
     finalized: watch::Receiver<Option<Finalized>>,
     stopping: watch::Receiver<bool>,
-    /// What was read and is not sent yet: one piece.
+    /// The messages of the current chunk that are not sent yet.
     ready: VecDeque<EventsReply>,
     next: Next,
 }
 
-/// What to read next.
+/// The next step of a stream.
 enum Next {
     Nothing,
-    /// So many of the newest events.
+    /// Find this many of the newest events.
     Newest(u64),
-    Down(Down),
-    Up(Up),
+    BackwardSearch(BackwardSearch),
+    ForwardScan(ForwardScan),
 }
 
-/// The block from which the newest events begin is looked for, from the newest one down.
-struct Down {
+/// A backward search, from the newest block, for the block in which the `wanted` newest events begin.
+struct BackwardSearch {
     end: End,
-    /// The next block.
+    /// The next block to read.
     height: u64,
     wanted: u64,
     count: u64,
-    /// All that was found, unless it is much: a rare filter leads down the whole ledger, and on the way may lie any number of gaps.
-    kept: Option<Kept>,
+    /// The events found so far, or `None` once they are too many to buffer. The search may cross the whole
+    /// ledger, and meet any number of gaps.
+    kept: Option<EventBuffer>,
 }
 
-/// So many events from a height on.
-struct Up {
+/// A forward scan that sends `left` more events, starting at `height`.
+struct ForwardScan {
     height: u64,
     left: u64,
-    /// They end there, after so many others that are left out: the newest ones.
+    /// For a request of the newest events: the last block to read, and how many events to skip first.
     newest: Option<(End, usize)>,
 }
 
@@ -101,7 +106,7 @@ impl Cursor {
     fn new(integrity: Arc<Integrity>, request: EventsRequest) -> Self {
         let next = match request.limit {
             limit if limit > 0 && request.newest => Next::Newest(limit),
-            limit => Next::Up(Up {
+            limit => Next::ForwardScan(ForwardScan {
                 height: request.from_height.max(1),
                 left: if limit == 0 { u64::MAX } else { limit },
                 newest: None,
@@ -118,7 +123,7 @@ impl Cursor {
         }
     }
 
-    /// The next message; `None` at the end.
+    /// Returns the next message, or `None` at the end of the stream.
     async fn next(&mut self) -> Result<Option<EventsReply>, Status> {
         loop {
             if let Some(reply) = self.ready.pop_front() {
@@ -130,14 +135,14 @@ impl Cursor {
             let now = End::from(now);
             self.next = match replace(&mut self.next, Next::Nothing) {
                 Next::Nothing => return Ok(None),
-                Next::Newest(wanted) => Next::Down(Down::new(now, wanted)),
-                Next::Down(down) => self.look_down(down).await?,
-                Next::Up(up) => self.go_up(up, now).await?,
+                Next::Newest(wanted) => Next::BackwardSearch(BackwardSearch::new(now, wanted)),
+                Next::BackwardSearch(down) => self.search_backward(down).await?,
+                Next::ForwardScan(up) => self.scan_forward(up, now).await?,
             };
         }
     }
 
-    async fn look_down(&mut self, mut down: Down) -> Result<Next, Status> {
+    async fn search_backward(&mut self, mut down: BackwardSearch) -> Result<Next, Status> {
         let filter = self.filter.clone();
         let read = read(self.integrity.clone(), move |integrity| {
             down.read(integrity, &filter)?;
@@ -145,11 +150,11 @@ impl Cursor {
         });
         let down = read.await?;
         if !down.is_done() {
-            return Ok(Next::Down(down));
+            return Ok(Next::BackwardSearch(down));
         }
         let surplus = usize::try_from(down.count.saturating_sub(down.wanted)).unwrap_or(usize::MAX);
         let Some(kept) = down.kept else {
-            return Ok(Next::Up(Up {
+            return Ok(Next::ForwardScan(ForwardScan {
                 height: down.height + 1,
                 left: u64::MAX,
                 newest: Some((down.end, surplus)),
@@ -161,23 +166,23 @@ impl Cursor {
         Ok(self.follow_from(down.end.height + 1))
     }
 
-    /// What comes after the newest events.
+    /// Returns the step after the newest events are sent: follow from `height`, or end.
     fn follow_from(&self, height: u64) -> Next {
         if !self.follow {
             return Next::Nothing;
         }
-        Next::Up(Up {
+        Next::ForwardScan(ForwardScan {
             height,
             left: u64::MAX,
             newest: None,
         })
     }
 
-    async fn go_up(&mut self, up: Up, now: End) -> Result<Next, Status> {
+    async fn scan_forward(&mut self, up: ForwardScan, now: End) -> Result<Next, Status> {
         if up.left == 0 {
             return Ok(Next::Nothing);
         }
-        let Up {
+        let ForwardScan {
             height: first,
             left,
             newest,
@@ -187,7 +192,7 @@ impl Cursor {
             return match newest {
                 Some(_) => Ok(self.follow_from(first)),
                 None => {
-                    self.wait_for(Up {
+                    self.wait_for(ForwardScan {
                         height: first,
                         left,
                         newest,
@@ -207,7 +212,8 @@ impl Cursor {
             Some((end, surplus)) => {
                 let left_out = surplus.min(found.events.len());
                 found.events.drain(..left_out);
-                // Whoever goes on with another peer in the middle of these has looked at nothing as a whole.
+                // Report no progress before the last chunk: a caller that fails over to another peer must
+                // start again.
                 let looked_at = if last == end.height { last } else { 0 };
                 (0, looked_at, Some((end, surplus - left_out)))
             }
@@ -217,24 +223,24 @@ impl Cursor {
         let left = left - found.events.len() as u64;
         let looked_at = if is_cut { complete } else { looked_at };
         self.ready = pages(found, end, (complete, looked_at), last == end.height);
-        Ok(Next::Up(Up {
+        Ok(Next::ForwardScan(ForwardScan {
             height: last + 1,
             left,
             newest,
         }))
     }
 
-    /// Goes on when another block is final, if its caller follows.
-    async fn wait_for(&mut self, up: Up) -> Result<Next, Status> {
+    /// Waits for the next final block if the caller follows the ledger. Otherwise ends the stream.
+    async fn wait_for(&mut self, up: ForwardScan) -> Result<Next, Status> {
         if !self.follow {
             return Ok(Next::Nothing);
         }
         tokio::select! {
             changed = self.finalized.changed() => Ok(match changed {
-                Ok(()) => Next::Up(up),
+                Ok(()) => Next::ForwardScan(up),
                 Err(_) => Next::Nothing,
             }),
-            // Nothing else would end this stream, and the peer would wait for it.
+            // Otherwise this stream would never end, and would delay the shutdown.
             _ = self.stopping.wait_for(|stopping| *stopping) => {
                 Err(Status::unavailable("this peer is stopping: ask another"))
             }
@@ -242,14 +248,14 @@ impl Cursor {
     }
 }
 
-impl Down {
+impl BackwardSearch {
     fn new(end: End, wanted: u64) -> Self {
         Self {
             height: end.height,
             end,
             wanted,
             count: 0,
-            kept: Some(Kept::default()),
+            kept: Some(EventBuffer::default()),
         }
     }
 
@@ -257,8 +263,8 @@ impl Down {
         self.height == 0 || self.count >= self.wanted
     }
 
-    /// Reads a piece.
-    fn read(&mut self, integrity: &Integrity, filter: &EventFilter) -> Result<(), Unsound> {
+    /// Reads blocks backwards until enough events are found or the time slice is over.
+    fn read(&mut self, integrity: &Integrity, filter: &EventFilter) -> Result<(), BlockReadError> {
         let began = Instant::now();
         while !self.is_done() && began.elapsed() < TIME_SLICE {
             let found = of_block(integrity, filter, self.height)?;
@@ -283,19 +289,19 @@ fn pages(
             events: take_page(&mut events),
             gaps: take_page(&mut gaps),
         };
-        // Only the last page says how far the caller may resume from: the block it ends in is then complete.
+        // Only the last page advances the caller's resume height, because only then is its block complete.
         pages.push_back(reply(page, end, complete, false));
     }
     pages.push_back(reply(FoundEvents { events, gaps }, end, looked_at, caught_up));
     pages
 }
 
-/// Takes as many from the front as fit into a message.
+/// Removes and returns the first events that fit into one message.
 fn take_page(all: &mut Vec<LedgerEvent>) -> Vec<LedgerEvent> {
     all.drain(..fitting(all)).collect()
 }
 
-/// How many of the first events fit into a message: at least one.
+/// Returns how many of the first events fit into one message: at least one, if there are any.
 fn fitting(events: &[LedgerEvent]) -> usize {
     let mut bytes = 0;
     let fits = |event: &&LedgerEvent| {
@@ -316,24 +322,25 @@ fn reply(found: FoundEvents, end: End, as_of_height: u64, caught_up: bool) -> Ev
     }
 }
 
-/// Reads blocks on a thread that may wait for the disk.
+/// Runs `work` on a blocking thread, and converts its error to a gRPC status.
 async fn read<T: Send + 'static>(
     integrity: Arc<Integrity>,
-    work: impl FnOnce(&Integrity) -> Result<T, Unsound> + Send + 'static,
+    work: impl FnOnce(&Integrity) -> Result<T, BlockReadError> + Send + 'static,
 ) -> Result<T, Status> {
     let owned = integrity.clone();
     let done = integrity.chain.process.blocking(move || work(&owned)).await;
     let done = done.map_err(|_| Status::unavailable("this peer is stopping: ask another"))?;
-    done.map_err(|error| unsound(&integrity, error))
+    done.map_err(|error| read_error_status(&integrity, error))
 }
 
-/// Events of these blocks, or of as many of them as have enough; and the last block that was looked at.
+/// Reads one chunk of the blocks `first..=end`, stopping early at `enough` events. Returns the events and the
+/// height of the last block read.
 fn range(
     integrity: &Integrity,
     filter: &EventFilter,
     (first, end): (u64, u64),
     enough: usize,
-) -> Result<(FoundEvents, u64), Unsound> {
+) -> Result<(FoundEvents, u64), BlockReadError> {
     let began = Instant::now();
     let (mut found, mut last, mut bytes) = (FoundEvents::default(), first, 0);
     for height in first..=end.min(first.saturating_add(STRIDE - 1)) {
@@ -354,16 +361,16 @@ fn bytes_of(found: &FoundEvents) -> usize {
     all.map(|event| event.event.len()).sum()
 }
 
-/// What blocks have that are read from the newest down, as long as it is little.
+/// A bounded buffer of the events that a backward search has found, newest block first.
 #[derive(Default)]
-struct Kept {
+struct EventBuffer {
     blocks: Vec<FoundEvents>,
     count: usize,
     bytes: usize,
 }
 
-impl Kept {
-    /// With those of the block below; `None` if they are too many.
+impl EventBuffer {
+    /// Adds the events of the next lower block. Returns `None` if the buffer overflows.
     fn and(mut self, found: FoundEvents) -> Option<Self> {
         self.bytes += bytes_of(&found);
         let count = found.events.len() + found.gaps.len();
@@ -381,9 +388,9 @@ impl Kept {
     }
 }
 
-fn of_block(integrity: &Integrity, filter: &EventFilter, height: u64) -> Result<FoundEvents, Unsound> {
+fn of_block(integrity: &Integrity, filter: &EventFilter, height: u64) -> Result<FoundEvents, BlockReadError> {
     let chain = &integrity.chain;
-    let Some((block, _)) = sound_block(chain, height)? else {
+    let Some((block, _)) = verified_block(chain, height)? else {
         return Err(StoreError::missing_block(height).into());
     };
     let (actors, voters) = chain.agreement.endorsers(height);
@@ -410,13 +417,13 @@ mod tests {
             events: vec![event(1)],
             gaps: (0..gaps).map(|_| event(bytes)).collect(),
         };
-        let few = Kept::default()
+        let few = EventBuffer::default()
             .and(block(1, 10))
             .and_then(|kept| kept.and(block(2, 10)));
         let few = few.unwrap().in_order();
         assert_eq!((few.events.len(), few.gaps.len()), (2, 3));
         // Each as long as a call's argument may be.
-        let mut kept = Some(Kept::default());
+        let mut kept = Some(EventBuffer::default());
         let mut blocks = 0;
         while let Some(more) = kept {
             assert!(more.bytes < PAGE_BYTES);
@@ -424,7 +431,7 @@ mod tests {
             blocks += 1;
         }
         assert!(blocks < 100, "{blocks}");
-        assert!(Kept::default().and(block(PAGE, 0)).is_none());
+        assert!(EventBuffer::default().and(block(PAGE, 0)).is_none());
     }
 
     #[test]

@@ -1,15 +1,18 @@
-//! The `Ledger` service.
+//! The gRPC service `Ledger`: submission, queries, proofs and status.
 
 use super::access::{Action, authorize, permit};
 use super::collectors::collectors_reply;
+use super::errors::{internal, read_error_status};
 use super::events::event_stream;
-use super::kept::{evidence, incidents};
 use super::query::checked_query;
+use super::records::{evidence, incidents};
 use super::submit::Submission;
-use crate::chain::{Chain, Executed, Finalized, NoProof, Unsound, config_changes, sound_block, vote_holds};
+use crate::chain::{
+    BlockReadError, Chain, Executed, Finalized, config_changes, is_valid_vote, verified_block,
+};
 use crate::evidence::signed_batch;
 use crate::intake::Intake;
-use crate::integrity::{Damage, Damaged, Integrity};
+use crate::integrity::Integrity;
 use crate::reading::{
     Reader, checked_head, collector_code, newest_value, prove_ancestry, prove_log_pages, prove_receipt,
     prove_sender_head, prove_value,
@@ -37,38 +40,38 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Most ranges, and headers in each, in a proof of ancestry.
+/// Most height ranges in an ancestry proof, and most headers in each range.
 const MAX_RANGES: usize = 4;
 const MAX_HEADERS: u32 = 4096;
-/// Most ids in a filter of events.
+/// Most container and service ids in an event filter.
 const MAX_IDS: usize = 4096;
-/// How long a query waits for the height that it is to be answered as of.
+/// How long a query waits for its requested height to become final.
 const HEIGHT_WAIT: Duration = Duration::from_secs(5);
-/// Bytes of a transaction's id that are enough to ask for it.
-const LEAST_START: usize = 4;
+/// Shortest accepted prefix of a transaction id, in bytes.
+const MIN_PREFIX_BYTES: usize = 4;
 
-/// The service.
+/// Implements the gRPC service `Ledger`.
 pub struct LedgerApi {
     /// The chain that is served.
     pub chain: Arc<Chain>,
     /// Makes proofs and runs queries.
     pub reader: Arc<Reader>,
-    /// Is told of damage.
+    /// Receives reports of damaged records.
     pub integrity: Arc<Integrity>,
-    /// Knows the status.
+    /// Provides the status.
     pub monitor: Arc<Monitor>,
-    /// Takes envelopes.
+    /// Admits submitted envelopes.
     pub intake: Arc<Intake>,
-    /// Calls a peer that asks for its vote.
+    /// Checks that a future voter's peer can be reached.
     pub peers: Arc<Peers>,
 }
 
 impl LedgerApi {
-    /// The only transaction whose id begins with some bytes.
-    async fn only_transaction(&self, start: Bytes) -> Result<Digest, Status> {
-        if !(LEAST_START..32).contains(&start.len()) {
+    /// Resolves a unique prefix of a transaction id.
+    async fn resolve_id_prefix(&self, start: Bytes) -> Result<Digest, Status> {
+        if !(MIN_PREFIX_BYTES..32).contains(&start.len()) {
             return Err(Status::invalid_argument(format!(
-                "a transaction id has 32 bytes, and its start at least {LEAST_START}, not {}",
+                "a transaction id has 32 bytes, and a prefix of one at least {MIN_PREFIX_BYTES}, not {}",
                 start.len()
             )));
         }
@@ -80,13 +83,15 @@ impl LedgerApi {
             .await;
         let found = found.map_err(|error| internal(&error))?;
         match found
-            .map_err(|error| unsound(&self.integrity, error.into()))?
+            .map_err(|error| read_error_status(&self.integrity, error.into()))?
             .as_slice()
         {
             [only] => Ok(*only),
-            [] => Err(Status::not_found("it knows no transaction whose id begins so")),
+            [] => Err(Status::not_found(
+                "this peer knows no transaction whose id starts with these digits",
+            )),
             _ => Err(Status::invalid_argument(
-                "the ids of several transactions begin so: give more digits",
+                "several transaction ids start with these digits: give more digits",
             )),
         }
     }
@@ -101,7 +106,7 @@ impl LedgerApi {
         })
     }
 
-    /// The newest final height, or another one that is kept: 0 for whichever is the newest.
+    /// Returns the snapshot of a recent final height, waiting briefly for it. Height 0 means the newest.
     async fn final_at(&self, height: u64) -> Result<Arc<Executed>, Status> {
         let newest = self.finalized()?.at;
         if height == 0 {
@@ -113,7 +118,7 @@ impl LedgerApi {
                 .as_ref()
                 .is_some_and(|known| known.at.header.height >= height)
         });
-        // Whether it was reached is seen below.
+        // A timeout shows as a missing snapshot below.
         let _ = tokio::time::timeout(HEIGHT_WAIT, reached).await;
         self.chain.heights.final_at(height).ok_or_else(|| {
             refusal_status(&refusal(
@@ -128,44 +133,6 @@ impl LedgerApi {
     }
 }
 
-/// What a caller is told of a record that is not served; reports it if it is damaged.
-pub fn unsound(integrity: &Integrity, error: Unsound) -> Status {
-    match error {
-        Unsound::Damaged { height, why } => {
-            let message = format!(
-                "block {height} in its database is damaged and is being repaired from the other peers: {why}"
-            );
-            integrity.report(Damage {
-                what: Damaged::Block(height),
-                found_by: "read",
-                why,
-            });
-            Status::data_loss(message)
-        }
-        Unsound::Unproven(error) => {
-            report(integrity, &error);
-            no_proof(error)
-        }
-    }
-}
-
-/// Reports what is damaged and no block.
-fn report(integrity: &Integrity, error: &NoProof) {
-    let (what, why) = match error {
-        NoProof::DamagedLog { key, why, .. } => (Damaged::Log(key.clone()), why),
-        NoProof::DamagedHeader { height, why } => (Damaged::Block(*height), why),
-        NoProof::DamagedIndex { id, why } => (Damaged::Lookup(*id), why),
-        // Only all blocks together say what the state is.
-        NoProof::DamagedState(why) => return integrity.chain.must_restore(why),
-        _ => return,
-    };
-    integrity.report(Damage {
-        what,
-        found_by: "read",
-        why: why.clone(),
-    });
-}
-
 fn head_reply(head: &SenderHead, height: u64) -> SenderHeadReply {
     SenderHeadReply {
         incarnation: head.incarnation,
@@ -176,7 +143,8 @@ fn head_reply(head: &SenderHead, height: u64) -> SenderHeadReply {
     }
 }
 
-/// The last batch of a sender that waits here: the sender may not remember that it has signed it.
+/// Returns the signed header of `sender`'s last batch in the pool, or no bytes. The sender may have forgotten
+/// that it signed that batch.
 fn waiting_batch(intake: &Intake, sender: &Member) -> bytes::Bytes {
     let Some(pooled) = intake.pool.last_of(sender) else {
         return bytes::Bytes::new();
@@ -185,31 +153,6 @@ fn waiting_batch(intake: &Intake, sender: &Member) -> bytes::Bytes {
         Envelope::Batch(batch) => signed_batch((batch, &pooled.certificate)).encode().into(),
         Envelope::Request(_) => bytes::Bytes::new(),
     }
-}
-
-fn no_proof(error: NoProof) -> Status {
-    match error {
-        NoProof::NotFinal(_) => refusal_status(&refusal(
-            Reason::Unavailable,
-            format!("{error}: `e2l status peers` shows whom it waits for"),
-        )),
-        NoProof::NotEndorsed(_) | NoProof::NotProven { .. } | NoProof::IndexUnchecked => {
-            refusal_status(&refusal(Reason::Unavailable, error.to_string()))
-        }
-        NoProof::BeyondEnd { .. } => Status::invalid_argument(error.to_string()),
-        NoProof::DamagedLog { .. }
-        | NoProof::DamagedState(_)
-        | NoProof::DamagedHeader { .. }
-        | NoProof::DamagedIndex { .. } => Status::data_loss(error.to_string()),
-        other => internal(&other),
-    }
-}
-
-fn internal(error: &dyn std::fmt::Display) -> Status {
-    tracing::error!(%error, "a read failed");
-    Status::internal(format!(
-        "this peer cannot read its ledger: {error}; ask another peer"
-    ))
 }
 
 #[tonic::async_trait]
@@ -245,12 +188,12 @@ impl Ledger for LedgerApi {
         } else {
             parse_member(&named)?
         };
-        // Looked up first: what is not there any more is on the ledger that is looked at then.
+        // Read the pool before the ledger, so that a batch that is executed in between is not missed.
         let waiting = waiting_batch(&self.intake, &sender);
-        // Nothing stands on an empty ledger.
+        // An empty ledger has no block to prove the head with.
         if prove && self.chain.newest().header.height > 0 {
             let proven = prove_sender_head(&self.reader, sender).await;
-            let proven = proven.map_err(|error| unsound(&self.integrity, error.into()))?;
+            let proven = proven.map_err(|error| read_error_status(&self.integrity, error.into()))?;
             let reply = head_reply(&proven.head, proven.finality.header.height);
             return Ok(Response::new(SenderHeadReply {
                 proof: proven.encode().into(),
@@ -259,7 +202,7 @@ impl Ledger for LedgerApi {
             }));
         }
         let head = checked_head(&self.reader, &sender).await;
-        let (height, head) = head.map_err(|error| unsound(&self.integrity, error.into()))?;
+        let (height, head) = head.map_err(|error| read_error_status(&self.integrity, error.into()))?;
         Ok(Response::new(SenderHeadReply {
             waiting,
             ..head_reply(&head, height)
@@ -323,7 +266,7 @@ impl Ledger for LedgerApi {
             .blocking(move || block_reply(&chain, height))
             .await;
         let reply = reply.map_err(|error| internal(&error))?;
-        let reply = reply.map_err(|error| unsound(&self.integrity, error))?;
+        let reply = reply.map_err(|error| read_error_status(&self.integrity, error))?;
         reply
             .map(Response::new)
             .ok_or_else(|| Status::not_found(format!("block {height} is not here")))
@@ -338,7 +281,7 @@ impl Ledger for LedgerApi {
         let id = request.into_inner().transaction_id;
         let id = match <[u8; 32]>::try_from(id.as_ref()) {
             Ok(id) => Digest(id),
-            Err(_) => self.only_transaction(id).await?,
+            Err(_) => self.resolve_id_prefix(id).await?,
         };
         let integrity = self.integrity.clone();
         let found = self
@@ -347,10 +290,10 @@ impl Ledger for LedgerApi {
             .blocking(move || prove_receipt(&integrity, &id))
             .await;
         let found = found.map_err(|error| internal(&error))?;
-        let found = found.map_err(|error| unsound(&self.integrity, error))?;
+        let found = found.map_err(|error| read_error_status(&self.integrity, error))?;
         let receipt = found.ok_or_else(|| match self.chain.agreement.is_halted() {
             true => Status::unavailable("this peer has halted, and may lack that transaction: ask another"),
-            false => Status::not_found(format!("it knows no final transaction of the id {id}")),
+            false => Status::not_found(format!("this peer knows no final transaction with the id {id}")),
         })?;
         Ok(Response::new(GetReceiptReply {
             receipt: receipt.encode().into(),
@@ -374,7 +317,7 @@ impl Ledger for LedgerApi {
         }
         let logs = std::iter::once(log).chain(more_logs).map(Vec::from);
         let pages = prove_log_pages(&self.reader, chaincode, logs, from, limit as usize).await;
-        let pages = pages.map_err(|error| unsound(&self.integrity, error.into()))?;
+        let pages = pages.map_err(|error| read_error_status(&self.integrity, error.into()))?;
         let mut proofs = pages.iter().map(|page| Bytes::from(page.encode()));
         Ok(Response::new(GetLogPageReply {
             proof: proofs.next().unwrap_or_default(),
@@ -401,7 +344,7 @@ impl Ledger for LedgerApi {
         let proof = prove_ancestry(&self.reader, ranges.collect()).await;
         Ok(Response::new(GetAncestryReply {
             proof: proof
-                .map_err(|error| unsound(&self.integrity, error.into()))?
+                .map_err(|error| read_error_status(&self.integrity, error.into()))?
                 .encode()
                 .into(),
         }))
@@ -466,7 +409,7 @@ impl Ledger for LedgerApi {
             .blocking(move || config_changes(&chain, after, epoch))
             .await;
         let found = found.map_err(|error| internal(&error))?;
-        let found = found.map_err(|error| unsound(&self.integrity, error.into()))?;
+        let found = found.map_err(|error| read_error_status(&self.integrity, error.into()))?;
         let changes = found.iter().map(|change| change.encode().into());
         Ok(Response::new(ConfigChangesReply {
             changes: changes.collect(),
@@ -486,7 +429,7 @@ impl Ledger for LedgerApi {
         )?;
         if newest {
             let read = newest_value(&self.reader, key).await;
-            let (at, value) = read.map_err(|error| unsound(&self.integrity, error.into()))?;
+            let (at, value) = read.map_err(|error| read_error_status(&self.integrity, error.into()))?;
             return Ok(Response::new(GetStateReply {
                 height: at.header.height,
                 value: value.map(Into::into),
@@ -495,7 +438,7 @@ impl Ledger for LedgerApi {
         }
         self.finalized()?;
         let proof = prove_value(&self.reader, key).await;
-        let proof = proof.map_err(|error| unsound(&self.integrity, error.into()))?;
+        let proof = proof.map_err(|error| read_error_status(&self.integrity, error.into()))?;
         Ok(Response::new(GetStateReply {
             proof: proof.encode().into(),
             ..GetStateReply::default()
@@ -510,7 +453,7 @@ impl Ledger for LedgerApi {
         self.finalized()?;
         let known = request.into_inner().known;
         let code = collector_code(&self.reader).await;
-        let code = code.map_err(|error| unsound(&self.integrity, error))?;
+        let code = code.map_err(|error| read_error_status(&self.integrity, error))?;
         let component = match code.definition {
             Some(definition) if definition.digest.0 != *known => {
                 self.reader.queries.component(definition).await?
@@ -534,7 +477,8 @@ impl Ledger for LedgerApi {
         let height = self.finalized()?.at.header.height;
         let mut chaincodes = Vec::new();
         for definition in &self.chain.config().chaincodes {
-            // A contract that cannot describe itself is listed without functions, so that the others stay usable.
+            // A contract that cannot describe itself is listed without functions, so that the others stay
+            // usable.
             let description = self.reader.queries.describe(&definition.name).await?;
             chaincodes.push(Chaincode {
                 name: definition.name.clone(),
@@ -556,20 +500,21 @@ impl Ledger for LedgerApi {
     }
 }
 
-/// Most votes that go with a block: what proves it goes with it anyway.
+/// Most endorsements in a block's reply. The finality proof is sent in full besides.
 const MAX_VOTES: usize = 64;
 
-/// A block that was checked against its endorsements, and what is known of these.
+/// Returns a verified final block with its endorsements and finality proof, or `None` above the newest
+/// height.
 ///
 /// # Errors
-/// It is damaged, or cannot be proven.
-pub fn block_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
-    let Some((block, finality)) = sound_block(chain, height)? else {
+/// The block is damaged, or cannot be proven.
+pub fn block_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, BlockReadError> {
+    let Some((block, finality)) = verified_block(chain, height)? else {
         return Ok(None);
     };
     let votes = chain.store.votes(height)?.into_iter();
-    // What does not hold is the background check's business.
-    let votes = votes.filter(|(actor, vote)| vote_holds(chain, height, actor, vote));
+    // Invalid votes are only skipped here; the scrubber reports them.
+    let votes = votes.filter(|(actor, vote)| is_valid_vote(chain, height, actor, vote));
     let votes = votes.take(MAX_VOTES);
     let endorsements = votes.map(|(_, vote)| vote.encode().into()).collect();
     Ok(Some(GetBlockReply {

@@ -1,10 +1,11 @@
-//! The `Peering` service: what peers say to each other.
+//! The gRPC service `Peering`: Raft messages, forwarding, announcements and fetching between peers.
 
 use super::access::{announcing_peer, current_peer};
 use super::announcements::Announcements;
-use super::forwarded::Taker;
-use super::ledger::{block_reply, unsound};
-use crate::chain::{Chain, Unsound, verified_proof};
+use super::errors::read_error_status;
+use super::forwarded::ForwardHandler;
+use super::ledger::block_reply;
+use crate::chain::{BlockReadError, Chain, verified_proof};
 use crate::intake::{Intake, MAX_FORWARDED};
 use crate::integrity::Integrity;
 use crate::ordering::Ordering;
@@ -24,11 +25,11 @@ use futures::stream::{BoxStream, try_unfold};
 use std::sync::Arc;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Most blocks in answer to one question.
+/// Most blocks in the reply to one `FetchBlocks` call.
 const MAX_BLOCKS: u32 = 512;
-/// Most references of a log in one message.
+/// Most log references in the reply to one `FetchLog` call.
 const MAX_REFERENCES: u32 = 32 * 1024;
-/// The service.
+/// Implements the gRPC service `Peering`.
 pub struct PeeringApi {
     chain: Arc<Chain>,
     peers: Arc<Peers>,
@@ -39,7 +40,7 @@ pub struct PeeringApi {
 }
 
 impl PeeringApi {
-    /// Serves these rooms.
+    /// Creates the service.
     pub fn new(
         peers: Arc<Peers>,
         intake: Arc<Intake>,
@@ -79,7 +80,7 @@ impl Peering for PeeringApi {
         } = request.into_inner();
         if format != MESSAGE_FORMAT {
             let message = format!(
-                "it speaks form {format} of Raft messages, and event2ledger {} speaks form {MESSAGE_FORMAT}: run releases that \
+                "the caller uses format {format} of Raft messages, and event2ledger {} uses format {MESSAGE_FORMAT}: run releases that \
                  follow each other",
                 env!("CARGO_PKG_VERSION")
             );
@@ -99,7 +100,8 @@ impl Peering for PeeringApi {
             }
             return Err(Status::unavailable("this peer does not vote in that Raft group"));
         };
-        // A pointer makes this peer fetch blocks from others. Their answers must not use up the leader's quota.
+        // A Raft snapshot makes this peer fetch blocks from others. Those replies must not count against the
+        // memory quota of the calling leader.
         let body = outside_call(raft.handle(authenticated, sender, kind, body))
             .await
             .map_err(|error| {
@@ -130,11 +132,11 @@ impl Peering for PeeringApi {
             );
             return Err(refusal_status(&refusal(Reason::Malformed, message)));
         }
-        let mut taker = Taker::new(self.intake.clone());
+        let mut handler = ForwardHandler::new(self.intake.clone());
         let taken = self.chain.process.blocking(move || {
             envelopes
                 .into_iter()
-                .map(|forwarded| taker.take(forwarded))
+                .map(|forwarded| handler.take(forwarded))
                 .collect()
         });
         let outcomes = taken.await.map_err(|_| stopping())?;
@@ -194,7 +196,7 @@ impl Peering for PeeringApi {
                     .await;
                 let reply = reply
                     .map_err(|_| stopping())?
-                    .map_err(|error| unsound(&integrity, error))?;
+                    .map_err(|error| read_error_status(&integrity, error))?;
                 Ok(reply.map(|reply| (reply, (integrity, height + 1))))
             },
         );
@@ -221,8 +223,9 @@ impl Peering for PeeringApi {
     }
 }
 
-/// An executed block, with its proof if it is final. The caller must know its header's digest.
-fn executed_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+/// Returns an executed block, with its finality proof if it is final. Without a proof, the caller must
+/// already know the header's digest.
+fn executed_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, BlockReadError> {
     if height <= chain.agreement.final_height() {
         return block_reply(chain, height);
     }
@@ -232,8 +235,8 @@ fn executed_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, U
     }))
 }
 
-/// The proof of a final block, without the block.
-fn proof_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, Unsound> {
+/// Returns the finality proof of a block, without the block.
+fn proof_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, BlockReadError> {
     let proof = verified_proof(chain, height)?;
     Ok(Some(GetBlockReply {
         finality: proof.encode().into(),

@@ -1,4 +1,4 @@
-//! This peer's newest votes, in order, for the peers that have not heard them.
+//! This peer's newest votes, queued for announcing to the other peers.
 
 use bytes::Bytes;
 use e2l_ledger::{Canonical, SignedVote};
@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use tokio::sync::watch;
 
 /// Most votes that are kept. A peer that has missed more fetches quorum certificates.
-pub const KEPT: usize = 512;
+pub const MAX_OUTBOX_VOTES: usize = 512;
 
 /// The canonical encodings of the votes, by ascending height.
 #[derive(Default)]
@@ -16,20 +16,20 @@ impl Outbox {
     pub(super) fn push(&self, vote: &SignedVote) {
         self.0.send_modify(|votes| {
             votes.push_back((vote.vote.height, vote.encode().into()));
-            if votes.len() > KEPT {
+            if votes.len() > MAX_OUTBOX_VOTES {
                 votes.pop_front();
             }
         });
     }
 
-    /// The first votes above a height, at most `limit` of them, each with its height.
+    /// Returns the first `limit` votes above `height`, each with its height.
     pub fn above(&self, height: u64, limit: usize) -> Vec<(u64, Bytes)> {
         let votes = self.0.borrow();
         let first = votes.partition_point(|(at, _)| *at <= height);
         votes.range(first..).take(limit).cloned().collect()
     }
 
-    /// The newest vote, with its height.
+    /// Returns the newest vote, with its height.
     pub fn newest(&self) -> Option<(u64, Bytes)> {
         self.0.borrow().back().cloned()
     }

@@ -1,16 +1,20 @@
-//! Owns the running Raft group. Each configuration has a group of its own, with fixed voters.
+//! Orders envelopes into block proposals with Raft.
 //!
 //! ```text
-//!   block H changes the configuration        H is final here
-//!   ──── old group orders ────►│ later entries are void │ shut down ─► empty the log ─► note the group ─► vote
+//!   leader:    pool ─► proposer ───────────► Raft ─┐
+//!   follower:  LedgerApplication validates ► Raft ─┴─► committed ─► executor
 //! ```
 //!
-//! The signer file notes a group before the peer votes in it. So a peer that has lost that group's log halts, and never votes twice.
+//! Each configuration has a Raft group of its own, with fixed voters. [`Groups`] runs one after the other,
+//! and [`Ordering`] shows the current one to the other rooms.
 //!
 //! ```text
-//!   leader:    pool ─► proposer ─► Raft ─┐
-//!   follower:  application checks ─► Raft ┴─► committed ─► executor
+//!   old group orders ─► block H changes the configuration; later entries are void
+//!     ─► H is final ─► shut down ─► empty the log ─► record the new group ─► vote in it
 //! ```
+//!
+//! The signer file records a group before the peer votes in it. So a peer that has lost that group's log
+//! halts, and never votes twice.
 
 mod application;
 mod backdating;
@@ -21,15 +25,13 @@ mod pending_certificates;
 mod proposal_budget;
 mod proposal_cache;
 mod proposer;
-mod reach;
+mod reachability;
 mod transport;
 
 pub use block_time::{check_ledger_time, compare_clocks};
-pub use reach::{does_not_call, watch_reach};
+pub use reachability::{does_not_call, watch_reachability};
 
-use crate::base::{Process, RaftSettings};
-use crate::chain::Chain;
-use crate::evidence::EvidencePool;
+use crate::base::RaftSettings;
 use crate::intake::Intake;
 use crate::sync::Peers;
 use anyhow::{Result, bail};
@@ -45,26 +47,21 @@ use std::sync::{Arc, Weak};
 use tokio::sync::watch;
 use transport::GroupTransport;
 
-/// This peer's part in ordering, across groups.
+/// This peer's ordering state, which outlives each Raft group.
 pub struct Ordering {
-    process: Arc<Process>,
-    chain: Arc<Chain>,
-    evidence_pool: Arc<EvidencePool>,
     peers: Arc<Peers>,
     intake: Arc<Intake>,
     proposals: ProposalCache,
-    /// [`Groups::run`] owns the node, which holds this room in turn.
+    /// The current group and its node. Weak, because the node holds this struct; [`Groups::run`] owns the
+    /// node.
     running: Mutex<Option<(Group, Weak<RaftNode>)>>,
     leadership: watch::Sender<Leadership>,
 }
 
 impl Ordering {
-    /// Votes in no group yet.
+    /// Creates the ordering state, without a running group.
     pub fn new(peers: Arc<Peers>, intake: Arc<Intake>) -> Arc<Self> {
         Arc::new(Self {
-            process: peers.process.clone(),
-            chain: peers.chain.clone(),
-            evidence_pool: peers.evidence_pool.clone(),
             peers,
             intake,
             proposals: ProposalCache::default(),
@@ -73,24 +70,25 @@ impl Ordering {
         })
     }
 
-    /// The group in which this peer votes now, and its Raft node.
+    /// Returns the group in which this peer votes now, and its Raft node.
     pub fn running(&self) -> Option<(Group, Arc<RaftNode>)> {
         let (group, raft) = self.running.lock().clone()?;
         Some((group, raft.upgrade()?))
     }
 
-    /// What this peer tells the others. It names only a leader that it has heard itself.
+    /// Returns the status that this peer announces to the others. It names only a leader that this peer has
+    /// heard itself.
     pub fn outlook(&self) -> Outlook {
         let leadership = self.leadership.borrow().clone();
         Outlook {
             has_work: self.intake.has_work(),
             term: leadership.term,
             leader: leadership.leader.unwrap_or_default(),
-            epoch: self.chain.config().epoch,
+            epoch: self.peers.chain.config().epoch,
         }
     }
 
-    /// Follows who leads. Outside a group this peer is a learner, and knows no leader.
+    /// Subscribes to the term, role and leader. Outside a group this peer is a learner, and knows no leader.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.subscribe()
     }
@@ -122,11 +120,11 @@ fn outside(term: u64) -> Leadership {
     }
 }
 
-/// Runs one group after the other.
+/// Runs one Raft group after the other, as the configuration changes.
 pub struct Groups {
-    /// Where the running group is shown.
+    /// The shared state in which the running group is published.
     pub ordering: Arc<Ordering>,
-    /// Holds one group's entries at a time.
+    /// The Raft log, which holds one group's entries at a time.
     pub log: RaftLog,
     /// This peer's Raft id.
     pub raft_id: u64,
@@ -135,15 +133,17 @@ pub struct Groups {
 }
 
 impl Groups {
-    /// Votes in each group whose configuration has this peer's key. Runs until the process ends. A failure stops the peer.
+    /// Votes in each group whose configuration has this peer's key. Runs until the process ends. A failure
+    /// stops the peer.
     pub async fn run(self) {
         loop {
             if let Err(error) = self.run_next().await {
                 return self
                     .ordering
+                    .peers
                     .process
                     .shutdown
-                    .demand(format!("ordering has stopped: {error}"));
+                    .request(format!("ordering has stopped: {error}"));
             }
         }
     }
@@ -158,7 +158,7 @@ impl Groups {
         );
         let mut fatal = raft.fatal();
         tokio::select! {
-            () = ordering.chain.agreement.until(|agreement| agreement.group() != Some(group)) => {}
+            () = ordering.peers.chain.agreement.until(|agreement| agreement.group() != Some(group)) => {}
             _ = fatal.wait_for(Option::is_some) => {}
             () = self.ordering.follow(raft.leadership()) => {}
             () = propose(ordering, &raft, group) => {}
@@ -170,17 +170,18 @@ impl Groups {
         Ok(())
     }
 
-    /// Waits until this peer may vote in a group, and has that group's log.
+    /// Waits until this peer may vote in a group, and assigns the Raft log to that group.
     async fn join(&self) -> Result<Group> {
         loop {
-            let agreement = &self.ordering.chain.agreement;
+            let agreement = &self.ordering.peers.chain.agreement;
             agreement
                 .until(|agreement| agreement.group().is_some() || agreement.can_join())
                 .await;
             let (owned, log) = (self.ordering.clone(), self.log.clone());
             self.ordering
+                .peers
                 .process
-                .blocking(move || owned.chain.agreement.join_group(&log))
+                .blocking(move || owned.peers.chain.agreement.join_group(&log))
                 .await??;
             if let Some(group) = agreement.group() {
                 return Ok(group);
@@ -189,7 +190,12 @@ impl Groups {
     }
 
     async fn start(&self, group: Group) -> Result<RaftNode> {
-        let config = self.ordering.chain.anchor.config_at(group.opened_by.height + 1);
+        let config = self
+            .ordering
+            .peers
+            .chain
+            .anchor
+            .config_at(group.opened_by.height + 1);
         let voters = config.voters().map(|(_, peer)| peer.raft_id).collect();
         let options = RaftOptions {
             heartbeat_ms: self.settings.heartbeat_ms,
@@ -197,7 +203,7 @@ impl Groups {
             election_timeout_max_ms: self.settings.election_max_ms,
             purge_after: self.settings.purge_after,
             keep: self.settings.keep,
-            scheduler: self.ordering.process.platform.clone(),
+            scheduler: self.ordering.peers.process.platform.clone(),
             ..RaftOptions::new(self.raft_id, voters)
         };
         let application = LedgerApplication::new(self.ordering.clone(), group, config);

@@ -1,70 +1,71 @@
-//! Owns the links to the other peers, and what they have said: their heights, their clocks and their leader.
+//! The links to the other peers, and their reported heights, clocks and leader.
 //!
 //! ```text
 //!   for each link:  announce ◄──► votes, evidence, heights, clock
-//!                   fetch ◄────── quorum certificates that were missed, and proofs of conflicting blocks
+//!                   fetch ◄────── missed quorum certificates, proofs of conflicting blocks
 //!   when behind:    fetch ◄────── final blocks ─► executor
 //! ```
 //!
-//! Nothing that another peer says is trusted. Signatures and proofs are verified before the chain sees them. Heights are only
-//! claims, which decide whom to ask. A peer without a vote gets all its blocks here.
+//! [`Peers`] is the room's state. Its [`Links`] has one [`Link`] for each other voter.
+//!
+//! Nothing that another peer says is trusted. Signatures and proofs are verified before the chain sees them.
+//! Heights are only claims, which decide whom to ask. A peer without a vote gets all its blocks here.
 
 mod announcer;
 mod catch_up;
 mod certificates;
 mod clocks;
-mod downloads;
+mod contacts;
 mod fetch;
-mod first_good;
-mod heard;
+mod hedged;
 mod introductions;
 mod join;
-mod link;
 mod links;
 mod membership;
-mod outlook;
-mod own_files;
+mod removal;
+mod reported_leader;
+mod rollback;
 mod votes;
 
 pub use catch_up::{catch_up, fetch_up_to};
 pub use fetch::{checked_proof, endorsed_block, fetch_block, fetch_one, fetch_proof};
 pub use introductions::{get_introduced, learn_changes, learn_from, rotate};
 pub use join::{fetch_new, join};
-pub use link::{Fetch, Link};
-pub use links::Links;
-pub use membership::{keep_up, leave_when_removed, maintain_links, observe_without_vote};
-pub use outlook::{NamedLeader, named_by_others};
-pub use own_files::check_own_files;
+pub use links::{Fetch, Link, Links};
+pub use membership::{fetch_missed_blocks, maintain_links, observe_without_vote};
+pub use removal::leave_when_removed;
+pub use reported_leader::{ReportedLeader, reported_leader};
+pub use rollback::check_for_rollback;
 pub use votes::{MAX_VOTES, take_certificate, take_votes};
 
 use crate::base::Process;
 use crate::chain::{Chain, ExecutorThread};
 use crate::evidence::EvidencePool;
 use clocks::Clocks;
-use heard::{Callers, HeardPeers};
+use contacts::{Callers, Contacts};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-/// The other peers, as this one knows them.
+/// This peer's links to the other peers, and its knowledge of them.
 pub struct Peers {
-    /// The process that it runs in.
+    /// The process-wide services.
     pub process: Arc<Process>,
     /// This peer's own chain.
     pub chain: Arc<Chain>,
-    /// Keeps their contradictions.
+    /// The evidence against other members.
     pub evidence_pool: Arc<EvidencePool>,
-    /// Executes the blocks that they send.
+    /// Executes fetched blocks.
     pub executor: ExecutorThread,
-    /// Connections to them.
+    /// The connections to the other peers.
     pub links: Links,
-    /// What each has last answered.
-    pub heard: HeardPeers,
-    /// What their clocks show.
+    /// The last known state of each other peer.
+    pub contacts: Contacts,
+    /// Estimates of the other peers' clocks.
     pub clocks: Clocks,
-    /// When each has last called.
+    /// When each other peer has last called.
     pub callers: Callers,
     /// Held while a vote is compared with its signer's earlier ones, and until it is stored.
     storing_votes: Mutex<()>,
@@ -72,7 +73,7 @@ pub struct Peers {
 }
 
 impl Peers {
-    /// Has heard nobody yet.
+    /// Starts without any knowledge of the other peers.
     pub fn new(
         chain: Arc<Chain>,
         evidence_pool: Arc<EvidencePool>,
@@ -85,7 +86,7 @@ impl Peers {
             evidence_pool,
             executor,
             links,
-            heard: HeardPeers::default(),
+            contacts: Contacts::default(),
             clocks: Clocks::new(Instant::now()),
             callers: Callers::default(),
             storing_votes: Mutex::default(),
@@ -93,16 +94,16 @@ impl Peers {
         })
     }
 
-    /// A Raft message has named a group that no executed block opens. So this peer may lack blocks.
+    /// Triggers a fetch, because a Raft message has named a group that no executed block opens.
     pub fn on_unknown_group(&self) {
         self.unknown_group.notify_one();
     }
 
-    /// The final height that each answering peer claims, by actor.
+    /// Returns the final height that each answering peer claims, by actor.
     pub fn claimed_heights(&self) -> BTreeMap<String, u64> {
         let claim = |link: Arc<Link>| {
-            let heard = self.heard.get(&link.actor).filter(|heard| heard.linked)?;
-            Some((link.actor.clone(), heard.final_height))
+            let contact = self.contacts.get(&link.actor).filter(|contact| contact.linked)?;
+            Some((link.actor.clone(), contact.final_height))
         };
         self.links.all().into_iter().filter_map(claim).collect()
     }

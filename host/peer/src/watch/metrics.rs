@@ -1,4 +1,4 @@
-//! What a peer tells those who monitor it.
+//! The peer's Prometheus metrics and health check.
 
 use super::Monitor;
 use super::status::status;
@@ -10,27 +10,27 @@ use e2l_transport::wire::{PeerStatus, Storage, StorageShare};
 use std::sync::Arc;
 use tokio::time::Instant;
 
-/// What metrics tell of.
-pub struct Watched {
-    /// Knows the state of the peer.
+/// The sources of the metrics and the health check.
+pub struct MetricsSource {
+    /// The peer's observed state.
     pub monitor: Arc<Monitor>,
-    /// Counts connections.
+    /// The count of open connections.
     pub connections: OpenConnections,
-    /// Bounds, which are shown beside what they bound.
+    /// The configured limits, which are exported beside the current values.
     pub limits: (ConnectionOptions, PoolOptions),
 }
 
-impl Monitored for Watched {
+impl Monitored for MetricsSource {
     fn metrics(&self) -> Result<String, String> {
         gather(self)
     }
 
-    /// Whether it takes part, and can bring work to the ledger. What others say has no influence: whoever restarts what is
-    /// not healthy must not do so because a liar wants it.
+    /// Checks that this peer takes part in ordering and can get work onto the ledger. Other peers' claims are
+    /// ignored, so that a liar cannot make a supervisor restart this peer.
     fn health(&self) -> Result<(), String> {
         let chain = &self.monitor.chain;
         let (config, me) = (chain.config(), chain.me.member());
-        // An auditor's peer never does.
+        // An auditor's peer never takes part in ordering.
         let votes = config.is_voting_peer(me) || config.is_staging_peer(me);
         if chain.agreement.is_halted() {
             return Err("this peer finalizes nothing more: see its alarms with `e2l status peer`".to_owned());
@@ -38,11 +38,11 @@ impl Monitored for Watched {
         if votes && self.monitor.ordering.running().is_none() {
             return Err("this peer does not take part in ordering yet".to_owned());
         }
-        let trouble = self.monitor.situation.lock().trouble(Instant::now());
+        let trouble = self.monitor.network_health.lock().local_alarm(Instant::now());
         trouble.map_or(Ok(()), Err)
     }
 
-    /// Whether the ledger moves, who leads, and who is away.
+    /// Returns lines on the ledger's progress, the leader and the unreachable peers.
     fn notes(&self) -> Vec<String> {
         let status = status(&self.monitor);
         let away: Vec<&str> = status
@@ -63,7 +63,7 @@ fn or_none(text: &str) -> &str {
     if text.is_empty() { "none" } else { text }
 }
 
-fn gather(watched: &Watched) -> Result<String, String> {
+fn gather(watched: &MetricsSource) -> Result<String, String> {
     let (monitor, (connections, pool)) = (&watched.monitor, &watched.limits);
     let (status, store) = (status(monitor), &monitor.chain.store);
     let kept = store.incidents_before(None, usize::MAX);
@@ -73,7 +73,7 @@ fn gather(watched: &Watched) -> Result<String, String> {
         .filter(|incident| incident.repaired_nano.is_none());
     let evidence = store.evidence().map_err(|error| error.to_string())?;
     let memory = store.sizes().map_err(|error| error.to_string())?;
-    let standstill = monitor.situation.lock().waits(Instant::now());
+    let standstill = monitor.network_health.lock().waits(Instant::now());
     let unsigned = |seconds: i64| u64::try_from(seconds).unwrap_or(0);
     let mut metrics = Metrics::new("e2l_peer");
     #[rustfmt::skip]

@@ -1,21 +1,21 @@
-//! Owns what the operator is told: whether the ledger moves, who is away, which collectors are silent, when the disk is full, and
-//! the metrics.
+//! Reports to the operator: whether the ledger advances, which peers are down, which collectors are silent,
+//! when the disk will be full, and the metrics.
 //!
 //! ```text
-//!   the other rooms ─► observation, every second ─► situation: since when ─► alarms, status, metrics, health
+//!   other rooms ─► Observation, every second ─► NetworkHealth ─► alarms, status, metrics, health check
 //! ```
 //!
-//! It only looks. Nothing that it finds changes what the peer does.
+//! The [`Monitor`] only observes. Nothing that it finds changes what the peer does.
 
-mod lookout;
 mod metrics;
+mod network_health;
+mod observer;
 mod silence;
-mod situation;
 mod status;
 mod storage;
 
-pub use lookout::{look_out, tell_expiry};
-pub use metrics::Watched;
+pub use metrics::MetricsSource;
+pub use observer::{watch_certificate, watch_network};
 pub use silence::watch_silence;
 pub use status::status;
 pub use storage::watch_storage;
@@ -27,12 +27,12 @@ use crate::integrity::Integrity;
 use crate::ordering::Ordering;
 use crate::sync::Peers;
 use e2l_transport::wire::Storage;
+use network_health::NetworkHealth;
 use parking_lot::Mutex;
 use silence::SilentCollectors;
-use situation::Situation;
 use std::sync::Arc;
 
-/// Observes the other rooms.
+/// The observed state of the other rooms, for alarms, status and metrics.
 pub struct Monitor {
     process: Arc<Process>,
     /// The chain that is observed.
@@ -41,7 +41,7 @@ pub struct Monitor {
     intake: Arc<Intake>,
     ordering: Arc<Ordering>,
     integrity: Arc<Integrity>,
-    situation: Mutex<Situation>,
+    network_health: Mutex<NetworkHealth>,
     /// The last measurement of the disk.
     storage: Mutex<Option<Storage>>,
     /// The collectors whose heartbeats have stopped.
@@ -49,7 +49,7 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Has observed nothing yet.
+    /// Creates a monitor without any observation.
     pub fn new(
         peers: Arc<Peers>,
         intake: Arc<Intake>,
@@ -63,7 +63,7 @@ impl Monitor {
             intake,
             ordering,
             integrity,
-            situation: Mutex::default(),
+            network_health: Mutex::default(),
             storage: Mutex::default(),
             silent: SilentCollectors::default(),
         })

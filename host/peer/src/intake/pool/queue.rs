@@ -1,14 +1,14 @@
-//! The batches of one sender that wait.
+//! One sender's waiting batches.
 
 use super::entry::{Entry, Load};
 use e2l_ledger::{Envelope, SenderHead};
 use std::collections::VecDeque;
 
-/// Incarnation and sequence number: a batch's place among those of its sender.
-pub type Place = (u64, u64);
+/// A batch's number among its sender's batches: incarnation and sequence number.
+pub type BatchNumber = (u64, u64);
 
-/// The batches of one sender, each following the one before. The first of them are proposed, the first of them
-/// are forwarded: both go in order.
+/// One sender's waiting batches, without gaps. Batches are proposed and forwarded in order, so `proposed` and
+/// `forwarded` are the lengths of prefixes.
 #[derive(Default)]
 pub struct Queue {
     head: SenderHead,
@@ -16,28 +16,28 @@ pub struct Queue {
     held: usize,
     proposed: usize,
     forwarded: usize,
-    /// The sender's ticket, if it is in the round of those with something to propose.
+    /// The sender's ticket, if it is in the round of senders with something to propose.
     pub ticket: Option<u64>,
 }
 
-/// What left a queue.
+/// The entries that were removed from a queue.
 #[derive(Default)]
-pub struct Gone {
+pub struct Removed {
     /// The entries, in order.
     pub entries: Vec<Entry>,
-    /// What of them had not been proposed.
+    /// The total size of the entries that had not been proposed.
     pub unproposed: Load,
 }
 
-impl Gone {
-    /// Bytes that are free again.
+impl Removed {
+    /// Returns the bytes that the removal frees.
     pub fn held(&self) -> usize {
         self.entries.iter().map(Entry::held).sum()
     }
 }
 
 impl Queue {
-    /// Empty, of a sender that stands at `head` on the ledger.
+    /// Creates an empty queue for a sender whose head on the ledger is `head`.
     pub fn new(head: SenderHead) -> Self {
         Self {
             head,
@@ -45,12 +45,12 @@ impl Queue {
         }
     }
 
-    /// Where the sender stands on the ledger.
+    /// Returns the sender's head on the ledger.
     pub fn head(&self) -> &SenderHead {
         &self.head
     }
 
-    /// Where the sender will stand once everything that waits is on the ledger.
+    /// Returns the head that the sender will have once all waiting batches are executed.
     pub fn expected(&self) -> SenderHead {
         match self.last().map(|entry| &*entry.pooled.envelope) {
             Some(Envelope::Batch(batch)) => SenderHead::after(&batch.header),
@@ -58,80 +58,80 @@ impl Queue {
         }
     }
 
-    /// The last batch that waits.
+    /// Returns the last waiting batch.
     pub fn last(&self) -> Option<&Entry> {
         self.waiting.back()
     }
 
-    /// Batches that wait.
+    /// Returns the number of waiting batches.
     pub fn len(&self) -> usize {
         self.waiting.len()
     }
 
-    /// Bytes that they hold of the pool.
+    /// Returns the bytes that the waiting batches count against the pool's limit.
     pub fn held(&self) -> usize {
         self.held
     }
 
-    /// Adds the batch that follows.
+    /// Appends the sender's next batch.
     pub fn push(&mut self, entry: Entry) {
         self.held += entry.held();
         self.waiting.push_back(entry);
     }
 
-    /// The batch at a place.
-    pub fn get(&self, place: Place) -> Option<&Entry> {
+    /// Returns the batch with this number.
+    pub fn get(&self, number: BatchNumber) -> Option<&Entry> {
         self.waiting
-            .get(self.position(place))
-            .filter(|entry| place_of(entry) == place)
+            .get(self.position(number))
+            .filter(|entry| number_of(entry) == number)
     }
 
-    /// Index of the first batch at or after a place.
-    fn position(&self, place: Place) -> usize {
-        self.waiting.partition_point(|entry| place_of(entry) < place)
+    /// Returns the index of the first batch with this number or a higher one.
+    fn position(&self, number: BatchNumber) -> usize {
+        self.waiting.partition_point(|entry| number_of(entry) < number)
     }
 
-    /// The first batch that is not proposed.
+    /// Returns the first batch that is not proposed yet.
     pub fn next_to_propose(&self) -> Option<&Entry> {
         self.waiting.get(self.proposed)
     }
 
-    /// It is proposed now.
+    /// Marks the next batch as proposed.
     pub fn proposed_one(&mut self) {
         self.proposed += 1;
     }
 
-    /// What is not proposed.
+    /// Returns the total size of the batches that are not proposed yet.
     pub fn unproposed(&self) -> Load {
         load_of(self.waiting.iter().skip(self.proposed))
     }
 
-    /// None is proposed any more.
+    /// Marks all batches as not proposed.
     pub fn unpropose(&mut self) {
         self.proposed = 0;
     }
 
-    /// The batches that are not forwarded.
+    /// Returns the batches that are not forwarded yet.
     pub fn to_forward(&self) -> impl Iterator<Item = &Entry> {
         self.waiting.iter().skip(self.forwarded)
     }
 
-    /// Everything up to this place is forwarded.
-    pub fn forwarded(&mut self, place: Place) {
-        if self.get(place).is_some() {
-            self.forwarded = self.forwarded.max(self.position(place) + 1);
+    /// Marks the batches up to this number as forwarded.
+    pub fn forwarded(&mut self, number: BatchNumber) {
+        if self.get(number).is_some() {
+            self.forwarded = self.forwarded.max(self.position(number) + 1);
         }
     }
 
-    /// None is forwarded any more.
+    /// Marks all batches as not forwarded.
     pub fn unforward(&mut self) {
         self.forwarded = 0;
     }
 
     /// Removes a batch and those that follow it.
-    pub fn drop_from(&mut self, place: Place) -> Gone {
-        let at = self.position(place);
-        let gone = Gone {
+    pub fn drop_from(&mut self, number: BatchNumber) -> Removed {
+        let at = self.position(number);
+        let gone = Removed {
             unproposed: load_of(self.waiting.iter().skip(at.max(self.proposed))),
             entries: self.waiting.split_off(at).into(),
         };
@@ -141,26 +141,27 @@ impl Queue {
         gone
     }
 
-    /// The waiting batches, in sequence order.
+    /// Returns the waiting batches, in sequence order.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.waiting.iter()
     }
 
-    /// Removes all batches if the first does not follow the head. A block would refuse them, at the cost of its leader's quota.
-    pub fn drop_orphans(&mut self) -> Gone {
+    /// Removes all batches if the first does not follow the head. A block would refuse them, at the cost of
+    /// its leader's quota.
+    pub fn drop_orphans(&mut self) -> Removed {
         match self.waiting.front().map(|entry| &*entry.pooled.envelope) {
             Some(Envelope::Batch(first)) if self.head.check_next(&first.header).is_err() => {
                 self.drop_from((0, 0))
             }
-            _ => Gone::default(),
+            _ => Removed::default(),
         }
     }
 
-    /// The sender stands at `head` now: removes what that covers.
-    pub fn advance(&mut self, head: SenderHead) -> Gone {
+    /// Sets the sender's head, and removes the batches at or below it.
+    pub fn advance(&mut self, head: SenderHead) -> Removed {
         let above = self.position((head.incarnation, head.sequence + 1));
         self.head = head;
-        let gone = Gone {
+        let gone = Removed {
             unproposed: load_of(self.waiting.iter().take(above).skip(self.proposed)),
             entries: self.waiting.drain(..above).collect(),
         };
@@ -171,7 +172,7 @@ impl Queue {
     }
 }
 
-fn place_of(entry: &Entry) -> Place {
+fn number_of(entry: &Entry) -> BatchNumber {
     match &*entry.pooled.envelope {
         Envelope::Batch(batch) => (batch.header.incarnation, batch.header.sequence),
         // Requests are not in queues.

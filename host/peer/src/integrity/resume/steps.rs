@@ -1,13 +1,12 @@
-//! What `e2l network resume` does with the files of a stopped peer. Each step can be repeated.
+//! The steps of `e2l network resume` on the files of a stopped peer. Each step can be repeated.
 
-use super::pending::{ABANDONED, FILE, Pending};
-use crate::base::{PeerOptions, Platform, read_genesis};
-use crate::chain::{change_of, know_configs, sign_receipt, stored_proof};
-use crate::integrity::open_ledger::CLOSING;
+use super::installed::InstalledResume;
+use crate::base::{PeerOptions, Platform, data_dir, read_genesis};
+use crate::chain::{change_of, load_configs, sign_receipt, stored_proof};
 use anyhow::{Context, Result, ensure};
 use e2l_consensus::System;
 use e2l_core::{ResumeError, SignerFile};
-use e2l_identity::{create_signing_key, read_signing_key};
+use e2l_identity::{create_signing_key, read_signing_key, replace_file};
 use e2l_ledger::governance::{Resume, ResumeSigner};
 use e2l_ledger::proof::{Anchor, REPORTED_HEADERS, Report};
 use e2l_ledger::{Canonical, Genesis, PublicKey, SignedVote, Signer};
@@ -16,7 +15,7 @@ use std::fs::File;
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 
-/// One step. Input and output are canonical encodings.
+/// One step of a resume. Its input and output are canonical encodings.
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub enum Step {
     /// Creates the next signing key, and writes a [`Report`].
@@ -28,17 +27,17 @@ pub enum Step {
 }
 
 impl Step {
-    /// Does it.
+    /// Runs the step on the peer's files.
     ///
     /// # Errors
-    /// The peer runs, its files cannot be read or written, or the resume does not fit them.
+    /// The peer is running, its files cannot be read or written, or the resume does not fit them.
     pub fn run(self, options: &PeerOptions, input: &mut impl Read, output: &mut impl Write) -> Result<()> {
         let (peer, mut bytes) = (StoppedPeer::open(options)?, Vec::new());
         input.read_to_end(&mut bytes)?;
         match self {
             Self::Report => output.write_all(&peer.report()?.encode())?,
             Self::Retire => peer.retire(&Resume::decode(&bytes)?)?,
-            Self::Install => peer.install(&Pending::decode(&bytes)?)?,
+            Self::Install => peer.install(&InstalledResume::decode(&bytes)?)?,
         }
         Ok(output.flush()?)
     }
@@ -47,13 +46,16 @@ impl Step {
 struct StoppedPeer<'a> {
     options: &'a PeerOptions,
     genesis: Genesis,
-    /// `None` if it is lost or damaged. Its lock keeps the peer from starting.
+    /// The ledger, or `None` if it is lost or damaged. Its lock keeps the peer from starting.
     ledger: Option<LedgerStore>,
 }
 
 impl<'a> StoppedPeer<'a> {
     fn open(options: &'a PeerOptions) -> Result<Self> {
-        let (genesis, dir) = (read_genesis(&options.genesis)?, options.data_dir.join("ledger"));
+        let (genesis, dir) = (
+            read_genesis(&options.genesis)?,
+            options.data_dir.join(data_dir::LEDGER),
+        );
         let open = || {
             let store = LedgerStore::open(&dir, &options.store())?;
             store.initialize(&genesis).map(|()| store)
@@ -84,7 +86,7 @@ impl<'a> StoppedPeer<'a> {
         };
         let (identity, installed) = (
             self.options.identity_in_files().ok(),
-            Pending::read(&self.options.data_dir)?,
+            InstalledResume::read(&self.options.data_dir)?,
         );
         if let Some(installed) = &installed {
             installed.check_replayed(self.ledger.as_ref(), self.options)?;
@@ -111,7 +113,7 @@ impl<'a> StoppedPeer<'a> {
 
     fn describe(&self, store: &LedgerStore, report: &mut Report) -> Result<()> {
         let (view, anchor) = (store.view(), Anchor::checked(&self.genesis));
-        know_configs(&anchor, &view)?;
+        load_configs(&anchor, &view)?;
         let proof = |height| stored_proof(store, &view, &anchor, height, SignedVote::is_authentic);
         // The saved final height may be lower than the stored votes prove.
         for height in (store.final_height().max(1)..=view.height()).rev() {
@@ -163,7 +165,7 @@ impl<'a> StoppedPeer<'a> {
         );
         let key = &self.options.signing_key;
         // Without its key or its signer file, the peer cannot start anyway.
-        if key.try_exists()? && self.options.data_dir.join("signer").try_exists()? {
+        if key.try_exists()? && self.options.data_dir.join(data_dir::SIGNER_FILE).try_exists()? {
             match SignerStore::open(&self.options.data_dir, read_signing_key(key)?.public_key()) {
                 Ok(mut store) => store.save(SignerFile {
                     is_retired: true,
@@ -176,21 +178,22 @@ impl<'a> StoppedPeer<'a> {
         Ok(())
     }
 
-    /// The new key comes last. Until then the peer is retired, and this step can begin again.
-    fn install(self, pending: &Pending) -> Result<()> {
+    /// Installs the resume. The new key is moved into place last: until then the peer is retired, and this
+    /// step can be repeated.
+    fn install(self, pending: &InstalledResume) -> Result<()> {
         let (options, next_key) = (self.options, self.next_key_file());
         let (data_dir, bytes) = (&options.data_dir, pending.approved.encode());
         let is_installed = |path: &Path| {
             read_signing_key(path).map(|key| own_part(&pending.resume, key.public_key()).is_ok())
         };
         if is_installed(&options.signing_key).unwrap_or(false) {
-            return replace_file(&data_dir.join(FILE), &bytes);
+            return Ok(replace_file(&data_dir.join(data_dir::RESUME), &bytes, 0o600)?);
         }
         let key = read_signing_key(&next_key)?;
         own_part(&pending.resume, key.public_key())?;
         let tip = self.ledger.as_ref().map(|store| store.tip()).transpose()?;
         if let Some((store, tip)) = self.ledger.as_ref().zip(tip.as_ref()) {
-            // This vouches for nothing unchecked: the peer serves only if the tip turns out to be an ancestor of the base.
+            // This receipt is safe: the peer serves only if the tip turns out to be an ancestor of the base.
             sign_receipt(store, &key, &tip.header)?;
             store.sync()?;
         }
@@ -202,21 +205,24 @@ impl<'a> StoppedPeer<'a> {
         });
         drop(self);
         if is_abandoned {
-            ensure!(wait_until_closed(CLOSING), "the ledger cannot be closed");
+            ensure!(
+                wait_until_closed(data_dir::CLOSE_TIMEOUT),
+                "the ledger cannot be closed"
+            );
             set_aside(
-                &data_dir.join("ledger"),
-                &data_dir.join(ABANDONED),
+                &data_dir.join(data_dir::LEDGER),
+                &data_dir.join(data_dir::ABANDONED),
                 &pending.abandoned_name(),
             )?;
         }
         std::fs::create_dir_all(data_dir)?;
-        if data_dir.join("raft").try_exists()? {
-            std::fs::remove_dir_all(data_dir.join("raft"))?;
+        if data_dir.join(data_dir::RAFT_LOG).try_exists()? {
+            std::fs::remove_dir_all(data_dir.join(data_dir::RAFT_LOG))?;
         }
-        replace_file(&data_dir.join(FILE), &bytes)?;
-        // The old key must not meet an empty signer file.
-        replace_file(&options.signing_key, b"")?;
-        replace_file(&data_dir.join("signer"), b"")?;
+        replace_file(&data_dir.join(data_dir::RESUME), &bytes, 0o600)?;
+        // Erase the old key first: with an empty signer file it could sign a second chain.
+        replace_file(&options.signing_key, b"", 0o600)?;
+        replace_file(&data_dir.join(data_dir::SIGNER_FILE), b"", 0o600)?;
         rename(&next_key, &options.signing_key)
     }
 }
@@ -227,11 +233,6 @@ fn own_part(resume: &Resume, key: PublicKey) -> Result<&ResumeSigner> {
         .values()
         .find(|signer| signer.peer.signing_key == key);
     own.context("this peer's report is not among those of the resume")
-}
-
-/// Writes a file whole or not at all. Durable on return.
-fn replace_file(path: &Path, content: &[u8]) -> Result<()> {
-    Ok(e2l_identity::replace_file(path, content, 0o600)?)
 }
 
 fn rename(from: &Path, to: &Path) -> Result<()> {

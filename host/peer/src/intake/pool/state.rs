@@ -1,30 +1,31 @@
-//! What the pool's lock guards: the waiting envelopes, and the sums that are kept of them.
+//! The pool's state: the waiting envelopes and their running totals.
 
-use super::entry::{Entry, Load, Pooled, Room};
-use super::queue::{Gone, Queue};
+use super::entry::{Capacity, Entry, Load, Pooled};
+use super::fair_queue::FairQueue;
+use super::queue::{Queue, Removed};
 use super::requests::{CutRequests, Requests};
-use super::turns::Turns;
 use e2l_ledger::{Digest, Member};
 use std::collections::{BTreeMap, HashMap};
 
-/// See the module.
+/// The state that the pool's lock guards.
 #[derive(Default)]
-pub struct Inner {
+pub struct PoolState {
     pub queues: BTreeMap<Member, Queue>,
     pub requests: Requests,
-    /// Counts the senders that enter the round.
+    /// The last ticket given to a sender in `round`.
     pub clock: u64,
     /// Bytes of all waiting envelopes.
     pub held: usize,
-    /// The term for which the `proposed` marks hold.
+    /// The Raft term for which the `proposed` marks are valid.
     proposing: u64,
-    /// What is not proposed.
+    /// The total size of the envelopes that are not proposed yet.
     pub unproposed: Load,
     /// Bytes of each actor's batches.
     pub held_by: HashMap<String, usize>,
-    /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the sender's queue has another ticket.
-    pub round: Turns<(Member, u64)>,
-    /// Number of the lead for which the `forwarded` marks hold.
+    /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the
+    /// sender's queue has another ticket.
+    pub round: FairQueue<(Member, u64)>,
+    /// The forwarding round for which the `forwarded` marks are valid.
     forwarding: u64,
     /// The actor whose envelope began the last message to the leader.
     pub began_forwarding: String,
@@ -32,8 +33,8 @@ pub struct Inner {
     pub batches_first: bool,
 }
 
-impl Inner {
-    /// What an earlier term proposed counts as not proposed.
+impl PoolState {
+    /// Sets the Raft term. In a new term, every envelope counts as not proposed.
     pub fn propose_in(&mut self, term: u64) {
         if self.proposing != term {
             self.proposing = term;
@@ -43,7 +44,7 @@ impl Inner {
 
     pub fn unpropose(&mut self) {
         self.unproposed = Load::default();
-        self.round = Turns::default();
+        self.round = FairQueue::default();
         for request in self.requests.values_mut() {
             request.proposed = false;
             self.unproposed += request.entry.load;
@@ -57,10 +58,10 @@ impl Inner {
         }
     }
 
-    /// What another leader was sent counts as not forwarded.
-    pub fn forward_in(&mut self, lead: u64) {
-        if self.forwarding != lead {
-            self.forwarding = lead;
+    /// Sets the forwarding round. In a new round, every envelope counts as not forwarded.
+    pub fn forward_in(&mut self, forwarding_round: u64) {
+        if self.forwarding != forwarding_round {
+            self.forwarding = forwarding_round;
             self.requests
                 .values_mut()
                 .for_each(|request| request.forwarded = false);
@@ -69,16 +70,17 @@ impl Inner {
     }
 
     /// See [`Requests::cut`].
-    pub fn cut_requests(&mut self, room: &mut Room) -> CutRequests {
+    pub fn cut_requests(&mut self, room: &mut Capacity) -> CutRequests {
         let cut = self.requests.cut(room);
         self.unproposed -= cut.load;
         cut
     }
 
-    /// Takes a batch of each sender in turn that is not proposed, as long as there is room, and marks them proposed.
-    pub fn cut_batches(&mut self, room: &mut Room) -> Vec<Pooled> {
+    /// Takes unproposed batches from the senders in turn while they fit into `room`, and marks them as
+    /// proposed.
+    pub fn cut_batches(&mut self, room: &mut Capacity) -> Vec<Pooled> {
         let mut cut = Vec::new();
-        let Inner {
+        let PoolState {
             queues,
             round,
             unproposed,
@@ -117,13 +119,13 @@ impl Inner {
         Some(request.entry)
     }
 
-    /// Drops a sender's queue if nothing waits in it. An actor can make up any number of senders.
+    /// Drops `sender`'s queue if it is empty, because an actor can create any number of senders.
     pub fn forget_if_empty(&mut self, sender: &Member) {
         if self.queues.get(sender).is_none_or(|queue| queue.len() > 0) {
             return;
         }
         self.queues.remove(sender);
-        // Searching the round for each sender would take quadratic time.
+        // Remove stale entries only now and then: doing so for each sender would take quadratic time.
         if self.round.len() > 2 * self.queues.len() {
             let Self { queues, round, .. } = self;
             round.retain(|(member, ticket)| {
@@ -134,7 +136,7 @@ impl Inner {
         }
     }
 
-    pub fn account(&mut self, gone: &Gone) {
+    pub fn account(&mut self, gone: &Removed) {
         self.held -= gone.held();
         if let Some(held) = gone
             .entries

@@ -1,28 +1,29 @@
-//! How the network stands, as one peer sees it: whether the ledger moves, who is away, and who leads. Pure: what is seen and
-//! the time are arguments.
+//! Derives the network's health from one peer's observations: whether the ledger advances, which peers are
+//! down, and who leads.
+//!
+//! This module is pure: observations and the time are arguments.
 
-use crate::sync::NamedLeader;
+use crate::sync::ReportedLeader;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long something must last before it is trouble. Elections, restarts and large blocks take less.
+/// How long a condition must last before it raises an alarm. Elections, restarts and large blocks take less.
 pub const ALARM_DELAY: Duration = Duration::from_secs(10);
 
-/// What the ledger does.
+/// Whether the ledger advances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Motion {
+pub enum LedgerProgress {
     /// Blocks become final, or the next one will soon.
     Moves,
-    /// There is nothing to do.
+    /// No work is pending.
     Idle,
-    /// There is something to do, or nobody who could, and no block has become final for [`ALARM_DELAY`], or for so much longer than
-    /// work may wait.
+    /// There has been no leader for [`ALARM_DELAY`], or work is overdue by that long without a final block.
     StandsStill,
 }
 
-impl fmt::Display for Motion {
+impl fmt::Display for LedgerProgress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Moves => "moves",
@@ -32,22 +33,22 @@ impl fmt::Display for Motion {
     }
 }
 
-/// Why a peer hears no leader that it could follow, or that could take its work.
+/// Why a peer has no leader that it can follow or forward envelopes to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Leaderless {
-    /// It knows of none.
+    /// No leader is known.
     Nobody,
-    /// It leads itself, and too few of the others answer it.
+    /// This peer leads, but too few of the others answer it.
     Alone,
-    /// This actor's peer leads, and does not answer it.
+    /// This actor's peer leads, but does not answer this peer.
     OutOfReach(String),
-    /// This actor's peer leads, as others say, and answers it; it does not hear that peer itself. Its work goes there, and
-    /// blocks come from all.
-    Unheard(String, NamedLeader),
+    /// The others report that this actor's peer leads. It answers this peer's calls, but this peer does not
+    /// follow it in Raft. Envelopes are forwarded to it, and blocks are fetched from all peers.
+    Unheard(String, ReportedLeader),
 }
 
 impl Leaderless {
-    /// Whether nothing can be ordered then, by anybody.
+    /// Returns whether no peer at all can order blocks in this state.
     fn stops_ledger(&self) -> bool {
         matches!(self, Self::Nobody | Self::Alone)
     }
@@ -80,18 +81,18 @@ impl fmt::Display for Leaderless {
     }
 }
 
-/// What a peer sees at one moment.
+/// A snapshot of the network's state, as this peer sees it.
 #[derive(Debug, Clone, Default)]
 pub struct Observation {
     /// Newest final height.
     pub final_height: u64,
-    /// How long work may wait for company before a block is cut, as the actors have agreed.
+    /// How long the leader may gather events before it cuts a block: the limit `block_timeout_ms`.
     pub block_timeout: Duration,
     /// Whether this peer has work that is not final.
     pub work: bool,
-    /// Actors whose peers say that they have such work.
+    /// Actors whose peers claim to have work that is not final.
     pub work_of_others: BTreeSet<String>,
-    /// Why no leader is of use to this peer; `None` if one is, or if it needs none.
+    /// Why this peer has no usable leader; `None` if it has one or needs none.
     pub leaderless: Option<Leaderless>,
     /// Actors whose voting peers do not answer.
     pub away: BTreeSet<String>,
@@ -99,9 +100,9 @@ pub struct Observation {
     pub awaited: BTreeSet<String>,
 }
 
-/// What a peer has seen so far, and since when.
+/// The latest observation, and since when each of its conditions has held.
 #[derive(Debug, Clone, Default)]
-pub struct Situation {
+pub struct NetworkHealth {
     now: Observation,
     /// Since when this peer's work has waited without a block becoming final.
     work: Option<Instant>,
@@ -110,13 +111,13 @@ pub struct Situation {
     away: BTreeMap<String, Instant>,
 }
 
-impl Situation {
-    /// Takes what is seen now.
-    pub fn see(&mut self, observation: Observation, now: Instant) {
+impl NetworkHealth {
+    /// Records a new observation.
+    pub fn observe(&mut self, observation: Observation, now: Instant) {
         if observation.final_height != self.now.final_height {
             self.work = None;
             self.work_of_others.clear();
-            // Somebody orders, whatever this peer hears.
+            // A new final block shows that some peer leads, whatever this peer hears.
             if observation
                 .leaderless
                 .as_ref()
@@ -132,21 +133,21 @@ impl Situation {
         self.now = observation;
     }
 
-    /// What the ledger does.
-    pub fn motion(&self, now: Instant) -> Motion {
+    /// Returns whether the ledger advances.
+    pub fn progress(&self, now: Instant) -> LedgerProgress {
         let stopped = self.now.leaderless.as_ref().is_some_and(Leaderless::stops_ledger);
         let cannot_move = stopped && lasts(self.leaderless, now);
         if cannot_move || self.waits(now) >= ALARM_DELAY {
-            Motion::StandsStill
+            LedgerProgress::StandsStill
         } else if self.now.work || !self.now.work_of_others.is_empty() {
-            Motion::Moves
+            LedgerProgress::Moves
         } else {
-            Motion::Idle
+            LedgerProgress::Idle
         }
     }
 
-    /// How long work has waited without a block becoming final, here or, as they say, at the other peers, beyond the time that
-    /// it may wait; zero if none does.
+    /// Returns how long work has waited for a final block beyond the block timeout, here or according to
+    /// other peers. Zero if no work is overdue.
     pub fn waits(&self, now: Instant) -> Duration {
         let since = self.work_of_others.values().copied().chain(self.work).min();
         self.overdue(since, now)
@@ -157,8 +158,9 @@ impl Situation {
         waits.saturating_sub(self.now.block_timeout)
     }
 
-    /// What keeps this peer from bringing work to the ledger, as far as it knows that itself.
-    pub fn trouble(&self, now: Instant) -> Option<String> {
+    /// Returns an alarm message if this peer cannot get work onto the ledger. It relies only on this peer's
+    /// own observations.
+    pub fn local_alarm(&self, now: Instant) -> Option<String> {
         match &self.now.leaderless {
             Some(why) if !matches!(why, Leaderless::Unheard(..)) && lasts(self.leaderless, now) => {
                 Some(why.to_string())
@@ -171,7 +173,7 @@ impl Situation {
         }
     }
 
-    /// Where to look when the ledger stands still.
+    /// Returns advice on where to look when the ledger stands still.
     fn advice(&self) -> String {
         if self.now.awaited.is_empty() {
             return "see the alarms and logs of all peers, the leader's first".to_owned();
@@ -184,8 +186,8 @@ impl Situation {
         )
     }
 
-    /// Who leads by what others say, if this peer has not followed a leader for `least`.
-    pub fn unheard(&self, least: Duration, now: Instant) -> Option<(&str, &NamedLeader)> {
+    /// Returns the leader that the others report, if this peer has not followed any leader for `least`.
+    pub fn unheard(&self, least: Duration, now: Instant) -> Option<(&str, &ReportedLeader)> {
         match &self.now.leaderless {
             Some(Leaderless::Unheard(actor, named)) if lasts_for(least, self.leaderless, now) => {
                 Some((actor, named))
@@ -194,9 +196,9 @@ impl Situation {
         }
     }
 
-    /// What only others say: that somebody leads, or that the ledger stands still. A liar among them can say so at any time,
-    /// so that nothing but words may follow from it.
-    pub fn rumour(&self, now: Instant) -> Option<String> {
+    /// Returns an alarm message that rests only on other peers' claims: that some peer leads, or that the
+    /// ledger stands still. A liar can claim this at any time, so it must cause nothing but a message.
+    pub fn reported_alarm(&self, now: Instant) -> Option<String> {
         if let Some(why) = self
             .now
             .leaderless
@@ -212,7 +214,7 @@ impl Situation {
         ))
     }
 
-    /// Actors whose voting peers have not answered for [`ALARM_DELAY`].
+    /// Returns the actors whose voting peers have not answered for [`ALARM_DELAY`].
     pub fn away(&self, now: Instant) -> BTreeSet<&str> {
         let away = self.away.iter().filter(|(_, since)| lasts(Some(**since), now));
         away.map(|(actor, _)| actor.as_str()).collect()
@@ -247,9 +249,9 @@ mod tests {
     }
 
     /// A situation, and moments after its beginning.
-    fn begin() -> (Situation, impl Fn(u64) -> Instant) {
+    fn begin() -> (NetworkHealth, impl Fn(u64) -> Instant) {
         let start = Instant::now();
-        (Situation::default(), move |seconds| {
+        (NetworkHealth::default(), move |seconds| {
             start + Duration::from_secs(seconds)
         })
     }
@@ -264,124 +266,143 @@ mod tests {
 
     #[test]
     fn a_standstill_names_the_actor_whose_endorsement_is_missing() {
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         let observation = Observation {
             awaited: actors(["user"]),
             ..working(6)
         };
-        situation.see(observation, at(0));
-        let trouble = situation.trouble(at(10)).unwrap();
+        network_health.observe(observation, at(0));
+        let trouble = network_health.local_alarm(at(10)).unwrap();
         assert!(trouble.contains("block 7 is not endorsed by user"), "{trouble}");
     }
 
     #[test]
     fn an_idle_ledger_is_no_trouble_and_one_that_leaves_work_waiting_is() {
-        let (mut situation, at) = begin();
-        situation.see(Observation::default(), at(0));
-        assert_eq!(situation.motion(at(1000)), Motion::Idle);
-        assert_eq!(situation.trouble(at(1000)), None);
+        let (mut network_health, at) = begin();
+        network_health.observe(Observation::default(), at(0));
+        assert_eq!(network_health.progress(at(1000)), LedgerProgress::Idle);
+        assert_eq!(network_health.local_alarm(at(1000)), None);
 
-        situation.see(working(0), at(1000));
+        network_health.observe(working(0), at(1000));
         assert_eq!(
-            situation.motion(at(1009)),
-            Motion::Moves,
+            network_health.progress(at(1009)),
+            LedgerProgress::Moves,
             "a block may take a while"
         );
-        situation.see(working(0), at(1010));
-        assert_eq!(situation.motion(at(1010)), Motion::StandsStill);
-        assert!(situation.trouble(at(1010)).unwrap().contains("stands still"));
-        assert_eq!(situation.waits(at(1010)), Duration::from_secs(10));
+        network_health.observe(working(0), at(1010));
+        assert_eq!(network_health.progress(at(1010)), LedgerProgress::StandsStill);
+        assert!(
+            network_health
+                .local_alarm(at(1010))
+                .unwrap()
+                .contains("stands still")
+        );
+        assert_eq!(network_health.waits(at(1010)), Duration::from_secs(10));
 
         // There is always work, and blocks become final.
         for height in 1..100 {
             let now = at(1010 + 9 * height);
-            situation.see(working(height), now);
+            network_health.observe(working(height), now);
             assert_eq!(
-                (situation.motion(now), situation.trouble(now)),
-                (Motion::Moves, None)
+                (network_health.progress(now), network_health.local_alarm(now)),
+                (LedgerProgress::Moves, None)
             );
         }
-        situation.see(Observation::default(), at(3000));
-        assert_eq!(situation.motion(at(4000)), Motion::Idle);
-        assert_eq!(situation.waits(at(4000)), Duration::ZERO);
+        network_health.observe(Observation::default(), at(3000));
+        assert_eq!(network_health.progress(at(4000)), LedgerProgress::Idle);
+        assert_eq!(network_health.waits(at(4000)), Duration::ZERO);
     }
 
     #[test]
     fn what_waits_as_the_actors_have_agreed_is_no_standstill() {
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         let observation = Observation {
             block_timeout: Duration::from_secs(60),
             work_of_others: actors(["provider"]),
             ..working(0)
         };
-        situation.see(observation, at(0));
-        assert_eq!(situation.motion(at(69)), Motion::Moves);
+        network_health.observe(observation, at(0));
+        assert_eq!(network_health.progress(at(69)), LedgerProgress::Moves);
         assert_eq!(
-            (situation.trouble(at(69)), situation.rumour(at(69))),
+            (
+                network_health.local_alarm(at(69)),
+                network_health.reported_alarm(at(69))
+            ),
             (None, None)
         );
-        assert_eq!(situation.waits(at(69)), Duration::from_secs(9));
-        assert_eq!(situation.motion(at(70)), Motion::StandsStill);
-        assert!(situation.trouble(at(70)).is_some() && situation.rumour(at(70)).is_some());
+        assert_eq!(network_health.waits(at(69)), Duration::from_secs(9));
+        assert_eq!(network_health.progress(at(70)), LedgerProgress::StandsStill);
+        assert!(
+            network_health.local_alarm(at(70)).is_some() && network_health.reported_alarm(at(70)).is_some()
+        );
     }
 
     #[test]
     fn an_idle_ledger_without_a_leader_stands_still() {
-        for (why, motion) in [
-            (Leaderless::Nobody, Motion::StandsStill),
-            (Leaderless::Alone, Motion::StandsStill),
+        for (why, progress) in [
+            (Leaderless::Nobody, LedgerProgress::StandsStill),
+            (Leaderless::Alone, LedgerProgress::StandsStill),
             // Others may reach it.
-            (Leaderless::OutOfReach("user".to_owned()), Motion::Idle),
+            (Leaderless::OutOfReach("user".to_owned()), LedgerProgress::Idle),
         ] {
-            let (mut situation, at) = begin();
+            let (mut network_health, at) = begin();
             let observation = Observation {
                 leaderless: Some(why.clone()),
                 ..Observation::default()
             };
-            situation.see(observation.clone(), at(0));
-            assert_eq!(situation.trouble(at(9)), None, "an election is no trouble");
-            situation.see(observation, at(9));
-            assert_eq!(situation.trouble(at(10)), Some(why.to_string()));
-            assert_eq!(situation.motion(at(10)), motion);
-            situation.see(Observation::default(), at(11));
-            assert_eq!(situation.trouble(at(100)), None);
+            network_health.observe(observation.clone(), at(0));
+            assert_eq!(
+                network_health.local_alarm(at(9)),
+                None,
+                "an election is no trouble"
+            );
+            network_health.observe(observation, at(9));
+            assert_eq!(network_health.local_alarm(at(10)), Some(why.to_string()));
+            assert_eq!(network_health.progress(at(10)), progress);
+            network_health.observe(Observation::default(), at(11));
+            assert_eq!(network_health.local_alarm(at(100)), None);
         }
     }
 
     #[test]
     fn a_ledger_whose_blocks_become_final_moves_whatever_this_peer_hears() {
         for why in [Leaderless::Nobody, Leaderless::Alone] {
-            let (mut situation, at) = begin();
+            let (mut network_health, at) = begin();
             for height in 1..10 {
                 let now = at(4 * height);
                 let observation = Observation {
                     leaderless: Some(why.clone()),
                     ..working(height)
                 };
-                situation.see(observation, now);
+                network_health.observe(observation, now);
                 assert_eq!(
-                    (situation.motion(now), situation.trouble(now)),
-                    (Motion::Moves, None)
+                    (network_health.progress(now), network_health.local_alarm(now)),
+                    (LedgerProgress::Moves, None)
                 );
             }
         }
         // Where it takes its own work is another matter.
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         for height in 1..10 {
             let observation = Observation {
                 leaderless: Some(Leaderless::OutOfReach("user".to_owned())),
                 ..working(height)
             };
-            situation.see(observation, at(4 * height));
+            network_health.observe(observation, at(4 * height));
         }
-        assert_eq!(situation.motion(at(36)), Motion::Moves);
-        assert!(situation.trouble(at(36)).unwrap().contains("cannot be reached"));
+        assert_eq!(network_health.progress(at(36)), LedgerProgress::Moves);
+        assert!(
+            network_health
+                .local_alarm(at(36))
+                .unwrap()
+                .contains("cannot be reached")
+        );
     }
 
     #[test]
     fn a_leader_that_only_others_hear_is_named_and_is_no_trouble() {
-        let (mut situation, at) = begin();
-        let named = NamedLeader {
+        let (mut network_health, at) = begin();
+        let named = ReportedLeader {
             raft_id: 3,
             term: 7,
             by: actors(["developer", "user"]),
@@ -390,19 +411,25 @@ mod tests {
             leaderless: Some(Leaderless::Unheard("user".to_owned(), named.clone())),
             ..Observation::default()
         };
-        situation.see(observation.clone(), at(0));
+        network_health.observe(observation.clone(), at(0));
         assert_eq!(
-            situation.unheard(ALARM_DELAY, at(9)),
+            network_health.unheard(ALARM_DELAY, at(9)),
             None,
             "it may be an election"
         );
-        situation.see(observation, at(10));
-        assert_eq!(situation.unheard(ALARM_DELAY, at(10)), Some(("user", &named)));
+        network_health.observe(observation, at(10));
         assert_eq!(
-            (situation.motion(at(10)), situation.trouble(at(10))),
-            (Motion::Idle, None)
+            network_health.unheard(ALARM_DELAY, at(10)),
+            Some(("user", &named))
         );
-        let said = situation.rumour(at(10)).unwrap();
+        assert_eq!(
+            (
+                network_health.progress(at(10)),
+                network_health.local_alarm(at(10))
+            ),
+            (LedgerProgress::Idle, None)
+        );
+        let said = network_health.reported_alarm(at(10)).unwrap();
         assert!(
             said.contains("the peer of user leads, as the peers of developer, user say"),
             "{said}"
@@ -412,40 +439,45 @@ mod tests {
             leaderless: Some(Leaderless::Unheard("user".to_owned(), named)),
             ..working(0)
         };
-        situation.see(observation, at(20));
-        assert!(situation.trouble(at(30)).unwrap().contains("stands still"));
-        assert_eq!(situation.motion(at(30)), Motion::StandsStill);
+        network_health.observe(observation, at(20));
+        assert!(
+            network_health
+                .local_alarm(at(30))
+                .unwrap()
+                .contains("stands still")
+        );
+        assert_eq!(network_health.progress(at(30)), LedgerProgress::StandsStill);
     }
 
     #[test]
     fn what_others_say_of_their_work_is_told_and_is_no_trouble_of_this_peer() {
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         let observation = Observation {
             work_of_others: actors(["provider"]),
             ..Observation::default()
         };
-        situation.see(observation, at(0));
-        assert_eq!(situation.rumour(at(9)), None);
-        assert_eq!(situation.motion(at(10)), Motion::StandsStill);
-        assert_eq!(situation.trouble(at(10)), None);
-        let said = situation.rumour(at(10)).unwrap();
+        network_health.observe(observation, at(0));
+        assert_eq!(network_health.reported_alarm(at(9)), None);
+        assert_eq!(network_health.progress(at(10)), LedgerProgress::StandsStill);
+        assert_eq!(network_health.local_alarm(at(10)), None);
+        let said = network_health.reported_alarm(at(10)).unwrap();
         assert!(said.contains("the peer of provider says"), "{said}");
     }
 
     #[test]
     fn who_does_not_answer_for_a_while_is_away_until_it_does() {
-        let (mut situation, at) = begin();
+        let (mut network_health, at) = begin();
         let away = |names| Observation {
             away: names,
             ..Observation::default()
         };
-        situation.see(away(actors(["developer", "user"])), at(0));
-        situation.see(away(actors(["user"])), at(5));
-        situation.see(away(actors(["developer", "user"])), at(6));
-        assert_eq!(situation.away(at(9)), BTreeSet::new());
-        assert_eq!(situation.away(at(10)), BTreeSet::from(["user"]));
-        assert_eq!(situation.away(at(16)), BTreeSet::from(["developer", "user"]));
-        situation.see(away(actors([])), at(17));
-        assert_eq!(situation.away(at(100)), BTreeSet::new());
+        network_health.observe(away(actors(["developer", "user"])), at(0));
+        network_health.observe(away(actors(["user"])), at(5));
+        network_health.observe(away(actors(["developer", "user"])), at(6));
+        assert_eq!(network_health.away(at(9)), BTreeSet::new());
+        assert_eq!(network_health.away(at(10)), BTreeSet::from(["user"]));
+        assert_eq!(network_health.away(at(16)), BTreeSet::from(["developer", "user"]));
+        network_health.observe(away(actors([])), at(17));
+        assert_eq!(network_health.away(at(100)), BTreeSet::new());
     }
 }

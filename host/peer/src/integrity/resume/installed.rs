@@ -1,6 +1,6 @@
 //! Brings the ledger to the base of an installed resume, and executes the resume.
 
-use crate::base::{MovedPeer, PeerOptions};
+use crate::base::{MovedPeer, PeerOptions, data_dir};
 use crate::chain::{Chain, ChainError};
 use crate::sync::{
     Fetch, Link, Peers, checked_proof, endorsed_block, fetch_one, fetch_proof, fetch_up_to, learn_changes,
@@ -16,28 +16,24 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The file in the data directory that holds the newest [`ApprovedResume`].
-pub(super) const FILE: &str = "resume";
-/// The directory in the data directory that holds the ledgers with abandoned blocks.
-pub const ABANDONED: &str = "abandoned";
 /// Pause before the other signers are asked again.
 const PAUSE: Duration = Duration::from_millis(500);
-/// After so many pauses the log says again that this peer waits.
+/// Pauses between two log messages that say that this peer is still waiting.
 const PAUSES_BETWEEN_NOTES: u64 = 20;
 
 /// A resume that this peer's administrator has installed.
-pub struct Pending {
+pub struct InstalledResume {
     pub(super) approved: ApprovedResume,
     pub(super) resume: Resume,
 }
 
-impl Pending {
-    /// Reads the one in a data directory, if there is one. It may be executed already.
+impl InstalledResume {
+    /// Reads the resume that is installed in `data_dir`, if any. It may already be executed.
     ///
     /// # Errors
     /// The file cannot be read, or is damaged.
     pub fn read(data_dir: &Path) -> Result<Option<Self>> {
-        let path = data_dir.join(FILE);
+        let path = data_dir.join(data_dir::RESUME);
         let read = match std::fs::read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             read => read
@@ -58,7 +54,7 @@ impl Pending {
         Ok(Self { approved, resume })
     }
 
-    /// Where the signers' peers are. The ledger says so only from the resume on.
+    /// Returns the addresses of the signers' peers, which the ledger has only from the resume on.
     pub fn peers(&self) -> impl Iterator<Item = MovedPeer> {
         self.resume.signers.iter().map(|(actor, signer)| MovedPeer {
             actor: actor.clone(),
@@ -68,12 +64,14 @@ impl Pending {
         })
     }
 
-    /// Whether this peer has executed it, or a later resume. The signer file still says so after the ledger is lost.
+    /// Returns whether this peer has executed this resume or a later one. The signer file remembers that even
+    /// if the ledger is lost.
     pub fn is_done(&self, chain: &Chain) -> bool {
         chain.agreement.newest_epoch() >= self.resume.epoch
     }
 
-    /// Checks that `ledger` has the blocks of the base's chain that were set aside. Otherwise another resume could drop them.
+    /// Checks that `ledger` has replayed the blocks that the former ledger shares with the base's chain.
+    /// Otherwise another resume could drop them.
     pub(super) fn check_replayed(&self, ledger: Option<&LedgerStore>, options: &PeerOptions) -> Result<()> {
         let (Some(former), height) = (
             self.former_ledger(options)?,
@@ -88,14 +86,17 @@ impl Pending {
         Ok(())
     }
 
-    /// The ledger that was set aside for this resume, if one was.
+    /// Opens the ledger that was set aside for this resume, if any.
     fn former_ledger(&self, options: &PeerOptions) -> Result<Option<LedgerStore>> {
-        let dir = options.data_dir.join(ABANDONED).join(self.abandoned_name());
+        let dir = options
+            .data_dir
+            .join(data_dir::ABANDONED)
+            .join(self.abandoned_name());
         let open = || LedgerStore::open(&dir, &options.store());
         Ok(is_database(&dir)?.then(open).transpose()?)
     }
 
-    /// The header of the base's chain at a height, if the resume came with it.
+    /// Returns the header of the base's chain at `height`, if the resume carries it.
     pub(super) fn header(&self, height: u64) -> Option<&Header> {
         self.approved
             .headers
@@ -103,16 +104,19 @@ impl Pending {
             .find(|header| header.height == height)
     }
 
-    /// The name under which a ledger with abandoned blocks is set aside.
+    /// Returns the name under which a ledger with abandoned blocks is set aside.
     pub(super) fn abandoned_name(&self) -> String {
         format!("before-epoch-{}-ledger", self.resume.epoch)
     }
 
-    /// Executes the blocks up to the base, and then the resume. It waits for the other signers' peers as long as that takes.
-    /// Nothing else may execute blocks or judge other peers' proofs meanwhile: those may be of the abandoned chain.
+    /// Executes the blocks up to the base, and then the resume. Waits for the other signers' peers without a
+    /// timeout.
+    ///
+    /// Meanwhile nothing else may execute blocks or act on other peers' proofs, which may belong to the
+    /// abandoned chain.
     ///
     /// # Errors
-    /// The ledger is on another chain, or the resume does not hold. This peer's store or engine fails.
+    /// The ledger is on another chain, the resume is invalid, or this peer's store or execution engine fails.
     pub async fn carry_out(self, peers: &Arc<Peers>, options: &PeerOptions) -> Result<()> {
         if let Err(error) = self.replay(peers, options).await {
             tracing::warn!(%error, "the former ledger cannot be replayed: the other signers are asked for the rest");
@@ -160,7 +164,7 @@ impl Pending {
         Ok(())
     }
 
-    /// Executes again the blocks that the former ledger shares with the base's chain.
+    /// Re-executes the blocks that the former ledger shares with the base's chain.
     async fn replay(&self, peers: &Peers, options: &PeerOptions) -> Result<()> {
         let Some(former) = self.former_ledger(options)? else {
             return Ok(());
@@ -178,7 +182,7 @@ impl Pending {
         Ok(())
     }
 
-    /// The highest height at which a ledger is known to be on the base's chain.
+    /// Returns the highest height at which the ledger in `view` is known to be on the base's chain.
     fn shared_height(&self, view: &View) -> u64 {
         let is_shared = |header: &&Header| {
             view.header(header.height)
@@ -191,7 +195,7 @@ impl Pending {
             .map_or(0, |header| header.height)
     }
 
-    /// Executes one signer's blocks up to the base. The inner error is that peer's fault.
+    /// Fetches and executes one signer's blocks up to the base. The inner error is that peer's fault.
     async fn fetch(&self, peers: &Arc<Peers>, link: &Arc<Link>) -> Result<Result<(), String>> {
         // The base may lie above an earlier resume.
         learn_changes(&peers.chain, link).await;
@@ -203,7 +207,7 @@ impl Pending {
         if let Err(why) = fetch_up_to(peers, link, Some(certified)).await? {
             return Ok(Err(why));
         }
-        // The window or the barrier may hold this peer back.
+        // Fetch missing quorum certificates: the window or the barrier may block further execution.
         for height in peers.chain.agreement.final_height() + 1..=peers.chain.newest().header.height {
             let Ok(proof) = fetch_proof(&peers.chain, link, height).await else {
                 break;
@@ -225,7 +229,7 @@ impl Pending {
         Ok(Ok(()))
     }
 
-    /// Takes a verified proof, unless it is of an abandoned block.
+    /// Stores a verified proof's votes, unless it certifies an abandoned block.
     fn take_proof(&self, peers: &Peers, proof: &FinalHeaderProof) -> Result<()> {
         let header = proof.certified_header();
         if self.approved.headers.contains(header)
@@ -236,7 +240,7 @@ impl Pending {
         Ok(())
     }
 
-    /// Executes a block whose header is known, with or without a proof.
+    /// Fetches and executes a block whose header digest is known, with or without a proof.
     async fn fetch_known(
         &self,
         peers: &Peers,
