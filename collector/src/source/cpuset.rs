@@ -7,7 +7,8 @@ const MAX_BYTES: usize = 2048;
 /// A longer text may have been cut while it was read, so it may lack CPUs.
 const MAX_GIVEN: usize = 64 << 10;
 
-/// The text that is recorded for a set. An ordinary one stays as it is. Returns `None` if it is not a set, or too long.
+/// Normalises a CPU set for recording: merges overlapping ranges and removes padding. An ordinary set is
+/// unchanged. Returns `None` if the text is malformed or too long.
 pub fn recorded(text: String) -> Option<String> {
     if text.len() > MAX_GIVEN {
         return None;

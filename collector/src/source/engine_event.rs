@@ -1,4 +1,4 @@
-//! An event as an engine writes it in JSON, and as the ledger records it.
+//! Parses a container engine's JSON events, and converts them to the ledger's form.
 
 use crate::labels::{Labels, bound, count_left_out};
 use e2l_ledger::event::labels::RESERVED;
@@ -6,16 +6,16 @@ use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// Why a line is no event.
+/// Why a line is not a valid event.
 #[derive(Debug, thiserror::Error)]
 pub enum LineError {
-    /// Not the JSON that an engine writes.
+    /// The JSON is malformed, or a field has the wrong type.
     #[error("it is not an engine's event: {0}")]
     Json(#[from] serde_json::Error),
-    /// Another kind of JSON value.
+    /// The JSON value is not an object.
     #[error("it is not a JSON object")]
     NotAnObject,
-    /// The object has no end.
+    /// The JSON object is not closed.
     #[error("its JSON object has no end")]
     Unfinished,
     /// A field is missing.
@@ -23,16 +23,16 @@ pub enum LineError {
     Missing(&'static str),
 }
 
-/// The engine's fields.
+/// An event with the fields of Docker's API.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub struct EngineEvent {
-    /// Kind of object.
+    /// The kind of object, such as `container`.
     #[serde(rename = "Type", default)]
     pub kind: String,
-    /// What happened.
+    /// The action, such as `start`.
     #[serde(rename = "Action", default)]
     pub action: String,
-    /// Whom to.
+    /// The object that the event is about.
     #[serde(rename = "Actor", default)]
     pub actor: EngineActor,
     /// `local` or `swarm`.
@@ -44,44 +44,44 @@ pub struct EngineEvent {
     /// Nanoseconds since the Unix epoch.
     #[serde(rename = "timeNano", default)]
     pub time_nano: i64,
-    /// Podman's word for a container's health, which Docker has in the action.
+    /// The container's health, as Podman reports it. Docker puts the health into the action.
     #[serde(rename = "HealthStatus", default)]
     pub health_status: String,
-    /// How many labels were left out when it was read: there were too many.
+    /// Number of labels that were dropped to keep the event within its size limits.
     #[serde(rename = "event2ledger.left_out", default)]
     pub left_out: u64,
-    /// What the source adds.
+    /// Attributes and facts that the source adds.
     #[serde(skip)]
     pub said: Said,
 }
 
-/// What a source says of an event besides the engine's own fields.
+/// Attributes and facts that a source adds to the container engine's own fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Said {
-    /// Attributes of the collector's own: names without their reserved beginning.
+    /// The collector's own attributes. Their names get the reserved prefix when the event is normalised.
     pub attributes: BTreeMap<&'static str, String>,
-    /// What the engine's event proves, and no label can forge.
+    /// Facts from the container engine's event, which labels cannot forge.
     pub facts: Option<Facts>,
 }
 
 /// The object that an event is about.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub struct EngineActor {
-    /// Its id.
+    /// The container's or service's id.
     #[serde(rename = "ID", default)]
     pub id: String,
-    /// Labels and facts.
+    /// The object's labels, mixed with the container engine's own attributes.
     #[serde(rename = "Attributes", default)]
     pub attributes: Option<BTreeMap<String, String>>,
 }
 
 impl EngineEvent {
-    /// Reads a line of JSON.
+    /// Parses a line of JSON, and bounds its labels.
     ///
     /// # Errors
-    /// It is not an object, or one with other types.
+    /// The line is not a JSON object, a field has the wrong type, or `Type` is missing.
     pub fn parse(line: &str) -> Result<Self, LineError> {
-        // A list would pass for the fields in order.
+        // serde would also accept an array as the fields in order.
         if !line.trim_start().starts_with('{') {
             return Err(LineError::NotAnObject);
         }
@@ -95,12 +95,13 @@ impl EngineEvent {
         Ok(event)
     }
 
-    /// In the ledger's form, without sequence number and facts, and with everything that the engine says; `None` for kinds that it does not record.
+    /// Converts the event to the ledger's form, with all its attributes and no sequence number yet. Returns
+    /// `None` for kinds that the ledger does not record.
     ///
     /// # Errors
-    /// A field is missing that every event has.
+    /// The action, the actor's id or the time is missing.
     pub fn normalise(self, received_nano: i64) -> Result<Option<Event>, LineError> {
-        // `collector` is a kind of the ledger, not of engines.
+        // Only the collector may create events of the kind `collector`.
         let kind = EventKind::parse(&self.kind).filter(|kind| *kind != EventKind::Collector);
         let Some(kind) = kind else { return Ok(None) };
         let time_nano = if self.time_nano == 0 {
@@ -141,7 +142,8 @@ impl EngineEvent {
     }
 }
 
-/// The labels of a container as attributes, within their [bounds](bound). `unread` is how many others were not even read.
+/// Converts a container's labels to attributes within their [bounds](bound). `unread` is the number of labels
+/// that were already dropped while reading.
 pub fn of_labels(mut labels: Labels, unread: u64) -> Labels {
     let dropped = bound(&mut labels);
     count_left_out(&mut labels, unread.saturating_add(dropped));

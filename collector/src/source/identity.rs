@@ -1,40 +1,40 @@
-//! Which engine a collector reads, as it says so itself.
+//! The product, version and host that a container engine reports about itself.
 
 use crate::statement::statement;
 use e2l_ledger::event::Event;
 use e2l_ledger::event::report::EngineReport;
 
-/// What an engine says it is. That is its own word.
+/// A container engine's description of itself, which the collector cannot verify.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EngineIdentity {
-    /// See [`EngineReport::name`].
+    /// The product name. See [`EngineReport::name`].
     pub name: &'static str,
-    /// Its version.
+    /// The product version.
     pub version: String,
-    /// Version of the interface that is spoken with it.
+    /// The version of the API that the collector uses.
     pub api: String,
-    /// What it runs on.
+    /// The host that the container engine runs on.
     pub host: EngineHost,
 }
 
-/// The machine that an engine runs on, as far as it is told.
+/// A container engine's host. Values that are not reported are `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct EngineHost {
     /// The engine's own id.
     pub engine: Option<String>,
-    /// Its host name.
+    /// The host name.
     pub name: Option<String>,
-    /// Its id as a node of a Swarm.
+    /// The host's Swarm node id.
     pub swarm_node: Option<String>,
-    /// Its CPUs.
+    /// Number of CPUs.
     pub cpus: Option<i64>,
-    /// Its memory, bytes.
+    /// Total memory, in bytes.
     pub memory: Option<i64>,
 }
 
 impl EngineIdentity {
-    /// What is recorded of it: `collector` is `actor/collector/name`, `address` where the engine is, `now_nano` the collector's
-    /// clock, nanoseconds since the Unix epoch.
+    /// Builds the event that records this identity. `collector` is `actor/collector/name`, `address` is the
+    /// container engine's address, and `now_nano` is in nanoseconds since the Unix epoch.
     pub fn statement(&self, collector: &str, address: &str, now_nano: i64) -> Event {
         let host = self.host.clone();
         let report = EngineReport {

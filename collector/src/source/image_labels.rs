@@ -13,13 +13,13 @@ use tokio::time::{Instant, timeout};
 
 /// Longest wait for an image's labels. All events wait meanwhile.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// After a failure no image is asked for during so many times as long as the failure took.
+/// After a failed lookup, lookups pause for this multiple of the time that it took.
 const PAUSE_FACTOR: u32 = 10;
 /// Most containers whose images' labels are cached.
 const MOST_CACHED: usize = 16_384;
-/// The trouble while the last request has failed.
+/// The alarm that is raised while the last lookup has failed.
 const UNREAD: &str = "images' labels cannot be read";
-/// Events between the stage before and this one.
+/// Capacity of the channel that feeds this stage.
 pub const QUEUE: usize = 64;
 
 /// A container's image.
@@ -27,22 +27,23 @@ pub const QUEUE: usize = 64;
 pub struct Image<'a> {
     /// The container's id.
     pub container: &'a str,
-    /// The name that the container was created with. It may stand for another image by now.
+    /// The image name that the container was created with. It may refer to another image by now.
     pub name: &'a str,
-    /// Its digest, if an inspection has told it.
+    /// The image's digest, if an inspection has returned it.
     pub digest: Option<&'a str>,
 }
 
-/// A container engine's images.
+/// Looks up image labels at a container engine.
 pub trait Images: Send {
-    /// An image's labels, within the [bounds](crate::labels::bound) of a container's. An image that was deleted has none.
+    /// Returns an image's labels, within the same [bounds](crate::labels::bound) as a container's. A deleted
+    /// image has no labels.
     ///
     /// # Errors
-    /// Why the engine does not tell them, for the log.
+    /// The lookup fails. The message is for the log.
     fn labels(&mut self, image: Image<'_>) -> impl Future<Output = Result<Labels, String>> + Send;
 }
 
-/// See the module.
+/// The stage that removes inherited labels, with a cache of the images' labels.
 pub struct ImageLabels<I> {
     images: I,
     /// By container: its image's name and labels. containerd can give an id to a container of another image.
@@ -53,7 +54,7 @@ pub struct ImageLabels<I> {
 }
 
 impl<I: Images> ImageLabels<I> {
-    /// Nothing is cached yet.
+    /// Creates the stage with an empty cache. Alarms go to `stats`.
     pub fn new(images: I, stats: SharedStats) -> Self {
         Self {
             stats,

@@ -1,5 +1,5 @@
-//! Where what was read waits for its facts and for the spool: in memory, bounded in bytes, and never in the way of the
-//! reading.
+//! The in-memory queue between reading a container engine and the spool. It drops duplicates, is bounded in
+//! bytes, and never blocks the reader: on overflow it records a gap.
 
 use super::{Asked, EngineEvent, Given, LeftOut, Resume, Sourced};
 use crate::gap;
@@ -10,49 +10,49 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::sync::mpsc;
 
-/// An engine publishes an event at most so long after the moment that it gives it, nanoseconds: it takes the time before its
-/// locks, and threads overtake each other.
+/// Longest assumed delay between an event's timestamp and its publication, in nanoseconds. A container engine
+/// takes the time before its locks, so its threads can overtake each other.
 pub const PUBLISHED_WITHIN: i64 = 1_000_000_000;
-/// Bytes of memory that an event takes beyond its texts.
+/// Estimated memory of an event apart from its strings, in bytes.
 const EVENT_BYTES: usize = 512;
-/// And one of its attributes.
+/// Estimated memory of an attribute apart from its strings, in bytes.
 const ATTRIBUTE_BYTES: usize = 96;
 
 /// Where an event was read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Origin {
-    /// In the stream, which goes on from it.
+    /// In the live stream. Such an event advances the read position.
     Stream,
-    /// In what the engine remembers.
+    /// Outside the stream, such as in the container engine's backlog. The read position is unchanged.
     Memory,
 }
 
-/// What became of an event that was offered.
+/// The result of [`Intake::offer`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Offered {
-    /// It waits.
+    /// The event was queued.
     Taken,
-    /// It was there before.
+    /// The event is a duplicate.
     Repeat,
-    /// The ledger does not record its kind, or it is none.
+    /// The event is invalid, or the ledger does not record its kind.
     Other,
-    /// Memory is full: a gap will say so.
+    /// The queue is full. A gap will cover an event from the stream.
     Lost,
 }
 
-/// Something that counts against the limit of memory until it is [released](Outlet::release).
+/// A queued item, which counts against the memory limit until it is [released](Outlet::release).
 pub struct Waiting {
     pub given: Given,
     bytes: usize,
 }
 
-/// Events that found no room.
+/// Events that were dropped because the queue was full.
 #[derive(Debug)]
 struct Lost {
     from_nano: i64,
     to_nano: i64,
     events: u64,
-    /// The last of them.
+    /// The fingerprints of the most recently dropped events.
     last: LeftOut,
 }
 
@@ -66,7 +66,7 @@ struct State {
     lost: Option<Lost>,
 }
 
-/// The end that reads put into.
+/// The queue's input, which the reading tasks share.
 pub struct Intake {
     state: Mutex<State>,
     queue: mpsc::UnboundedSender<Waiting>,
@@ -74,14 +74,14 @@ pub struct Intake {
     collector: String,
 }
 
-/// The end that is emptied.
+/// The queue's output.
 pub struct Outlet {
     queue: mpsc::UnboundedReceiver<Waiting>,
     intake: Arc<Intake>,
 }
 
 impl Intake {
-    /// Both ends. Takes nothing that was taken last before.
+    /// Creates a queue of at most `max_bytes`. The events in [`Resume::recent`] count as duplicates.
     pub fn new(resume: &Resume, max_bytes: usize) -> (Arc<Self>, Outlet) {
         let (sender, queue) = mpsc::unbounded_channel();
         let recent = Recent::new(resume.recent.iter().copied());
@@ -106,7 +106,7 @@ impl Intake {
         (intake, outlet)
     }
 
-    /// Takes an event of the engine, unless it was taken before. Never waits.
+    /// Queues a container engine's event, unless it is a duplicate or the queue is full. Never blocks.
     pub fn offer(&self, raw: EngineEvent, origin: Origin, received_nano: i64) -> Offered {
         let action = raw.action.clone();
         let event = match raw.normalise(received_nano) {
@@ -122,12 +122,12 @@ impl Intake {
         let mut state = self.state.lock();
         state.highest_nano = state.highest_nano.max(event.time_nano);
         let repeat = state.recent.contains(&print);
-        // Until the gap is said nothing comes before it: whoever starts again must not find an event that was read after
-        // what was lost.
+        // After an overflow, accept nothing until the gap is queued. Otherwise a restarted collector could
+        // resume after the lost events without a gap.
         let no_room = state.lost.is_some() || state.bytes + bytes > self.max_bytes;
         if !repeat && no_room {
-            // What the engine remembers may be offered again; of the stream's the gap speaks, and taken later they would
-            // come behind what followed them.
+            // An event from the backlog may be offered again. An event from the stream is covered by the gap,
+            // and must not be accepted later, out of order.
             if origin == Origin::Stream {
                 note_lost(&mut state, print, (event.time_nano, received_nano));
                 state.recent.insert(print);
@@ -136,7 +136,7 @@ impl Intake {
         }
         if origin == Origin::Stream {
             state.newest = Some(print);
-            // Services' events have the clock of the Swarm's leader.
+            // A service's event is stamped by the Swarm leader's clock.
             if event.kind == EventKind::Container {
                 state.read_nano = Some(event.time_nano);
             }
@@ -152,7 +152,8 @@ impl Intake {
             number: state.number,
             ..Sourced::once(event, received_nano)
         };
-        // Within the lock: the order of numbers is that of the queue. Nobody takes it only when the collector stops.
+        // Send under the lock, so that the queue is in the order of the numbers. Sending fails only at
+        // shutdown.
         let _ = self.queue.send(Waiting {
             given: sourced.into(),
             bytes,
@@ -160,13 +161,13 @@ impl Intake {
         Offered::Taken
     }
 
-    /// Whether these were all taken, or are left out.
+    /// Returns whether all these events were recently queued or deliberately skipped.
     pub fn knows(&self, mut prints: impl Iterator<Item = Fingerprint>) -> bool {
         let state = self.state.lock();
         prints.all(|print| state.recent.contains(&print))
     }
 
-    /// Events that are not this collector's, though the engine remembers them.
+    /// Marks events as seen without queuing them, because they predate the spool.
     pub fn leave_out(&self, prints: impl Iterator<Item = Fingerprint>) {
         let mut state = self.state.lock();
         prints.for_each(|print| {
@@ -174,7 +175,7 @@ impl Intake {
         });
     }
 
-    /// Puts what the collector has to say itself behind what waits.
+    /// Queues one of the collector's own events, such as a gap, regardless of the memory limit.
     pub fn say(&self, event: Event) {
         self.put(&mut self.state.lock(), event);
     }
@@ -189,10 +190,11 @@ impl Intake {
         });
     }
 
-    /// Puts what the engine answered behind what waits.
+    /// Queues a snapshot of the container engine's state.
     pub fn answer(&self, mut asked: Asked) {
         let state = self.state.lock();
-        // The gap for lost events comes later, and must reach back to them.
+        // After an overflow the snapshot must not advance the read position: the gap comes later, and must
+        // reach back to the lost events.
         asked.inventory.read_nano.take_if(|_| state.lost.is_some());
         let _ = self.queue.send(Waiting {
             given: Given::Inventory(Box::new(asked)),
@@ -200,39 +202,39 @@ impl Intake {
         });
     }
 
-    /// The event that was read last, whether it was taken now or in an earlier run. While the engine remembers it, nothing
-    /// after it is missing.
+    /// Returns the last event read from the stream, in this run or an earlier one. While the container
+    /// engine's backlog holds that event, no later event is missing.
     pub fn newest(&self) -> Option<Fingerprint> {
         self.state.lock().newest
     }
 
-    /// The engine's time of the container's event that was read last, nanoseconds since the Unix epoch, or of one before it;
-    /// `None` if none was read.
+    /// Returns the time of the last container event read from the stream, or of an earlier one. Container
+    /// engine's clock, nanoseconds since the Unix epoch.
     pub fn read_nano(&self) -> Option<i64> {
         self.state.lock().read_nano
     }
 
-    /// There is nothing to be continuous with any more.
+    /// Forgets the last event read, after a gap has been recorded.
     pub fn forget_newest(&self) {
         self.state.lock().newest = None;
     }
 
-    /// Number of the event that was read last.
+    /// Returns the number of the last event queued.
     pub fn number(&self) -> u64 {
         self.state.lock().number
     }
 
-    /// The highest engine's time that was read, nanoseconds since the Unix epoch; 0 for none.
+    /// Returns the highest event time read so far, in nanoseconds since the Unix epoch, or 0.
     pub fn highest_nano(&self) -> i64 {
         self.state.lock().highest_nano
     }
 
-    /// This collector, as gaps name it.
+    /// Returns this collector's id, as recorded in gaps.
     pub fn collector(&self) -> &str {
         &self.collector
     }
 
-    /// Waits until nobody empties it any more.
+    /// Waits until the [`Outlet`] is dropped.
     pub async fn closed(&self) {
         self.queue.closed().await;
     }
@@ -245,7 +247,7 @@ impl Intake {
         }
         let Some(lost) = state.lost.take() else { return };
         let bounds = (lost.from_nano, lost.to_nano);
-        // Within the lock: nothing that is read comes before it.
+        // Queue the gap under the lock, so that no later event gets ahead of it.
         self.put(&mut state, gap::overrun(&self.collector, bounds, lost.events));
         let _ = self.queue.send(Waiting {
             given: Given::LeftOut(lost.last),
@@ -268,7 +270,7 @@ fn note_lost(state: &mut State, print: Fingerprint, (time_nano, received_nano): 
         events: 0,
         last: LeftOut::default(),
     });
-    // It may have waited at the engine before it was read.
+    // The event may be older than the time at which it was read.
     lost.from_nano = lost.from_nano.min(time_nano);
     lost.to_nano = lost.to_nano.max(time_nano).max(received_nano);
     lost.events += 1;
@@ -276,23 +278,23 @@ fn note_lost(state: &mut State, print: Fingerprint, (time_nano, received_nano): 
 }
 
 impl Outlet {
-    /// The next, and how many wait behind it; `None` when nobody reads any more.
+    /// Polls for the next item and the number of items behind it. Returns `None` when the queue is closed.
     pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<(Given, usize)>> {
         let next = ready!(self.queue.poll_recv(context));
         Poll::Ready(next.map(|waiting| (self.release(waiting), self.queue.len())))
     }
 
-    /// The next one, which still counts against the limit of memory. It is safe to cancel this.
+    /// Returns the next item, which still counts against the memory limit. It is safe to cancel this.
     pub async fn take(&mut self) -> Option<Waiting> {
         self.queue.recv().await
     }
 
-    /// Whether more than half of the limit of memory is used.
+    /// Returns whether more than half of the memory limit is used.
     pub fn is_half_full(&self) -> bool {
         self.intake.state.lock().bytes > self.intake.max_bytes / 2
     }
 
-    /// Frees the memory that was counted for it.
+    /// Stops counting an item against the memory limit, and returns its content.
     pub fn release(&self, waiting: Waiting) -> Given {
         self.intake.release(waiting.bytes);
         waiting.given

@@ -1,30 +1,31 @@
-//! Invented events, like those of a Swarm node's engine in form and size (about 600 bytes), and with ids that
-//! compress as badly as real ones.
+//! Generates synthetic events with the form and size (about 600 bytes) of a Swarm node's. Their ids compress
+//! as badly as real ones.
 
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use rand::rngs::StdRng;
 use rand::{RngCore, SeedableRng};
 use std::collections::BTreeMap;
 
-/// A container's life, again and again.
+/// The cycle of actions that each container repeats.
 const ACTIONS: [&str; 8] = [
     "create", "start", "pause", "unpause", "kill", "die", "stop", "start",
 ];
-/// Images that are run.
+/// The containers' images.
 const IMAGES: [&str; 4] = [
     "nginx:1.27",
     "postgres:17",
     "registry.example.org/shop/api:2.4.1",
     "redis:7",
 ];
-/// Services that the containers belong to.
+/// Number of services that the containers belong to.
 const SERVICES: u64 = 16;
 /// Bytes of a container's or image's id.
 const ID_BYTES: usize = 32;
 /// Letters of a Swarm object's id.
 const SWARM_ID: usize = 25;
 
-/// A world of containers. Nothing is kept of each: its ids are drawn anew from the seed and its number.
+/// Generates events for a fixed set of containers. It stores nothing for a container: ids are derived from
+/// the seed and the container's number.
 pub struct Invention {
     seed: u64,
     containers: u64,
@@ -33,7 +34,7 @@ pub struct Invention {
     digests: Vec<String>,
 }
 
-/// What an id is drawn for.
+/// The kind of object that an id is derived for.
 #[derive(Clone, Copy)]
 enum Of {
     Container,
@@ -43,7 +44,7 @@ enum Of {
 }
 
 impl Invention {
-    /// The same seed makes the same ids; without one they are new.
+    /// Creates a generator. The same seed gives the same ids; without a seed they are random.
     pub fn new(seed: Option<u64>, containers: u32) -> Self {
         let seed = seed.unwrap_or_else(|| StdRng::from_os_rng().next_u64());
         let images = 0..IMAGES.len() as u64;
@@ -59,7 +60,8 @@ impl Invention {
         }
     }
 
-    /// Event of this number. Containers take turns, and begin at different moments of their lives.
+    /// Returns the event with this number. Containers take turns, and each begins at another point of
+    /// [`ACTIONS`].
     pub fn event(&self, number: u64, time_nano: i64, received_nano: i64) -> Event {
         let container = number % self.containers;
         let step = (number / self.containers).wrapping_add(container);
@@ -108,7 +110,7 @@ impl Invention {
     }
 }
 
-/// Different for each object: the multiplier is odd, so that no two numbers give the same seed.
+/// Returns an object's own random generator. The multiplier is odd, so no two objects get the same seed.
 fn draw(seed: u64, of: Of, number: u64) -> StdRng {
     let object = (number << 2) | of as u64;
     StdRng::seed_from_u64(seed.wrapping_add(object.wrapping_mul(0x9E37_79B9_7F4A_7C15)))

@@ -1,23 +1,25 @@
-//! Events that a gap speaks of, and that the engine may still remember.
+//! Fingerprints of events that are deliberately not recorded.
 
 use crate::recent::Fingerprint;
 use std::collections::VecDeque;
 
-/// As many as an engine remembers: earlier ones it tells nobody again.
+/// The size of Docker's backlog. Older events cannot be delivered again.
 const MOST: usize = 256;
 
-/// The last events that were lost. Taken after all, at the next start, they would come behind what followed them, and a
-/// container would start after it has died.
+/// Fingerprints of recent events that were dropped or filtered out, and must stay unrecorded.
+///
+/// If a restarted collector took them from the container engine's backlog, they would be out of order: a
+/// container could start after it has died.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LeftOut(VecDeque<Fingerprint>);
 
 impl LeftOut {
-    /// One event that is not to be recorded, or none.
+    /// Creates a set with at most one fingerprint.
     pub fn of(print: Option<Fingerprint>) -> Self {
         Self(print.into_iter().collect())
     }
 
-    /// Adds one.
+    /// Adds a fingerprint, evicting the oldest if the set is full.
     pub fn add(&mut self, print: Fingerprint) {
         if self.0.len() == MOST {
             self.0.pop_front();

@@ -38,10 +38,10 @@ use std::ops::Range;
 use std::path::PathBuf;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-/// The trouble of a source that has no stream of its engine.
+/// The alarm that is raised while a source has no event stream from its container engine.
 pub(crate) const NOT_READ: &str = "the engine's events are not read";
 
-/// What a source gives, in the order in which it counts.
+/// An item that a source emits. Items must be processed in order.
 #[derive(Debug)]
 #[expect(
     clippy::large_enum_variant,
@@ -50,9 +50,9 @@ pub(crate) const NOT_READ: &str = "the engine's events are not read";
 pub enum Given {
     /// An event.
     Event(Sourced),
-    /// What the engine said when it was asked.
+    /// A snapshot of the container engine's state.
     Inventory(Box<Asked>),
-    /// Events that are not recorded, and must not be taken later.
+    /// Events that are not recorded, and must be treated as duplicates if they come again.
     LeftOut(LeftOut),
 }
 
@@ -62,40 +62,44 @@ impl From<Sourced> for Given {
     }
 }
 
-/// An inventory, and who wants to know of whom to ask again.
+/// A snapshot of a container engine's state, with a channel to request further inspections.
 #[derive(Debug)]
 pub struct Asked {
-    /// What the engine said.
+    /// The containers and services that were found.
     pub inventory: Inventory,
     /// When the last inspection ended, by the collector's clock, in nanoseconds since the Unix epoch. Earlier events are queued before this answer.
     pub inspected_nano: i64,
-    /// How far its clock is ahead.
+    /// How far the container engine's clock is ahead of the collector's.
     pub ahead: Ahead,
-    /// Takes the ids of containers.
+    /// Receives the ids of containers that must be inspected again.
     pub again: mpsc::UnboundedSender<Vec<String>>,
-    /// Only so many answers wait at the same time: one that is dropped makes room.
+    /// A permit that limits how many snapshots are queued. Dropping the snapshot frees it.
     pub place: OwnedSemaphorePermit,
 }
 
-/// An event as a source gives it; it has no sequence number yet.
+/// An event from a source, before it gets its sequence number.
 #[derive(Debug, Clone)]
 pub struct Sourced {
-    /// The event, as the source gives it: what is recorded of it is decided later.
+    /// The complete event. Which of its attributes are recorded is decided later.
     pub event: Event,
-    /// To know a repeat, if the source knows better than the event as it is now.
+    /// The fingerprint for detecting duplicates, if the source took it before changing the event.
     pub print: Option<Fingerprint>,
-    /// Its number among the events that were read from the engine since the start, from 1; 0 for other sources.
+    /// The event's number among those read from the container engine in this process, from 1. It is 0 for all
+    /// other events.
     pub number: u64,
-    /// When its latency began, nanoseconds since the Unix epoch: when it was meant to happen, or was read.
+    /// The start of the event's latency measurement: when it was read or scheduled. Nanoseconds since the
+    /// Unix epoch.
     pub since_nano: i64,
-    /// Its position in a recording, from 1; 0 for other sources.
+    /// The event's position in a recording, from 1. It is 0 for other sources.
     pub line: u64,
-    /// When its container's ended runs were, if it was inspected for this event. Nanoseconds since the Unix epoch.
+    /// The time span of the container's ended runs, if it was inspected for this event. Nanoseconds since the
+    /// Unix epoch.
     pub ended_runs: Option<Range<i64>>,
 }
 
 impl Sourced {
-    /// One that nobody numbers and that comes once: invented, inferred, or said by the collector itself.
+    /// Wraps an event that has no number and cannot repeat: a synthetic or inferred one, or one of the
+    /// collector's own.
     pub fn once(event: Event, since_nano: i64) -> Self {
         Self {
             event,
@@ -108,41 +112,42 @@ impl Sourced {
     }
 }
 
-/// Where a source continues.
+/// The position from which a source continues after the collector's start.
 #[derive(Debug, Clone, Default)]
 pub struct Resume {
-    /// Events before this moment are not this spool's, nanoseconds since the Unix epoch.
+    /// Events before this time predate the spool. Nanoseconds since the Unix epoch.
     pub floor_nano: i64,
-    /// Objects of the recording that were taken before.
+    /// Number of a recording's JSON objects that were already consumed.
     pub lines: u64,
-    /// The events that were taken last, oldest first.
+    /// Fingerprints of the most recent events, oldest first.
     pub recent: Vec<Fingerprint>,
-    /// Whether this spool was there before: there may be something to be continuous with, though nothing was taken.
+    /// Whether the spool already existed. Events may then have been missed, even if none was recorded.
     pub resumed: bool,
-    /// This collector, as gaps name it.
+    /// This collector's id, as recorded in gaps.
     pub collector: String,
-    /// The highest engine's time of the last events of containers and services that are there, nanoseconds since the Unix epoch;
-    /// 0 for none.
+    /// The latest event time of the containers and services that still exist, or 0. Container engine's clock,
+    /// nanoseconds since the Unix epoch.
     pub newest_nano: i64,
-    /// The engine's time of the container's event that was recorded last, nanoseconds since the Unix epoch.
+    /// The time of the last recorded container event. Container engine's clock, nanoseconds since the Unix
+    /// epoch.
     pub read_nano: Option<i64>,
-    /// Containers that run, as recorded.
+    /// The containers that are recorded as running.
     pub alive: Vec<Alive>,
 }
 
-/// A container that runs, as recorded.
+/// A container that is recorded as running.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alive {
-    /// Its id.
+    /// The container's id.
     pub id: String,
-    /// The engine's name of this run, where it has one.
+    /// The container engine's identifier of this run, if it has one.
     pub run: Option<String>,
-    /// When it was started, if that is known exactly, nanoseconds since the Unix epoch.
+    /// The run's start time, if it is known exactly, in nanoseconds since the Unix epoch.
     pub started_nano: Option<i64>,
 }
 
 impl Alive {
-    /// All of them.
+    /// Lists all containers that are recorded as running.
     pub fn all(known: &Known) -> Vec<Self> {
         let all = known.running().map(|(id, container)| Self {
             id: id.clone(),
@@ -156,15 +161,15 @@ impl Alive {
     }
 }
 
-/// Why a source gives up. Sources that can wait and try again do that instead.
+/// A fatal error of a source. Sources retry after transient failures instead.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
-    /// The engine's address makes no sense.
+    /// The container engine's address or TLS files are invalid.
     #[error(
         "cannot use the container engine at `{address}`: {why}; name a socket with --source docker:PATH, podman:PATH, containerd:PATH or kubernetes:PATH"
     )]
     Engine {
-        /// What was given.
+        /// The configured address.
         address: String,
         /// What is wrong.
         why: String,
@@ -175,7 +180,7 @@ pub enum SourceError {
         remedy(source)
     )]
     Unreachable {
-        /// Its address.
+        /// The container engine's address.
         address: String,
         /// The I/O error.
         source: std::io::Error,
@@ -188,18 +193,18 @@ pub enum SourceError {
     Read {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: std::io::Error,
     },
-    /// Events cannot be invented.
+    /// The thread that generates synthetic events failed.
     #[error("the thread that invents events does not run: {0}; check `ulimit -u`")]
     Generator(String),
-    /// A line of a recording is no event.
+    /// A line of a recording is not an event.
     #[error("{path}, line {line}: {why}: `{excerpt}`; remove the line, or record with {RECORD}")]
     Line {
         /// The file.
         path: PathBuf,
-        /// Counted from 1.
+        /// The line number, from 1.
         line: u64,
         /// The line's beginning.
         excerpt: String,
@@ -211,7 +216,7 @@ pub enum SourceError {
     NoEvents(PathBuf),
 }
 
-/// How a recording is made.
+/// The commands that make a recording, for error messages.
 const RECORD: &str = "`docker events --format '{{json .}}'` or `podman events --format json`";
 
 fn remedy(error: &std::io::Error) -> &'static str {
@@ -221,45 +226,51 @@ fn remedy(error: &std::io::Error) -> &'static str {
     }
 }
 
-/// Gives events until it has none left or nobody takes them.
+/// Emits events until it has none left or the receiver is closed.
 ///
-/// What one that reads an engine promises; `tests/network/conformance.rs` holds each to it, on the engine itself:
+/// A source that reads a container engine keeps these promises. `tests/network/conformance.rs` checks them on
+/// the real container engines.
 ///
-/// 1. *It reads, and does nothing else.* One task, or a thread, reads into memory ([`EngineOptions::memory_max_bytes`]) and never waits for
-///    the spool. What finds no room is counted, and a gap stands before everything that is read later.
-/// 2. *Order and numbers.* Events come in the order in which the engine told them, each once, numbered from 1 without a hole
-///    ([`Sourced::number`]). What the source says itself has the number 0. Repeats are known by [`Sourced::print`], against
-///    those of [`Resume::recent`] too.
-/// 3. *The engine's own fields, the ledger's words.* Where engines mean the same, the action is Docker's, and the engine's own
-///    word is the attribute `event2ledger.action`. Words that have no like stay. The id names one container of this engine
-///    for good. Labels are attributes and can pass for nothing else: what only engine or collector may say is in [`Facts`],
-///    or in attributes that a label cannot set.
-/// 4. *Observed is what the stream told*, when it happens or from the engine's memory. A source gives nothing inferred: it
-///    gives [`Asked`], the engine's state, and the comparison with what was recorded ([`crate::reconcile`]) infers.
-/// 5. *State comes behind its events.* It subscribes first, then asks; an answer is put behind every event that it may know
-///    of, and [`Inventory::asked_at`] says which events had been read before. It asks when a subscription begins, each
-///    [`EngineOptions::reconcile_every`], and again for those that [`Asked::again`] names: one that is not there any more
-///    is answered with `None`, one that cannot be asked is left out.
-/// 6. *Continuity is proven or denied.* A subscription that follows another, of this run or an earlier one, either shows that
-///    the engine told all that happened between, or begins with a gap that has its bounds and reason.
-/// 7. *Which engine.* Whenever what it reads is another or has another version than it said last, it says so
-///    ([`EngineIdentity`]).
-/// 8. *It waits out trouble.* An engine that is away, restarted or slow is no error: it connects again, with growing pauses,
-///    and says through [`crate::SharedStats`] that events are not read. [`SourceError`] is for what waiting cannot mend.
-/// 9. *It ends when nobody listens*, and with it all its tasks; dropping its future ends them too.
+/// 1. *Reading never blocks.* One task or thread reads into memory ([`EngineOptions::memory_max_bytes`]).
+/// Events that do not fit are counted, and a gap precedes all later events.
 ///
-/// Recordings and inventions have no engine: 3 and 9 hold for them, they give no state, and they wait for the ledger.
+/// 2. *Order.* Events keep the container engine's order, come once, and are numbered from 1
+/// ([`Sourced::number`]). Duplicates are recognised by [`Sourced::print`], also against [`Resume::recent`].
+///
+/// 3. *Docker's vocabulary.* An action gets Docker's name where the meaning is the same, and the attribute
+/// `event2ledger.action` keeps the original. An id always names the same container. Labels cannot impersonate
+/// [`Facts`] or reserved attributes.
+///
+/// 4. *Nothing is inferred.* A source emits observed events and state snapshots ([`Asked`]). Only the
+/// comparison with the record ([`crate::reconcile`]) infers events.
+///
+/// 5. *A snapshot follows the events that it reflects.* [`Inventory::asked_at`] says which events were read
+/// before it. Snapshots are taken when a subscription begins, every [`EngineOptions::reconcile_every`], and
+/// on request ([`Asked::again`]). A removed container is reported as `None`; an unreadable one is omitted.
+///
+/// 6. *No silent loss.* Each new subscription either proves that no event was missed since the previous one,
+/// or begins with a gap that has bounds and a reason.
+///
+/// 7. *Identity.* A change of the container engine or its version is recorded ([`EngineIdentity`]).
+///
+/// 8. *Outages are not errors.* The source reconnects with backoff, and raises an alarm through
+/// [`crate::SharedStats`] meanwhile. [`SourceError`] is for failures that waiting cannot fix.
+///
+/// 9. *Clean shutdown.* All its tasks end when the receiver is closed or the future is dropped.
+///
+/// Replayed and synthetic sources keep only 3 and 9. They emit no snapshots, and wait for the ledger.
 pub trait Source: Send + Sync {
-    /// Its name; a recording's progress is kept under it.
+    /// Returns the source's name. A recording's progress is stored under this name.
     fn name(&self) -> String;
 
-    /// Whether the same event can come twice.
+    /// Returns whether the same event can be emitted twice.
     fn repeats(&self) -> bool;
 
-    /// Whether it can be made to wait. One that cannot fills the spool instead.
+    /// Returns whether the source can be slowed down by backpressure. A source that cannot fills the spool
+    /// instead.
     fn waits(&self) -> bool;
 
-    /// Whether a thread of its own reads it, so that no task of the runtime holds the reading up.
+    /// Returns whether the source reads on a dedicated thread, which a busy async runtime cannot delay.
     fn is_read_apart(&self) -> bool {
         false
     }
@@ -269,7 +280,7 @@ pub trait Source: Send + Sync {
         Box::pin(async { Ok(None) })
     }
 
-    /// Sends events until its end.
+    /// Sends items to `events`, starting at `resume`, until the source ends or the receiver is closed.
     fn run(
         self: Box<Self>,
         resume: Resume,

@@ -1,4 +1,4 @@
-//! A recording of `docker events` or `podman events`, in JSON.
+//! The source that replays a JSON recording of `docker events` or `podman events`.
 
 mod objects;
 mod podman;
@@ -28,14 +28,14 @@ pub enum ReplayPace {
     Recorded,
 }
 
-/// See the module.
+/// The source that replays a recording from a file.
 pub struct ReplaySource {
     path: PathBuf,
     pace: ReplayPace,
 }
 
 impl ReplaySource {
-    /// Of a file.
+    /// Creates a source for the recording at `path`.
     pub fn new(path: &Path, pace: ReplayPace) -> Self {
         Self {
             path: path.to_owned(),
@@ -44,7 +44,7 @@ impl ReplaySource {
     }
 }
 
-/// When the first event was recorded and when it was replayed.
+/// Paces a replay, relative to when its first event was recorded and when it was replayed.
 struct Pace {
     pace: ReplayPace,
     first: Option<(i64, Instant)>,
@@ -128,7 +128,7 @@ fn read(text: &str) -> Result<Option<Event>, LineError> {
     if event.action.is_empty() {
         event = podman::parse(text).unwrap_or(event);
     }
-    // Docker has none of the words that this translates.
+    // Translating is safe for both dialects: Docker uses none of the Podman actions that are renamed.
     Dialect::Podman.translate(event).normalise(now_nano())
 }
 

@@ -1,7 +1,7 @@
-//! The demo's sample: the host of an invented shop, from a first day on.
+//! The demo's source: the events of a fictional shop's host, from a given first day on.
 //!
-//! Past events are given at once, and later ones when their time has come. The events are a function of the first day, so a restart
-//! goes on after the last one that was taken.
+//! Past events are emitted at once, and later ones when they are due. The events depend only on the first
+//! day, so a restart continues after the last one consumed.
 
 mod shop;
 
@@ -18,18 +18,18 @@ use tokio::sync::mpsc;
 /// Interval of heartbeats and inventories, once the sample has reached the present.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 
-/// See the module.
+/// The source that emits the demo's sample events.
 pub struct SampleSource {
     first_day: Day,
 }
 
 impl SampleSource {
-    /// A shop that opens on this day.
+    /// Creates a source for a shop that opens on `first_day`.
     pub fn new(first_day: Day) -> Self {
         Self { first_day }
     }
 
-    /// Returns `None` when nobody takes events any more.
+    /// Emits the shop's events. Returns `None` when `events` is closed.
     async fn play(&self, resume: Resume, events: mpsc::Sender<Given>) -> Option<()> {
         let give = async |event: Event, line: u64| {
             let received_nano = now_nano();

@@ -6,14 +6,14 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-/// Which source.
+/// A parsed value of `--source`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum SourceSpec {
     /// The engine that `DOCKER_HOST` names, else the one at `/var/run/docker.sock`.
     #[default]
     Docker,
-    /// The engine at a socket.
+    /// Docker at this socket.
     Socket(PathBuf),
     /// Podman's service at a socket, else the one that `CONTAINER_HOST` names, else the user's or the machine's own.
     Podman(Option<PathBuf>),
@@ -23,13 +23,13 @@ pub enum SourceSpec {
     Kubernetes(Option<PathBuf>),
     /// A recording.
     Replay(PathBuf),
-    /// Invented events.
+    /// Generated events, for tests and benchmarks.
     Synthetic,
     /// The demo's sample shop, from a day on.
     Sample(Day),
 }
 
-/// The text names no source.
+/// The error for an invalid value of `--source`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{0}` is no source: write docker, podman, containerd or kubernetes, each also with :PATH of a socket, replay:FILE or synthetic"
@@ -37,7 +37,7 @@ pub enum SourceSpec {
 pub struct SourceSpecError(String);
 
 impl SourceSpec {
-    /// With a relative path counted from `base`.
+    /// Resolves a relative path against `base`.
     pub fn within(self, base: &Path) -> Self {
         match self {
             Self::Socket(path) => Self::Socket(base.join(path)),

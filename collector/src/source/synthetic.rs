@@ -1,5 +1,5 @@
-//! Invents events, at a rate or as fast as they become final. On a thread of its own, so that what inventing costs can be
-//! told from what collecting costs.
+//! The source of generated events, at a fixed rate or as fast as they become final. It has its own thread, so
+//! that its CPU time can be measured apart from the collector's.
 
 use super::invention::Invention;
 use super::{Given, Resume, Source, SourceError, Sourced};
@@ -17,26 +17,26 @@ use tokio::sync::{mpsc, oneshot};
 const THREAD: &str = "generator";
 /// Shortest sleep: events that are due within one are sent together, and a little late.
 const GRAIN: Duration = Duration::from_micros(500);
-/// Events between two looks at the thread's CPU time.
+/// Number of events between two measurements of the thread's CPU time.
 const LOOK: u64 = 512;
 
-/// What is invented.
+/// Settings of the synthetic source.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SyntheticOptions {
     /// Events a second; without it, or with 0, as fast as they become final.
     #[serde(default)]
     pub rate: Option<f64>,
-    /// Containers that they are about.
+    /// Number of simulated containers.
     #[serde(default = "default_containers")]
     pub containers: u32,
-    /// How many events, if that is the end.
+    /// Stop after this many events.
     #[serde(default)]
     pub events: Option<u64>,
-    /// For how many seconds, if that is the end.
+    /// Stop after this many seconds.
     #[serde(default)]
     pub duration_s: Option<u64>,
-    /// Makes the same ids again.
+    /// A seed that makes the ids reproducible.
     #[serde(default)]
     pub seed: Option<u64>,
 }
@@ -45,7 +45,7 @@ fn default_containers() -> u32 {
     10
 }
 
-/// Where nothing is configured: slow enough to watch.
+/// The default rate is slow enough for a person to watch.
 impl Default for SyntheticOptions {
     fn default() -> Self {
         Self {
@@ -58,14 +58,14 @@ impl Default for SyntheticOptions {
     }
 }
 
-/// See the module.
+/// The source that emits generated events.
 pub struct SyntheticSource {
     options: SyntheticOptions,
     stats: SharedStats,
 }
 
 impl SyntheticSource {
-    /// With these options. What inventing costs is written to `stats`.
+    /// Creates the source. The generator's CPU time is written to `stats`.
     pub fn new(options: SyntheticOptions, stats: SharedStats) -> Self {
         Self { options, stats }
     }
@@ -97,7 +97,7 @@ impl Source for SyntheticSource {
                 .name(THREAD.to_owned())
                 .spawn(move || {
                     invent(&self.options, &events, &stopped, &self.stats);
-                    // Nobody listens when the collector stops.
+                    // The receiver is gone if the collector is stopping.
                     let _ = ended.send(());
                 })
                 .map_err(|error| SourceError::Generator(error.to_string()))?;
@@ -141,12 +141,12 @@ fn invent(
     note_cpu(stats);
 }
 
-/// When an event is meant to happen, from the start on; `None`: at once.
+/// Returns an event's scheduled time relative to the start, or `None` if the rate is unlimited.
 fn due(rate: f64, number: u64) -> Option<Duration> {
     (rate > 0.0).then(|| Duration::try_from_secs_f64(number as f64 / rate).unwrap_or(Duration::MAX))
 }
 
-/// Waits until then; false when it is time to stop.
+/// Sleeps until the deadline, if any. Returns `false` if the source must stop.
 fn wait(until: Option<Instant>, stopped: &Receiver<()>) -> bool {
     loop {
         let left = until.map_or(Duration::ZERO, |until| {
@@ -162,7 +162,7 @@ fn wait(until: Option<Instant>, stopped: &Receiver<()>) -> bool {
 }
 
 fn note_cpu(stats: &SharedStats) {
-    // Where the kernel does not tell, nothing is told apart.
+    // If the kernel does not report the thread's CPU time, it counts as the collector's.
     if let Ok(cpu) = clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID) {
         let micros = u64::try_from(Duration::from(cpu).as_micros()).unwrap_or(u64::MAX);
         stats.change(|stats| stats.generator_cpu_us = micros);

@@ -1,4 +1,4 @@
-//! What an engine does not tell although its events come: said as a trouble for as long as it is so, with the reason.
+//! Raises an alarm while a container engine delivers events but fails other requests.
 
 use crate::stats::SharedStats;
 use parking_lot::Mutex;
@@ -8,16 +8,16 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-/// Said while anything is not known.
+/// The alarm that is raised while any kind of request fails.
 const NOT_KNOWN: &str =
     "the engine does not answer all that it is asked: what its events do not tell is not recorded";
-/// A comparison that fails so often, one after the other, keeps failing: once may be a moment of haste.
+/// Consecutive failed comparisons that raise the alarm. A single failure may be a load spike.
 const KEEPS_FAILING: u32 = 2;
 
-/// What an engine is asked.
+/// A kind of request to a container engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
-    /// Whether it is there.
+    /// The ping.
     Pulse,
     /// The state of all containers, to be compared with what was recorded.
     State,
@@ -27,13 +27,13 @@ pub enum Part {
     Facts,
     /// The labels of an image.
     Images,
-    /// Which services there are.
+    /// The list of a Swarm's services.
     Services,
-    /// Which tasks a Swarm has.
+    /// The list of a Swarm's tasks.
     Tasks,
 }
 
-/// See the module. Clones share it.
+/// The kinds of request that currently fail, with their reasons. Clones share the state.
 #[derive(Clone)]
 pub struct Unknown {
     stats: SharedStats,
@@ -41,7 +41,7 @@ pub struct Unknown {
 }
 
 impl Unknown {
-    /// Everything is known until somebody says otherwise, to `stats`.
+    /// Starts with no failures. The alarm is raised in `stats`.
     pub fn new(stats: SharedStats) -> Self {
         Self {
             stats,
@@ -49,14 +49,14 @@ impl Unknown {
         }
     }
 
-    /// This is not known, for this reason.
+    /// Marks a kind of request as failing, for the reason `why`.
     pub fn is_missing(&self, part: Part, why: impl ToString) {
         let mut all = self.why.lock();
         all.insert(part, why.to_string());
         self.say(&all);
     }
 
-    /// This is known, or does not matter now.
+    /// Marks a kind of request as working, or as currently irrelevant.
     pub fn is_known(&self, part: Part) {
         let mut all = self.why.lock();
         if all.remove(&part).is_some() {
@@ -64,9 +64,9 @@ impl Unknown {
         }
     }
 
-    /// Within the lock: what is said last is what is so.
+    /// Updates the alarm. The caller holds the lock, so that updates cannot be reordered.
     fn say(&self, all: &BTreeMap<Part, String>) {
-        // One request that is refused is missed in several places.
+        // Several kinds of request can fail for the same reason, which is shown once.
         let reasons: BTreeSet<&str> = all.values().map(String::as_str).collect();
         let reasons: Vec<&str> = reasons.into_iter().collect();
         let why = (!reasons.is_empty()).then(|| reasons.join("; "));
@@ -74,7 +74,7 @@ impl Unknown {
     }
 }
 
-/// Asks an engine again and again whether it is there, as long as its events are read.
+/// Pings the container engine with `ask` at the interval `every`, while there is a subscription.
 pub async fn feel_pulse<E: ToString, A: Future<Output = Result<(), E>>>(
     unknown: Unknown,
     every: Duration,
@@ -83,7 +83,7 @@ pub async fn feel_pulse<E: ToString, A: Future<Output = Result<(), E>>>(
 ) {
     loop {
         if epoch.borrow_and_update().is_multiple_of(2) {
-            // Whoever reads says that they are not.
+            // While disconnected, the reader raises its own alarm.
             unknown.is_known(Part::Pulse);
         } else {
             match ask().await {
@@ -100,12 +100,13 @@ pub async fn feel_pulse<E: ToString, A: Future<Output = Result<(), E>>>(
     }
 }
 
-/// Counts the comparisons that have failed one after the other.
+/// Counts consecutive failed state comparisons.
 #[derive(Debug, Default)]
 pub struct Failures(u32);
 
 impl Failures {
-    /// One has come to its end, or failed for a reason; `is_certain`: it will fail again.
+    /// Records a comparison's result. A failure raises the alarm if it repeats, or at once if it `is_certain`
+    /// to repeat.
     pub fn note<E: ToString>(&mut self, unknown: &Unknown, done: &Result<(), E>, is_certain: bool) {
         match done {
             Ok(()) => {

@@ -12,14 +12,15 @@ use tonic::{Response, Status};
 /// Longest wait for an answer, or for a backup's next piece. A peer flushes its database before the first piece.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Connects at the first call. Every call fails with what [`ClientError`] says.
+/// A client of one peer's `Administration` service: tokens, enrolment and backups. It connects at the first
+/// call. Every method fails with a [`ClientError`].
 pub struct AdministrationClient {
     target: Target,
     stub: administration_client::AdministrationClient<Channel>,
 }
 
 impl AdministrationClient {
-    /// A client of this peer. Inside a Tokio runtime only.
+    /// Creates a client of `target`. Must be called inside a Tokio runtime.
     pub fn new(target: Target) -> Self {
         Self {
             stub: administration_client::AdministrationClient::new(connect_lazy(&target)),
@@ -27,12 +28,13 @@ impl AdministrationClient {
         }
     }
 
-    /// Whether the peer has refused this side's certificate in the last handshake.
+    /// Returns whether the peer refused the caller's certificate in the last handshake.
     pub fn is_refused(&self) -> bool {
         self.target.refusal().is_some()
     }
 
-    /// Asks for a collector's certificate for an Ed25519 public key. `previous` shows that this key has had the name before.
+    /// Requests a collector's certificate for an Ed25519 public key. `previous` is an earlier certificate,
+    /// which proves that this key already holds the name.
     pub async fn enrol(
         &self,
         key: &[u8],
@@ -45,7 +47,7 @@ impl AdministrationClient {
         self.call("enrol", self.stub.clone().enrol(request)).await
     }
 
-    /// Makes a token usable. Returns the enrolment authority, DER.
+    /// Registers an enrolment token. Returns the enrolment authority's certificate as DER.
     pub async fn create_token(&self, token: wire::Token) -> Result<Vec<u8>, ClientError> {
         let reply = self
             .call("create a token", self.stub.clone().create_token(token))
@@ -53,7 +55,7 @@ impl AdministrationClient {
         Ok(reply.authority.into())
     }
 
-    /// The tokens that have not expired.
+    /// Lists the tokens that have not expired.
     pub async fn tokens(&self) -> Result<Vec<wire::Token>, ClientError> {
         let request = wire::ListTokensRequest {};
         Ok(self
@@ -62,7 +64,7 @@ impl AdministrationClient {
             .tokens)
     }
 
-    /// Ends the token whose hexadecimal id begins so, and returns it.
+    /// Withdraws the token whose hexadecimal id begins with `id`, and returns that token.
     pub async fn withdraw_token(&self, id: &str) -> Result<Vec<wire::Token>, ClientError> {
         let request = wire::WithdrawTokenRequest { id: id.to_owned() };
         Ok(self
@@ -71,7 +73,7 @@ impl AdministrationClient {
             .tokens)
     }
 
-    /// The pieces of a backup. It is whole if the stream ends without an error.
+    /// Streams a backup of the ledger. The backup is complete if the stream ends without an error.
     pub async fn backup(
         &self,
     ) -> Result<impl Stream<Item = Result<wire::BackupReply, ClientError>>, ClientError> {

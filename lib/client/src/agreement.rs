@@ -1,4 +1,5 @@
-//! Answers that no proof goes with: several actors' peers are asked, as of one height, and their answers compared.
+//! Cross-checks query results, which have no proof: several actors' peers are queried at the same height, and
+//! their answers are compared.
 
 use crate::client::LedgerClient;
 use bytes::Bytes;
@@ -8,54 +9,54 @@ use e2l_transport::wire;
 use futures::future::join_all;
 use std::time::Duration;
 
-/// How often, and how far apart, the peers are asked until they answer as of one height.
+/// Most attempts to get answers at one height, and the pause between attempts.
 const TRIES: usize = 5;
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// What enough actors' peers answer alike.
+/// A query result on which the required number of peers agree.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Agreed {
-    /// The answer.
+    /// The contract's output.
     pub output: Bytes,
-    /// As of which height.
+    /// The height at which the query ran.
     pub height: u64,
     /// Time of that block, nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// Digest of its header.
+    /// Digest of that block's header.
     pub header: Digest,
-    /// Whose peers say so.
+    /// The actors whose peers gave this result.
     pub actors: Vec<String>,
 }
 
-/// What one actor's peer answers.
+/// One peer's answer to a query.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Said {
-    /// The actor.
+    /// The actor that runs the peer.
     pub actor: String,
-    /// The answer, or the refusal's words.
+    /// The result, or the message with which the peer rejected the query.
     pub answer: Result<wire::QueryReply, String>,
 }
 
-/// Why there is no answer that enough peers give.
+/// Why a query has no result on which enough peers agree.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum AgreementError {
-    /// They answer as of one height and do not say the same: one of them at least is wrong.
+    /// The peers gave different answers at the same height, so at least one is wrong.
     #[error("the peers of {} do not agree", names(.0))]
     Differ(Vec<Said>),
-    /// Fewer answered than must agree.
+    /// Too few peers answered.
     #[error("{} of {required} peers that must agree answer: {why}", .answered.len())]
     TooFew {
-        /// How many must agree.
+        /// The number of peers that must agree.
         required: usize,
-        /// Actors whose peers answer.
+        /// The actors whose peers answered.
         answered: Vec<String>,
-        /// Why the others do not.
+        /// The errors of the other peers.
         why: String,
     },
-    /// They answer as of different heights, again and again.
+    /// The peers kept answering at different heights.
     #[error("the peers answer as of different heights: {}", heights(.0))]
     Apart(Vec<Said>),
-    /// All refuse, in the same words.
+    /// All peers rejected the query with the same message.
     #[error(transparent)]
     Refused(ClientError),
 }
@@ -73,17 +74,18 @@ fn heights(said: &[Said]) -> String {
     heights.collect::<Vec<_>>().join(", ")
 }
 
-/// What came of asking once.
+/// The outcome of querying the peers once.
 enum Round {
     Settled(Result<Agreed, AgreementError>),
-    /// As of this height all of them can answer.
+    /// The answers are at different heights. All peers can answer at this one, the lowest.
     Apart(u64, Vec<Said>),
 }
 
 impl LedgerClient {
-    /// Calls a query function at `required` actors' peers, in the client's order of preference, and at others where
-    /// these do not answer. Its result is what all of them say, byte for byte, as of one height. That is agreement, no
-    /// proof: these peers together can lie.
+    /// Runs a contract query at `required` actors' peers, and returns the result if all are identical at one
+    /// height. Peers are tried in the client's order of preference, and a silent one is replaced by the next.
+    ///
+    /// Agreement is not proof: these peers can lie together.
     ///
     /// # Errors
     /// See [`AgreementError`].
@@ -118,7 +120,8 @@ impl LedgerClient {
         }
     }
 
-    /// Asks the peers of `actors` in order, and moves the silent ones to the end. Waiting for them again would outlast the height that is asked for.
+    /// Queries `actors` in order until `required` have answered. Moves silent actors to the end, because
+    /// waiting for them again could outlast the requested height.
     async fn ask_enough(
         &self,
         actors: &mut [String],
@@ -169,7 +172,8 @@ impl LedgerClient {
     }
 }
 
-/// What a peer says when the question is at fault: an answer like any other.
+/// Returns the message of an error that is about the query itself. Such a rejection is compared like any
+/// other answer.
 fn refusal(error: &ClientError) -> Option<&str> {
     match error {
         ClientError::Invalid { message, .. }

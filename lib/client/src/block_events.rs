@@ -1,4 +1,4 @@
-//! The events of a block: the same for the peer that serves them and for the client that verifies them.
+//! Extracts and filters a block's events. The serving peer and the verifying client share this code.
 
 use crate::event_filter::{passes, says_gap};
 use e2l_ledger::event::Event;
@@ -8,23 +8,23 @@ use e2l_reader::{Endorsers, Place, lateness};
 use e2l_transport::wire::{EventFilter, LedgerEvent};
 use e2l_usage::EVENTS_CONTRACT;
 
-/// What a filter finds.
+/// The result of applying an event filter.
 #[derive(Debug, Clone, Default)]
 pub struct FoundEvents {
-    /// Those that pass it, in order.
+    /// The matching events, in ledger order.
     pub events: Vec<LedgerEvent>,
-    /// Others, which say that some that would pass may be missing.
+    /// Gap events that do not match the filter, but during which matching events may be missing.
     pub gaps: Vec<LedgerEvent>,
 }
 
 impl FoundEvents {
-    /// Adds those of a later block.
+    /// Appends the results of a later block.
     pub fn append(&mut self, mut later: Self) {
         self.events.append(&mut later.events);
         self.gaps.append(&mut later.gaps);
     }
 
-    /// Adds an encoded event if the filter wants it.
+    /// Adds an encoded event if it matches the filter or is a relevant gap.
     fn offer(
         &mut self,
         bytes: &[u8],
@@ -60,7 +60,7 @@ impl FoundEvents {
     }
 }
 
-/// As [`block_events`], for entries of the events contract's logs.
+/// Like [`block_events`], for entries of the events contract's logs.
 pub fn log_events(
     entries: Vec<LogEntry>,
     filter: &EventFilter,
@@ -79,8 +79,8 @@ pub fn log_events(
     found
 }
 
-/// The events of a block that are in force (of any code where the filter says so) and pass the filter, and the gaps that matter to
-/// it.
+/// Returns a block's events that match the filter, and the gaps relevant to the filter. Only valid
+/// transactions count, unless the filter sets `any_code`.
 pub fn block_events(
     block: &Block,
     filter: &EventFilter,
@@ -106,7 +106,7 @@ pub fn block_events(
     found
 }
 
-/// The executed calls of a block with index, sender and result; refused envelopes have none.
+/// Iterates over a block's executed calls with index, sender and result. Refused envelopes are skipped.
 fn calls(block: &Block) -> impl Iterator<Item = (u32, &Member, &Call, &TransactionResult)> {
     let executed = block.outcomes().filter(|outcome| !outcome.refused);
     executed.flat_map(|outcome| {

@@ -17,10 +17,11 @@ use e2l_transport::wire;
 use std::sync::Arc;
 use tokio_rustls::rustls::ClientConfig;
 
-/// A typed client of the ledger. Connects at the first call; asks the next peer when one cannot be reached or
-/// cannot serve; goes back to the preferred one when it is there again. Cheap to clone; clones share
-/// connections. Every call fails with what [`ClientError`] says, and only transient failures make it try
-/// another peer.
+/// A client of the `Ledger` service, with failover across peers.
+///
+/// It connects at the first call. After a transient failure it tries the next peer, and it returns to the
+/// preferred peer when that is back. Clones are cheap and share their connections. Every call fails with a
+/// [`ClientError`].
 #[derive(Clone)]
 pub struct LedgerClient {
     failover: Failover,
@@ -28,8 +29,8 @@ pub struct LedgerClient {
 }
 
 impl LedgerClient {
-    /// A client of `peers`, in order of preference (see [`PeerAddress::voters`]), in the name of the
-    /// certificate in `tls`.
+    /// Creates a client of `peers`, in order of preference (see [`PeerAddress::voters`]). It authenticates
+    /// with the certificate in `tls`.
     ///
     /// # Errors
     /// [`ClientError::Address`] when no address can be used; [`ClientError::NoPeer`] when the list is empty.
@@ -41,8 +42,10 @@ impl LedgerClient {
         Self::with(peers, tls, options, None)
     }
 
-    /// A client that starts with `peers`, and follows the proven changes of the configuration. It asks the peers where they are now.
-    /// When a peer cannot be reached or is not trusted, it asks for changes. It closes a connection soon after the peer's certificate has lost its trust.
+    /// Creates a client that starts with `peers` and follows proven changes of the configuration.
+    ///
+    /// When a peer is unreachable or untrusted, the client fetches such changes to find the current peers. It
+    /// closes a connection soon after the peer's certificate has lost its trust.
     ///
     /// # Errors
     /// As [`LedgerClient::new`].
@@ -82,7 +85,7 @@ impl LedgerClient {
         })
     }
 
-    /// A client of exactly these peers, with the same options and connections of its own.
+    /// Creates a client of exactly these peers, with the same options but separate connections.
     ///
     /// # Errors
     /// As [`LedgerClient::new`].
@@ -91,14 +94,14 @@ impl LedgerClient {
         Self::with(peers, &self.tls, options, introduction)
     }
 
-    /// The peers as they are known now, in order of preference.
+    /// Returns the currently known peers, in order of preference.
     pub fn peers(&self) -> impl Iterator<Item = PeerAddress> + use<> {
         let links = self.failover.roster.links();
         Vec::from_iter(links.iter().map(|link| link.peer.clone())).into_iter()
     }
 
-    /// Asks at all known addresses how the configuration has changed, for one `read_timeout` at most. Only a client that is
-    /// [`following`](Self::following) learns anything.
+    /// Fetches configuration changes from all known addresses, for at most `read_timeout`. Does nothing
+    /// unless the client was created with [`following`](Self::following).
     pub async fn find_peers(&self) {
         if let Some(introduction) = &self.failover.introduction {
             let links = self.failover.roster.links_and_former();
@@ -108,14 +111,15 @@ impl LedgerClient {
         }
     }
 
-    /// The certificate that a peer presents in a TLS handshake, which proves that it holds the key. `None` if the peer cannot be reached
-    /// or is not trusted.
+    /// Returns the certificate that a peer presents in a TLS handshake, which proves that the peer holds the
+    /// key. Returns `None` if the peer is unreachable or untrusted.
     pub async fn certificate_of(&self, peer: &PeerAddress) -> Option<e2l_ledger::Certificate> {
         let target = Target::new(&peer.address, Arc::clone(&self.tls)).ok()?;
         target.expecting(peer.member()).certificate().await
     }
 
-    /// A client of what an actor's peer in this configuration does for that actor. `None` if it has no peer.
+    /// Returns a client of the `Administration` service at an actor's peer, or `None` if the actor has no
+    /// peer in `config`.
     pub fn administration(&self, config: &NetworkConfig, actor: &str) -> Option<AdministrationClient> {
         let peer = config.actor(actor)?.peer.as_ref()?;
         let target = Target::new(&peer.address, Arc::clone(&self.tls)).ok()?;
@@ -124,15 +128,15 @@ impl LedgerClient {
         ))
     }
 
-    /// The preferred peer, if it has failed a moment ago, so that others are asked in its place.
+    /// Returns the preferred peer if it has recently failed, so that other peers are tried first.
     pub fn passed_over(&self) -> Option<PeerAddress> {
         let links = self.failover.roster.links();
         let (first, others) = links.split_first()?;
         (!others.is_empty() && first.is_resting()).then(|| first.peer.clone())
     }
 
-    /// A client of `actor`'s peer alone, over the same connection. It tries each call once, and does not follow that peer if it moves.
-    /// `None` if this client has no such peer.
+    /// Returns a client of `actor`'s peer alone, over the same connection, or `None` if this client has no
+    /// such peer. The new client tries each call once, and does not follow the peer if it moves.
     pub fn only(&self, actor: &str) -> Option<Self> {
         let links = self.failover.roster.links();
         let link = links.iter().find(|link| link.peer.actor == actor)?;
@@ -151,17 +155,17 @@ impl LedgerClient {
         })
     }
 
-    /// Makes new connections for all later calls of this client and its clones, as is needed when the caller has a new certificate.
-    /// Calls under way end on the old connections.
+    /// Makes this client and its clones reconnect for later calls. Call this after the caller's certificate
+    /// was renewed. Calls in progress finish on the old connections.
     pub fn renew(&self) {
         for link in self.failover.roster.links_and_former() {
             link.renew();
         }
     }
 
-    /// Submits one envelope (canonical bytes) and waits until its block is final. The same bytes may reach
-    /// several peers; the ledger stores them once. A request that an earlier attempt brought in may be
-    /// answered with a refusal for `DUPLICATE`.
+    /// Submits one envelope (canonical bytes) and waits until its block is final. Failover may send the
+    /// envelope to several peers; the ledger stores it once. If an earlier attempt succeeded, a request may
+    /// be refused as `DUPLICATE`.
     ///
     /// # Errors
     /// [`ClientError::Refused`]; [`ClientError::Timeout`], [`ClientError::Unreachable`] or
@@ -189,11 +193,11 @@ impl LedgerClient {
         Ok(self.failover.call("submit", Wait::Fixed(limit), attempt).await?.0)
     }
 
-    /// Opens a stream of envelopes to the first peer that takes one. `depth` envelopes (at least one) wait on
-    /// this side at most; what is sent and unanswered is not bounded here.
+    /// Opens a stream for submitting envelopes to the first peer that accepts one. At most `depth` unsent
+    /// envelopes (at least one) are buffered. The number of sent but unanswered envelopes is not bounded.
     ///
     /// # Errors
-    /// No peer takes a stream.
+    /// No peer accepts the stream.
     pub async fn submit_stream(&self, depth: usize) -> Result<SubmitStream, ClientError> {
         let limit = self.failover.options.read_timeout;
         let attempt = |mut stub: LedgerStub, _| async move {
@@ -206,7 +210,7 @@ impl LedgerClient {
         Ok(SubmitStream::new(link, sender, replies))
     }
 
-    /// Where a sender of batches stands; `None` asks for the caller itself.
+    /// Returns a sender's last batch on the ledger, without proof. `None` means the caller itself.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -219,7 +223,7 @@ impl LedgerClient {
             .await
     }
 
-    /// The same, with its proof.
+    /// Like [`sender_head`](Self::sender_head), but takes the full request, which can ask for a proof.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -233,11 +237,11 @@ impl LedgerClient {
         .await
     }
 
-    /// Calls a query function of a chaincode at the answering peer's last final height. The answer is that peer's word:
-    /// see [`LedgerClient::query_agreed`].
+    /// Runs a contract query at the answering peer's last final height. The result has no proof: see
+    /// [`LedgerClient::query_agreed`].
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] for an unknown chaincode, [`ClientError::Invalid`] when the contract rejects
+    /// [`ClientError::NotFound`] for an unknown contract, [`ClientError::Invalid`] when the contract rejects
     /// the call; see [`ClientError`].
     pub async fn query(
         &self,
@@ -254,11 +258,11 @@ impl LedgerClient {
         self.query_with(request).await
     }
 
-    /// The same, as of a height of the caller's choice.
+    /// Like [`query`](Self::query), but takes the full request, which can name a height.
     ///
     /// # Errors
-    /// As [`LedgerClient::query`]; [`ClientError::Refused`] for `UNAVAILABLE` when the answering peer keeps that height
-    /// no more, or has not come to it.
+    /// As [`LedgerClient::query`]. [`ClientError::Refused`] with `UNAVAILABLE` if the peer no longer keeps
+    /// that height, or has not reached it.
     pub async fn query_with(&self, request: wire::QueryRequest) -> Result<wire::QueryReply, ClientError> {
         self.read_large("query", request, |mut stub, request| async move {
             stub.query(request).await
@@ -266,7 +270,7 @@ impl LedgerClient {
         .await
     }
 
-    /// A final block.
+    /// Fetches a final block, unverified: see [`Verifier`](crate::Verifier).
     ///
     /// # Errors
     /// [`ClientError::NotFound`] when the answering peer has no final block of that height.
@@ -278,7 +282,7 @@ impl LedgerClient {
         .await
     }
 
-    /// Proof of a transaction, not yet verified: see [`Verifier`](crate::Verifier).
+    /// Fetches a transaction's receipt, unverified: see [`Verifier`](crate::Verifier).
     ///
     /// # Errors
     /// [`ClientError::NotFound`] when the answering peer knows no final transaction of that id.
@@ -286,10 +290,11 @@ impl LedgerClient {
         self.receipt_beginning(&id.0).await
     }
 
-    /// The same of the only transaction whose id begins with at least 4 bytes. That it is the only one is the peer's word.
+    /// Fetches the receipt of the only transaction whose id begins with `start` (at least 4 bytes). The
+    /// uniqueness of the prefix is not proven.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] when there is none, [`ClientError::Invalid`] when there are several.
+    /// [`ClientError::NotFound`] if no transaction matches, [`ClientError::Invalid`] if several do.
     pub async fn receipt_beginning(&self, start: &[u8]) -> Result<wire::GetReceiptReply, ClientError> {
         let request = wire::GetReceiptRequest {
             transaction_id: start.to_vec().into(),
@@ -301,7 +306,7 @@ impl LedgerClient {
         .await
     }
 
-    /// Entries of a chaincode's log with their proof, not yet verified: see [`Verifier`](crate::Verifier).
+    /// Fetches entries of a contract's log with their proof, unverified: see [`Verifier`](crate::Verifier).
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -315,7 +320,8 @@ impl LedgerClient {
         .await
     }
 
-    /// Headers below the newest with their proof, not yet verified: see [`Verifier`](crate::Verifier).
+    /// Fetches earlier block headers with the proof that links them to the newest, unverified: see
+    /// [`Verifier`](crate::Verifier).
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -329,7 +335,7 @@ impl LedgerClient {
         .await
     }
 
-    /// Damage to the answering peer's own records that it has found: one page, the newest first of all.
+    /// Fetches one page of the answering peer's incidents. The first page has the newest.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -343,8 +349,8 @@ impl LedgerClient {
         .await
     }
 
-    /// Collectors that have brought something to the ledger, and what each last said of itself: the answering peer's word.
-    /// A collector's own statements are a history like a container's, which can be read with proof.
+    /// Lists the collectors that have submitted batches, each with its last heartbeat. The list has no proof,
+    /// but each collector's history can be read with proof.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -367,7 +373,8 @@ impl LedgerClient {
         .await
     }
 
-    /// Contradictions that the answering peer has found, not yet verified: see [`Verifier`](crate::Verifier).
+    /// Fetches the evidence of contradicting signatures that the answering peer holds, unverified: see
+    /// [`Verifier`](crate::Verifier).
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -380,7 +387,7 @@ impl LedgerClient {
         .await
     }
 
-    /// What the answering peer knows of itself and of the others.
+    /// Returns the answering peer's status, and its view of the other peers.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -391,7 +398,7 @@ impl LedgerClient {
         .await
     }
 
-    /// Active chaincodes.
+    /// Lists the active contracts.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -404,8 +411,8 @@ impl LedgerClient {
         .await
     }
 
-    /// Proofs of changes of the configuration that are in force from heights above `after`, or in epochs above `epoch`. They are not
-    /// verified yet: see [`learn_changes`](crate::learn_changes).
+    /// Fetches the proofs of configuration changes that take effect above the height `after`, or in epochs
+    /// above `epoch`. They are unverified: see [`learn_changes`](e2l_reader::learn_changes).
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -423,8 +430,8 @@ impl LedgerClient {
         Ok(reply)
     }
 
-    /// What collectors record by, not yet verified: see [`Verifier`](crate::Verifier). A component that is `known` is left
-    /// out.
+    /// Fetches the approved collector component with its proof, unverified: see
+    /// [`Verifier`](crate::Verifier). The component's bytes are omitted if its digest is `known`.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -441,7 +448,7 @@ impl LedgerClient {
         .await
     }
 
-    /// Proof of what the state holds under a key, not yet verified: see [`Verifier`](crate::Verifier).
+    /// Fetches the proof of a state key's value, unverified: see [`Verifier`](crate::Verifier).
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -449,8 +456,8 @@ impl LedgerClient {
         self.state(key, false).await
     }
 
-    /// What the state holds under a key as of the newest block that a peer has executed, final or not, and that block's height. It is that
-    /// peer's word alone.
+    /// Returns a state key's value at the peer's newest executed block, and that block's height. The block
+    /// may not be final, and the value has no proof.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -477,11 +484,11 @@ impl LedgerClient {
         .await
     }
 
-    /// The ledger as a stream of events, in ledger order. When its peer is lost it goes on at the next one,
-    /// with no event twice and none left out.
+    /// Streams the ledger's events in ledger order, without proofs. If the peer fails, the stream continues
+    /// at the next peer with no event repeated or skipped.
     ///
     /// # Errors
-    /// No peer opens the stream; later failures come as items of the stream, which ends with them.
+    /// No peer opens the stream. A later failure is the stream's last item.
     pub async fn events(&self, request: wire::EventsRequest) -> Result<EventStream, ClientError> {
         EventStream::open(self.failover.clone(), request).await
     }

@@ -1,4 +1,5 @@
-//! The way into a network whose authorities have changed.
+//! Fetches proven configuration changes from a peer that is not trusted yet, as after an actor has replaced
+//! its certificate authority.
 
 use crate::failover::Wait;
 use crate::link::LedgerStub;
@@ -16,13 +17,14 @@ use std::time::Duration;
 /// How long an untrusted peer has for its answer. [`Wait::ForProof`] extends this time while bytes arrive.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Learns the changes of the configuration from a peer whose certificate need not be trusted. Says whether there were any.
+/// Fetches and verifies configuration changes from a peer whose certificate need not be trusted, and adds
+/// them to `anchor`. Returns whether there were any.
 ///
-/// If that fails, it tries again with a renewed certificate that this side does not trust yet. The changes may have replaced the authority of
-/// this side's own actor.
+/// After a failure it retries with the caller's renewed certificate, if one is waiting to become trusted. The
+/// changes may have replaced the authority of the caller's own actor.
 ///
 /// # Errors
-/// It does not answer, or what it sends does not hold.
+/// The peer does not answer, or its proofs are invalid.
 pub async fn introduce(
     peer: &Target,
     tls: &IntroductionConfig,

@@ -1,4 +1,4 @@
-//! Which events a caller wants.
+//! Matches events against an [`EventFilter`].
 
 use e2l_ledger::Member;
 use e2l_ledger::event::labels::{Placement, SWARM_NODE_ID, SWARM_SERVICE_ID, answers_to};
@@ -7,7 +7,7 @@ use e2l_ledger::event::{Event, EventKind, Observation, Subject};
 use e2l_transport::wire::EventFilter;
 use e2l_usage::is_image;
 
-/// Whether an event passes: every field that is set must match.
+/// Returns whether an event matches every field that is set in the filter.
 pub(crate) fn passes(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
     let attribute = |name: &str| event.attributes.get(name).map(String::as_str);
     let unset_or = |wanted: &str, matches: &dyn Fn(&str) -> bool| wanted.is_empty() || matches(wanted);
@@ -38,18 +38,18 @@ pub(crate) fn passes(filter: &EventFilter, event: &Event, sender: &Member) -> bo
         && (filter.until_nano == 0 || event.time_nano <= filter.until_nano)
 }
 
-/// Whether an event is a gap in which events may be missing that would pass the filter.
+/// Returns whether an event is a gap during which events that match the filter may be missing.
 pub fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
     if event.observation != Observation::Gap || filter.r#type == EventKind::Collector.as_str() {
         return false;
     }
     let gap = Gap::from_attributes(&event.attributes);
-    // Of one event it has the time; of a while, its bounds.
+    // A gap without bounds covers only its own timestamp.
     let (from, to) = (
         gap.from.unwrap_or(event.time_nano),
         gap.to.unwrap_or(event.time_nano),
     );
-    // Of one container or service it has the id; of all on a host, the collector's.
+    // A gap names one container or service, or else the collector, which means all of its containers.
     let of_all = matches!(Subject::of(&event.actor_id), Some(Subject::Collector { .. }));
     let of = |wanted: Option<Object<'_>>| of_all || wanted.is_none_or(|wanted| wanted.is_about(event));
     let (container, service) = wanted_objects(filter);
@@ -64,10 +64,11 @@ pub fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
         && (filter.until_nano == 0 || from <= filter.until_nano)
 }
 
-/// Whether a text is a Swarm node's id, or its start. A whole id is not the start of a longer one that somebody has made up.
+/// Returns whether `wanted` is a Swarm node's id or a prefix of it. A complete id never counts as a prefix,
+/// because a forged id could extend it.
 fn is_node(id: &str, wanted: &str) -> bool {
     const WHOLE_ID: usize = 25;
-    // Otherwise it is a collector's name, and a made-up label must not make that ambiguous.
+    // Any other text is a collector's name, which a forged label must not match.
     let may_be_start = wanted.len() < WHOLE_ID && wanted.bytes().all(|byte| byte.is_ascii_alphanumeric());
     id == wanted || (may_be_start && id.starts_with(wanted))
 }
@@ -80,7 +81,7 @@ fn action_matches(action: &str, wanted: &str) -> bool {
             .is_some_and(|rest| rest.starts_with(':'))
 }
 
-/// The container and the service that a filter asks for.
+/// Returns the container and the service that a filter selects.
 fn wanted_objects(filter: &EventFilter) -> (Option<Object<'_>>, Option<Object<'_>>) {
     (
         Object::of(&filter.container, &filter.container_ids),
@@ -88,8 +89,8 @@ fn wanted_objects(filter: &EventFilter) -> (Option<Object<'_>>, Option<Object<'_
     )
 }
 
-/// What somebody calls a container or service: its name, or the start of its id. Whoever has looked for the whole ids that this
-/// stands for gives them, sorted: then another object whose id happens to begin so is none of them.
+/// A user's reference to a container or service: a name or an id prefix. If the caller has resolved it to
+/// complete `ids` (sorted), those replace prefix matching.
 #[derive(Clone, Copy)]
 struct Object<'a> {
     text: &'a str,
@@ -97,14 +98,14 @@ struct Object<'a> {
 }
 
 impl<'a> Object<'a> {
-    /// None, if the text is empty.
+    /// Returns `None` if the text is empty.
     fn of(text: &'a str, ids: &'a [String]) -> Option<Self> {
         (!text.is_empty()).then_some(Self { text, ids })
     }
 
     fn is_about(self, event: &Event) -> bool {
         let attribute = |name: &str| event.attributes.get(name).map(String::as_str);
-        // It has two names then, and engines write a slash before the old one.
+        // A rename has two names. Container engines put a slash before the old one.
         let old = attribute("oldName").filter(|_| event.action == "rename");
         let mut names = attribute("name")
             .into_iter()
@@ -119,7 +120,8 @@ impl<'a> Object<'a> {
         }
     }
 
-    /// Nobody gives an object the name of another by calling it as that one's whole id.
+    /// Returns whether `name` matches. A name that equals one of the resolved ids does not, so that no object
+    /// can impersonate another.
     fn has_name(self, name: &str) -> bool {
         answers_to(name, self.text) && (self.ids.is_empty() || !self.has_id(name))
     }

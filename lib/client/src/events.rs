@@ -1,4 +1,4 @@
-//! The ledger as a stream that outlives its peer.
+//! A stream of the ledger's events that resumes at another peer after a failure.
 
 use crate::failover::{Failover, Wait};
 use crate::link::{LedgerStub, Link};
@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use tonic::Streaming;
 
-/// Replies of [`crate::LedgerClient::events`]. Ends when the peer has sent everything that was asked for;
-/// with `follow`, never by itself. An error is its last item.
+/// The stream of replies from [`crate::LedgerClient::events`]. It ends when all requested events have
+/// arrived, or never with `follow`. An error is its last item.
 pub struct EventStream(BoxStream<'static, Result<wire::EventsReply, ClientError>>);
 
 impl Stream for EventStream {
@@ -39,7 +39,8 @@ impl EventStream {
     }
 }
 
-/// A peer that opens streams and breaks each at once must not keep the client busy for ever.
+/// Most consecutive streams that may break before their first reply. A faulty peer must not keep the client
+/// busy for ever.
 const MAX_FRUITLESS: u32 = 20;
 
 struct Reader {
@@ -94,12 +95,12 @@ impl Reader {
     }
 }
 
-/// How far the stream has come.
+/// The stream's progress, from which it resumes.
 struct Position {
     wanted: wire::EventsRequest,
-    /// Everything up to this height was looked at.
+    /// All blocks up to this height were scanned.
     as_of: Option<u64>,
-    /// Height and index of the last event that was handed on.
+    /// Height and index of the last event returned.
     last: Option<(u64, u32)>,
     taken: u64,
 }
@@ -114,22 +115,23 @@ impl Position {
         }
     }
 
-    /// Whether as much came as was asked for.
+    /// Returns whether the requested number of events has arrived.
     fn is_complete(&self) -> bool {
         self.wanted.limit > 0 && !self.wanted.newest && self.taken >= self.wanted.limit
     }
 
-    /// The newest N cannot be asked for again in part, unless the stream goes on with what follows them.
+    /// Returns whether the stream can continue at another peer. A partly received request for the newest N
+    /// events cannot, unless it also follows the ledger.
     fn can_resume(&self) -> bool {
         !self.wanted.newest || self.wanted.follow || (self.last.is_none() && self.as_of.is_none())
     }
 
-    /// What is still wanted.
+    /// Builds the request for the remaining events.
     fn request(&self) -> wire::EventsRequest {
         let mut request = self.wanted.clone();
         let next = match (self.as_of, self.last) {
             (None, None) => return request,
-            // The rest of the last event's block may be missing: it is read again, and what is known dropped.
+            // The last event's block may be incomplete, so it is read again and duplicates are dropped.
             (as_of, last) => as_of
                 .map_or(0, |height| height + 1)
                 .max(last.map_or(0, |(height, _)| height)),
@@ -139,13 +141,14 @@ impl Position {
             request.newest = false;
             request.limit = 0;
         } else if request.limit > 0 {
-            // One more than nothing: a limit of 0 would mean no bound. The surplus is dropped on arrival.
+            // Request at least one, because a limit of 0 means no limit. Surplus events are dropped on
+            // arrival.
             request.limit = request.limit.saturating_sub(self.taken).max(1) + self.repeated(next);
         }
         request
     }
 
-    /// Bound on the events that a stream from `next` on brings again.
+    /// Returns an upper bound on the duplicates in a stream that restarts at the height `next`.
     fn repeated(&self, next: u64) -> u64 {
         match self.last {
             Some((height, index)) if height == next => u64::from(index) + 1,

@@ -1,4 +1,4 @@
-//! The same call at one peer after another.
+//! Retries a call at one peer after another.
 
 use crate::introduction::Introduction;
 use crate::link::{LedgerStub, Link};
@@ -16,20 +16,21 @@ use tonic::Status;
 const LEAST_PROGRESS: u64 = 64 << 10;
 /// Most periods of [`Wait::WhileBytesArrive`] for a call that is alone. With the usual timeout that is enough for 128 MiB at 10 Mbit/s.
 const MOST_PERIODS: u32 = 12;
-/// Most calls that count as sharing a line. This bounds how long a liar can hold a reader.
+/// Most calls that count as sharing a connection. This bounds how long a malicious peer can stall a reader.
 const MOST_SHARERS: usize = 8;
 /// Most periods of [`Wait::ForProof`]. The limit is low, because the client asks no other peer while it waits.
 const PROOF_PERIODS: u32 = 3;
 /// Longest time that a call spends on finding out whether a peer has moved.
 const SEARCH: Duration = Duration::from_secs(3);
 
-/// How long one peer has for its answer.
+/// The timeout for one peer's answer.
 #[derive(Clone, Copy)]
 pub(crate) enum Wait {
-    /// This time.
+    /// A fixed timeout.
     Fixed(Duration),
-    /// This period, and again while the connection delivers bytes. A third actor chooses the size of blocks and of pages of logs, and
-    /// several of them share the line. So a period that N such calls share counts as 1/N of a period for each.
+    /// A timeout that is renewed while bytes arrive, up to [`MOST_PERIODS`] times. This is for blocks and log
+    /// pages, whose size another actor chooses. If N such calls share the connection, a period counts as 1/N
+    /// for each.
     WhileBytesArrive(Duration),
     /// Waits for this period, and extends the wait while bytes arrive, up to [`PROOF_PERIODS`] periods.
     /// This is for answers with a proof of finality, which a leader can inflate to a few hundred KB.
@@ -37,7 +38,7 @@ pub(crate) enum Wait {
 }
 
 impl Wait {
-    /// Ends when the time is over, and returns how long that was.
+    /// Sleeps until the timeout expires, and returns the time waited.
     pub(crate) async fn over(self, peer: &Target) -> Duration {
         let (period, most) = match self {
             Self::Fixed(limit) => (limit, 1),
@@ -58,11 +59,11 @@ impl Wait {
     }
 }
 
-/// What an attempt can end in besides an answer.
+/// The error of one attempt.
 pub(crate) enum Failure {
-    /// The call's status.
+    /// A gRPC status that still has to be interpreted.
     Status(Status),
-    /// Something already understood.
+    /// An error that is already interpreted.
     Error(ClientError),
 }
 
@@ -78,7 +79,7 @@ impl From<ClientError> for Failure {
     }
 }
 
-/// Peers in order of preference.
+/// Runs calls against a list of peers, in order of preference.
 #[derive(Clone)]
 pub(crate) struct Failover {
     pub(crate) roster: Arc<Roster>,
@@ -87,8 +88,8 @@ pub(crate) struct Failover {
 }
 
 impl Failover {
-    /// Makes `attempt` at the peers in turn until one answers, none is left, and the failover timeout has passed. Only
-    /// calls that may be made twice belong here.
+    /// Runs `attempt` at each peer in turn, in rounds, until one answers, an error is not transient, or the
+    /// failover timeout has passed. The call must be idempotent.
     pub(crate) async fn call<T, F>(
         &self,
         name: &'static str,
@@ -136,7 +137,8 @@ impl Failover {
         }
     }
 
-    /// Searches for changes, unless that was done a moment ago, and says whether the peers are others now.
+    /// Fetches configuration changes, unless that was done recently. Returns whether the list of peers has
+    /// changed.
     async fn has_found_other_peers(&self) -> bool {
         let introduction = self.introduction.as_ref().filter(|_| self.roster.is_following());
         let Some(introduction) = introduction.filter(|introduction| introduction.may_search()) else {
@@ -148,7 +150,8 @@ impl Failover {
         !self.roster.links().iter().all(is_known)
     }
 
-    /// Whether a peer's certificate may be trusted now that was refused.
+    /// If the peer's certificate was untrusted, fetches configuration changes from that peer. Returns whether
+    /// there were any.
     async fn is_introduced_by(&self, link: &Link) -> bool {
         match &self.introduction {
             Some(introduction) if link.target().is_untrusted() => introduction.by(link).await,
@@ -156,7 +159,7 @@ impl Failover {
         }
     }
 
-    /// Peers that failed a moment ago come last.
+    /// Returns the peers in order of preference, with recently failed ones last.
     fn in_order(&self) -> Vec<Arc<Link>> {
         let mut links = self.roster.links_and_former();
         links.sort_by_cached_key(|link| link.is_resting());
@@ -192,7 +195,8 @@ impl Failover {
     }
 }
 
-/// Sums up the failures of one round. Refusals say most, because they show that somebody was reachable.
+/// Reduces one round's failures to one error. A refusal is preferred, because it shows that a peer was
+/// reachable.
 fn summary(mut failures: Vec<ClientError>, links: &[Arc<Link>]) -> ClientError {
     let refused = |error: &ClientError| matches!(error, ClientError::Refused { .. });
     if let Some(at) = failures.iter().position(refused) {
@@ -211,7 +215,8 @@ fn summary(mut failures: Vec<ClientError>, links: &[Arc<Link>]) -> ClientError {
     })
 }
 
-/// The refusal of this side's certificate, if most peers give the same one. One peer alone may lie, or lag behind.
+/// Returns an error if a majority of peers refuse the caller's certificate for the same reason. A single peer
+/// may lie, or lag behind.
 fn common_refusal(links: &[Arc<Link>]) -> Option<ClientError> {
     links.iter().find_map(|link| {
         let why = link.target().refusal()?;

@@ -1,4 +1,4 @@
-//! How a client learns the configuration when the peers that it knows have moved, or have other authorities now.
+//! Discovers the current configuration after peers have moved or changed their certificate authorities.
 
 use crate::config_changes::introduce;
 use crate::link::Link;
@@ -12,10 +12,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// Least time between two searches that failed calls start.
+/// Shortest interval between two searches triggered by failed calls.
 const SEARCH_PAUSE: Duration = Duration::from_secs(30);
 
-/// What a client needs to learn from a peer that it does not trust yet.
+/// A client's means of fetching proven configuration changes from peers that it does not trust yet.
 #[derive(Clone)]
 pub struct Introduction {
     tls: IntroductionConfig,
@@ -26,7 +26,8 @@ pub struct Introduction {
 }
 
 impl Introduction {
-    /// Proven changes go into `anchor`, which the client's own TLS trusts.
+    /// Creates an introduction that adds proven changes to `anchor`. The client's own TLS configuration must
+    /// trust that anchor.
     pub fn new(tls: IntroductionConfig, anchor: Arc<Anchor>) -> Self {
         Self {
             tls,
@@ -37,12 +38,12 @@ impl Introduction {
         }
     }
 
-    /// Names the actors whose peers are asked first, also if they join later.
+    /// Sets the actors whose peers are tried first, even if they join the network later.
     pub fn preferring(self, prefer: Vec<String>) -> Self {
         Self { prefer, ..self }
     }
 
-    /// Names further addresses, as `host:port`, at which a search for changes asks.
+    /// Sets further addresses (`host:port`) to ask for configuration changes.
     pub fn with_contacts(self, contacts: Vec<String>) -> Self {
         Self { contacts, ..self }
     }
@@ -51,7 +52,8 @@ impl Introduction {
         &self.prefer
     }
 
-    /// Whether a failed call may start a search now. If so, the next one has to wait.
+    /// Returns whether a failed call may start a search now. If so, blocks further searches for
+    /// [`SEARCH_PAUSE`].
     pub(crate) fn may_search(&self) -> bool {
         let mut last = self.last_search.lock().unwrap_or_else(PoisonError::into_inner);
         let may = last.is_none_or(|last| last.elapsed() >= SEARCH_PAUSE);
@@ -61,8 +63,9 @@ impl Introduction {
         may
     }
 
-    /// Asks at the contacts and at these links' addresses how the configuration has changed. It does not matter who answers, because changes
-    /// prove themselves. All answers are awaited `within` that time, because the first may hide a change.
+    /// Fetches configuration changes from the contacts and from these links' addresses. Any server may
+    /// answer, because changes carry proofs. Waits up to `within` for all answers, because the first may
+    /// withhold a change.
     pub(crate) async fn search(&self, links: &[Arc<Link>], within: Duration) {
         let contacts = self.contacts.iter().map(String::as_str);
         let addresses = BTreeSet::from_iter(contacts.chain(links.iter().map(|link| link.address())));
@@ -87,12 +90,13 @@ impl Introduction {
         }
     }
 
-    /// What is known so far.
+    /// Returns the configurations that are proven so far.
     pub(crate) fn anchor(&self) -> &Arc<Anchor> {
         &self.anchor
     }
 
-    /// Learns from a peer whose certificate was refused; says whether there was anything to learn.
+    /// Fetches configuration changes from a peer whose certificate was refused. Returns whether there were
+    /// any.
     pub(crate) async fn by(&self, link: &Link) -> bool {
         match introduce(link.target(), &self.tls, &self.anchor).await {
             Ok(learned) => learned,

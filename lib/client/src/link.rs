@@ -1,4 +1,4 @@
-//! One peer as a client sees it.
+//! A client's connection to one peer, with its failure history.
 
 use e2l_identity::Trust;
 use e2l_ledger::{ActorConfig, Member, NetworkConfig, PeerConfig};
@@ -18,10 +18,10 @@ use tonic::Status;
 /// The generated client over one channel.
 pub(crate) type LedgerStub = LedgerClient<Channel>;
 
-/// Where an actor's peer is.
+/// A peer's identity and network address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerAddress {
-    /// The actor that runs it.
+    /// The actor that runs the peer.
     pub actor: String,
     /// The peer's name in its certificate.
     pub name: String,
@@ -30,14 +30,14 @@ pub struct PeerAddress {
 }
 
 impl PeerAddress {
-    /// The voting actors' peers, `preferred`'s first.
+    /// Returns the voters' peers, with the `preferred` actor's peer first.
     pub fn voters(config: &NetworkConfig, preferred: Option<&str>) -> Vec<Self> {
         let mut peers = Vec::from_iter(config.voters().map(|(actor, peer)| Self::of(actor, peer)));
         peers.sort_by_key(|peer| Some(peer.actor.as_str()) != preferred);
         peers
     }
 
-    /// Where this peer of an actor is.
+    /// Takes a peer's identity and address from the configuration.
     pub fn of(actor: &ActorConfig, peer: &PeerConfig) -> Self {
         Self {
             actor: actor.name.clone(),
@@ -46,14 +46,14 @@ impl PeerAddress {
         }
     }
 
-    /// The member that must answer there.
+    /// Returns the member whose certificate the peer must present.
     pub fn member(&self) -> Member {
         Member::peer(&self.actor, &self.name)
     }
 }
 
-/// After a failure a peer is asked last for a while, so that a dead preferred peer does not slow every call,
-/// and is asked first again once it is back.
+/// A failed peer's cooldown, during which it is tried last. So a dead preferred peer does not slow down every
+/// call.
 #[derive(Debug)]
 struct Rest {
     backoff: Backoff,
@@ -65,7 +65,7 @@ pub(crate) struct Link {
     target: Target,
     channel: Mutex<Option<Channel>>,
     rest: Mutex<Rest>,
-    /// Whether its last answer about the configuration had changes, so that more may follow.
+    /// Whether the peer's last answer had configuration changes, so that more may follow.
     has_more_changes: AtomicBool,
 }
 
@@ -91,7 +91,7 @@ impl Link {
         })
     }
 
-    /// The service; connects when it is called. Inside a Tokio runtime only.
+    /// Returns a gRPC stub that connects on first use. Must be called inside a Tokio runtime.
     pub(crate) fn stub(&self) -> LedgerStub {
         let mut channel = self.channel.lock().unwrap_or_else(PoisonError::into_inner);
         let channel = channel.get_or_insert_with(|| connect_lazy(&self.target));
@@ -100,7 +100,7 @@ impl Link {
             .max_encoding_message_size(MAX_MESSAGE_BYTES)
     }
 
-    /// Makes a new connection for what is called from now on. Calls under way end on the old one, which closes after them.
+    /// Makes later calls use a new connection. Calls in progress finish on the old one, which then closes.
     pub(crate) fn renew(&self) {
         *self.channel.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
@@ -113,7 +113,7 @@ impl Link {
         &self.peer.address
     }
 
-    /// What a status of this peer means.
+    /// Converts a gRPC status from this peer into an error.
     pub(crate) fn error(&self, status: &Status) -> ClientError {
         self.target().error(status)
     }

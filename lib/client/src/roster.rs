@@ -54,7 +54,7 @@ impl Roster {
         }
     }
 
-    /// Whether the list can change.
+    /// Returns whether the list follows the configuration.
     pub fn is_following(&self) -> bool {
         self.following.is_some()
     }
@@ -81,9 +81,11 @@ impl Roster {
         links.clone()
     }
 
-    /// The peers, followed by the given ones that are no longer among them. A peer listens at its old address until its operator has moved it.
+    /// Returns the current peers, followed by initial peers that are no longer listed. A peer listens at its
+    /// old address until its operator has moved it.
     ///
-    /// The first given peer stays first while it sends changes. The configuration is out of date then, and may name an actor that was removed later.
+    /// The first initial peer stays first while it sends changes. The known configuration is outdated then,
+    /// and may name an actor that was removed later.
     pub fn links_and_former(&self) -> Vec<Arc<Link>> {
         let links = self.links();
         let is_former = |given: &&Arc<Link>| links.iter().all(|link| link.peer != given.peer);
@@ -103,8 +105,8 @@ impl Following {
     }
 }
 
-/// The peers of a configuration that a client asks: all that vote, and those of the `given` actors. They are in the order of `prefer`,
-/// and then of `given`.
+/// Returns the peers to use under a configuration: all voters, and the `given` actors. They are ordered by
+/// `prefer`, then by `given`.
 fn peers_in(config: &NetworkConfig, prefer: &[String], given: &[&str]) -> Vec<PeerAddress> {
     let is_asked =
         |actor: &str| given.contains(&actor) || config.voters().any(|(voter, _)| voter.name == actor);

@@ -1,4 +1,4 @@
-//! The peers as a source of what is verified.
+//! Makes [`LedgerClient`] the data source of `e2l-reader`'s verifier.
 
 use crate::client::LedgerClient;
 use bytes::Bytes;
@@ -8,19 +8,19 @@ use e2l_transport::ClientError;
 use e2l_transport::wire;
 use std::time::Duration;
 
-/// How long who is behind has to catch up.
+/// Pause before the verifier retries, so that a lagging peer can catch up.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Reads from peers that are proven: what a peer says of itself counts for nothing.
+/// Reads from the peers, and verifies every answer against the genesis.
 pub type Verifier = e2l_reader::Verifier<LedgerClient>;
 
-/// Why a read is not proven.
+/// Why a verified read failed.
 #[derive(Debug, thiserror::Error)]
 pub enum VerifyError {
-    /// There is no answer to verify.
+    /// The call failed, so there is no answer to verify.
     #[error(transparent)]
     Client(#[from] ClientError),
-    /// There is one, and it does not prove what it should.
+    /// The answer's proof is invalid or insufficient.
     #[error(transparent)]
     Unproven(#[from] Unproven),
 }

@@ -9,27 +9,29 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::mpsc;
 use tonic::Streaming;
 
-/// What became of an envelope: final, or refused.
+/// The outcome of a submitted envelope: final, or refused.
 pub use e2l_transport::wire::submit_reply::Outcome;
 
-/// A stream of envelopes to one peer. One task may use both halves while it keeps fewer envelopes under way
-/// than the stream's depth; otherwise split it, or a full channel waits for answers that nobody takes.
+/// A stream of envelopes to one peer, with their outcomes.
+///
+/// One task may both send and receive while fewer envelopes are in flight than the stream's depth. Otherwise
+/// [`split`](Self::split) the stream, or sending can deadlock on unread answers.
 pub struct SubmitStream {
     sender: SubmitSender,
     receiver: SubmitReceiver,
 }
 
-/// The half that sends. Dropping it tells the peer that nothing more comes.
+/// The sending half of a [`SubmitStream`]. Dropping it tells the peer that no more envelopes follow.
 pub struct SubmitSender {
     requests: mpsc::Sender<wire::SubmitRequest>,
     shared: Arc<Shared>,
 }
 
-/// The half that receives answers.
+/// The receiving half of a [`SubmitStream`].
 pub struct SubmitReceiver {
     replies: Streaming<wire::SubmitReply>,
     shared: Arc<Shared>,
-    /// Tells a stream that ended because we wanted it to from one that broke.
+    /// Shows whether the sender was dropped, to tell a normal end from a broken stream.
     requests: mpsc::WeakSender<wire::SubmitRequest>,
 }
 
@@ -74,31 +76,31 @@ impl SubmitStream {
         &self.sender.shared.link.peer
     }
 
-    /// See [`SubmitSender::send`].
+    /// Sends an envelope. See [`SubmitSender::send`].
     ///
     /// # Errors
-    /// See there.
+    /// [`ClientError::Disconnected`].
     pub async fn send(&self, tag: u64, envelope: Bytes) -> Result<(), ClientError> {
         self.sender.send(tag, envelope).await
     }
 
-    /// See [`SubmitSender::send_packed`].
+    /// Sends a packed envelope. See [`SubmitSender::send_packed`].
     ///
     /// # Errors
-    /// See there.
+    /// [`ClientError::Disconnected`].
     pub async fn send_packed(&self, tag: u64, packed: Bytes) -> Result<(), ClientError> {
         self.sender.send_packed(tag, packed).await
     }
 
-    /// See [`SubmitReceiver::recv`].
+    /// Returns the next outcome with its tag.
     ///
     /// # Errors
-    /// See there.
+    /// As [`SubmitReceiver::recv`].
     pub async fn recv(&mut self) -> Result<Option<(u64, Outcome)>, ClientError> {
         self.receiver.recv().await
     }
 
-    /// The halves, for two tasks.
+    /// Splits the stream into its halves, for use by two tasks.
     pub fn split(self) -> (SubmitSender, SubmitReceiver) {
         (self.sender, self.receiver)
     }
@@ -119,7 +121,8 @@ impl SubmitSender {
         .await
     }
 
-    /// The same of a packed envelope (canonical bytes), which no peer packs again.
+    /// Like [`send`](Self::send), for an envelope that is already packed (canonical bytes). Peers do not pack
+    /// it again.
     ///
     /// # Errors
     /// [`ClientError::Disconnected`].
@@ -133,7 +136,7 @@ impl SubmitSender {
     }
 
     async fn request(&self, request: wire::SubmitRequest) -> Result<(), ClientError> {
-        // Counted before it leaves, so that no answer can be ahead of its count.
+        // Count before sending, so that the answer cannot arrive before the count.
         self.shared.unanswered.fetch_add(1, Ordering::AcqRel);
         self.requests
             .send(request)
@@ -148,12 +151,12 @@ impl SubmitReceiver {
         &self.shared.link.peer
     }
 
-    /// The next answer; `None` when the sender was dropped and everything is answered.
+    /// Returns the next outcome with its tag, or `None` once the sender was dropped and every envelope is
+    /// answered.
     ///
     /// # Errors
-    /// [`ClientError::Disconnected`] when the stream broke: what is unanswered is unknown and is sent again on
-    /// a new stream. [`ClientError::Refused`] or [`ClientError::Denied`] when the peer refuses the stream as a
-    /// whole.
+    /// [`ClientError::Disconnected`] if the stream broke: send the unanswered envelopes again on a new
+    /// stream. [`ClientError::Refused`] or [`ClientError::Denied`] if the peer refuses the whole stream.
     pub async fn recv(&mut self) -> Result<Option<(u64, Outcome)>, ClientError> {
         let reply = match self.replies.message().await {
             Ok(Some(reply)) => reply,

@@ -1,5 +1,7 @@
-//! The ledger as a stream of events that is proven: every block is fetched whole and checked, so that nothing in
-//! it can be hidden, added or altered. A peer can only be behind, and the replies say as of which height.
+//! A verified stream of the ledger's events.
+//!
+//! Every block is fetched whole and checked, so a peer cannot hide, add or alter an event. It can only lag
+//! behind, and each reply states its height.
 
 use crate::block_events::block_events;
 use crate::source::{Verifier, VerifyError};
@@ -14,7 +16,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-/// Replies of [`verified_events`], as those of [`crate::LedgerClient::events`]. An error is its last item.
+/// The stream of replies from [`verified_events`], in the same form as those of
+/// [`crate::LedgerClient::events`]. An error is its last item.
 pub struct VerifiedEvents(BoxStream<'static, Result<wire::EventsReply, VerifyError>>);
 
 impl Stream for VerifiedEvents {
@@ -25,10 +28,10 @@ impl Stream for VerifiedEvents {
     }
 }
 
-/// The ledger as a stream of events, in ledger order, complete between the heights that it covers.
+/// Streams the ledger's events in ledger order, proven to be complete within the heights covered.
 ///
 /// # Errors
-/// No peer answers; a block is not proven. Later failures come as items of the stream.
+/// No peer answers, or a block fails verification. A later failure is an item of the stream.
 pub async fn verified_events(
     verifier: &Verifier,
     request: wire::EventsRequest,
@@ -74,7 +77,7 @@ struct Reader {
 type Replies = BoxStream<'static, Result<wire::EventsReply, VerifyError>>;
 
 impl Reader {
-    /// That there is nothing up to a height.
+    /// Builds an empty reply at the height `tip`, with that block's verified time.
     async fn nothing(&self, tip: u64) -> Result<wire::EventsReply, VerifyError> {
         let as_of_time_nano = match tip {
             0 => self.verifier.anchor().created_nano(),
@@ -93,7 +96,7 @@ impl Reader {
         })
     }
 
-    /// One reply for each of these heights. That of `last` says that it has caught up.
+    /// Streams one reply for each height. The reply for `last` has `caught_up` set.
     fn replies(self, heights: impl Iterator<Item = u64> + Send + 'static, last: u64) -> Replies {
         let blocks = self.verifier.clone().blocks(heights, self.chained);
         let replies = blocks.map_ok(move |(block, proven)| {
@@ -111,7 +114,7 @@ impl Reader {
         replies.boxed()
     }
 
-    /// Blocks from `first` to `last`, until enough events have come.
+    /// Streams the blocks from `first` to `last`, and stops when the limit of events is reached.
     fn range(self, first: u64, last: u64) -> Replies {
         let (mut left, mut ended) = (self.left, false);
         let replies = self.replies(first..=last, last).map_ok(move |mut reply| {
@@ -129,8 +132,8 @@ impl Reader {
             .boxed()
     }
 
-    /// The newest events of these heights, found by walking down from the tip, and then what follows. Of the gaps on the way, the newest
-    /// [`GAPS_OF_ACTOR`](e2l_usage::GAPS_OF_ACTOR) of each actor are kept, and shortened.
+    /// Finds the newest events by scanning down from the tip, and then follows the ledger if asked to. Keeps
+    /// the newest [`GAPS_OF_ACTOR`](e2l_usage::GAPS_OF_ACTOR) gaps of each actor, in shortened form.
     async fn newest_first(
         self,
         heights: RangeInclusive<u64>,
@@ -179,7 +182,8 @@ impl Reader {
         Ok(VerifiedEvents(past.chain(all.follow(tip + 1).await?).boxed()))
     }
 
-    /// Blocks from `next` on as they become final. The peer's own stream only says how far it is.
+    /// Streams blocks from `next` on as they become final. The peer's unverified stream is used only to learn
+    /// of new heights.
     async fn follow(self, next: u64) -> Result<Replies, VerifyError> {
         let request = wire::EventsRequest {
             from_height: next,

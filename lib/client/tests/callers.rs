@@ -1,4 +1,4 @@
-//! Who calls, and who may not.
+//! Authentication of callers and peers.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use crate::support;

@@ -1,4 +1,4 @@
-//! Strangers and greedy members harm nobody else.
+//! Unauthenticated callers and greedy members cannot harm other callers.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use crate::support;
@@ -82,7 +82,7 @@ async fn half_open_connections_neither_block_nor_stay() {
     for _ in 0..64 {
         silent.push(TcpStream::connect(peer.socket).await.unwrap());
     }
-    // All places are taken by the silent: the oldest gives way.
+    // Silent connections fill all handshake slots, so the oldest is dropped.
     assert_eq!(
         client(&network, &[&peer]).status().await.unwrap().actor,
         "provider"
@@ -198,7 +198,7 @@ async fn answers_that_nobody_takes_are_made_for_a_few_calls_only() {
             let request = wire::GetBlockRequest { height: SIZE as u64 };
             answers.push(call(&mut sender, "GetBlock", &request).await);
         }
-        // It comes after them, needs no such place, and its head travels past what is not taken.
+        // This call comes later and needs no such slot. Its headers get past the unread answers.
         let events = call(&mut sender, "Events", &wire::EventsRequest::default()).await;
         assert_eq!(events.await.unwrap().status(), http::StatusCode::OK);
     }
@@ -206,7 +206,7 @@ async fn answers_that_nobody_takes_are_made_for_a_few_calls_only() {
     assert!((1..=16).contains(&made), "{made} answers wait for nobody");
     client(&network, &[&peer]).status().await.unwrap();
 
-    // The others are made when these are taken.
+    // The other answers are produced when these have been read.
     let taken = answers.into_iter().map(|answer| async {
         let mut body = answer.await.unwrap().into_body();
         let mut bytes = 0;
@@ -247,7 +247,7 @@ async fn messages_that_never_end_are_refused_when_they_would_take_too_much() {
         let trailers = answer.trailers().await.unwrap().unwrap();
         assert_eq!(trailers["grpc-status"], "8", "{trailers:?}");
     }
-    // What is given up makes room.
+    // Cancelling a call frees its memory.
     drop(begun);
     client(&network, &[&peer]).status().await.unwrap();
 }

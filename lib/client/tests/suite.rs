@@ -1,4 +1,5 @@
-//! All but one are one program: each would link TLS, gRPC and Tokio for itself, which takes longer than the tests.
+//! Combines all tests except `descriptors` into one program. Linking TLS, gRPC and Tokio for each file would
+//! take longer than the tests.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod callers;

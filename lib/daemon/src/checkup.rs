@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// Columns of the report, and those before a finding's text.
+/// Width of the report, and indentation of a finding's text, in columns.
 const WIDTH: usize = 80;
 const INDENT: usize = 20;
 /// A disk with fewer free bytes gets a warning.
@@ -24,7 +24,7 @@ const LOW_DISK_BYTES: u64 = 1 << 30;
 /// A clock that differs by more seconds gets a warning.
 const CLOCK_TOLERANCE_S: f64 = 1.0;
 
-/// A daemon may not write where it keeps its state.
+/// The error for a daemon's directory that is not writable.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "user {user} cannot write to {path} ({why}): mount a writable volume there, and run `chown -R {user}` on it"
@@ -35,10 +35,11 @@ pub struct Unwritable {
     why: &'static str,
 }
 
-/// Checks that this process may write to a directory, or create it. Returns the directory, or its nearest ancestor that exists.
+/// Checks that this process may write to a directory, or create it. Returns the directory, or its nearest
+/// ancestor that exists.
 ///
 /// # Errors
-/// It may not.
+/// The process lacks write or search permission there.
 pub fn check_writable(directory: &Path) -> Result<PathBuf, Unwritable> {
     let absolute = std::path::absolute(Path::new(".").join(directory)).unwrap_or_default();
     let path = absolute
@@ -56,10 +57,11 @@ pub fn check_writable(directory: &Path) -> Result<PathBuf, Unwritable> {
     }
 }
 
-/// If this process is root's, it becomes the owner of a daemon's directory. Otherwise it would find nothing wrong with any permission.
+/// If running as root, switches to the user who owns a daemon's directory. As root, permission checks would
+/// always pass.
 ///
 /// # Errors
-/// The system refuses.
+/// Looking up or switching the user fails.
 pub fn act_as_owner(directory: &Path) -> io::Result<()> {
     let owner = std::fs::metadata(Path::new(".").join(directory)).map(|found| Uid::from_raw(found.uid()));
     if let Ok(owner) = owner
@@ -81,28 +83,28 @@ pub struct Checkup {
 }
 
 impl Checkup {
-    /// Reports what is in order.
+    /// Reports a check that has passed.
     pub fn pass(&mut self, topic: &str, text: impl Display) {
         write_finding("ok", topic, &text);
     }
 
-    /// Reports what needs attention, and stops nothing now.
+    /// Reports a problem that needs attention but does not stop the daemon.
     pub fn warn(&mut self, topic: &str, text: impl Display) {
         write_finding("warn", topic, &text);
     }
 
-    /// Reports what keeps the program from working.
+    /// Reports a problem that keeps the daemon from working.
     pub fn fail(&mut self, topic: &str, text: impl Display) {
         self.failures += 1;
         write_finding("FAIL", topic, &text);
     }
 
-    /// Reports an error as a failure, and passes a value on.
+    /// Returns the value of `result`, or reports its error as a failure and returns `None`.
     pub fn require<T>(&mut self, topic: &str, result: Result<T, impl Display>) -> Option<T> {
         result.map_err(|error| self.fail(topic, error)).ok()
     }
 
-    /// Whether nothing has failed.
+    /// Returns whether no check has failed.
     pub fn is_passed(&self) -> bool {
         self.failures == 0
     }
@@ -128,7 +130,7 @@ impl Checkup {
         }
     }
 
-    /// Checks that the address of a setting is free, unless the daemon itself listens there.
+    /// Checks that the listening address of `setting` is free. It may be in use if the daemon `is_running`.
     pub fn check_port(&mut self, setting: &str, address: &str, is_running: bool) {
         match TcpListener::bind(address) {
             Ok(_) => self.pass("port", format!("{address} is free")),
@@ -144,8 +146,8 @@ impl Checkup {
         }
     }
 
-    /// Checks a member's certificate, that it reaches the peers, and its clock against theirs. `contacts` are addresses besides those in
-    /// the genesis. Returns the newest configuration that is proven.
+    /// Checks a member's certificate, its connections to the peers, and its clock against theirs. `contacts`
+    /// are addresses besides those in the genesis. Returns the newest proven configuration.
     pub async fn check_member(
         &mut self,
         genesis: &GenesisFile,
@@ -169,7 +171,8 @@ impl Checkup {
         let answers = join_all(PeerAddress::voters(&config, None).into_iter().map(async |peer| {
             let ask = async {
                 let one = client.with_peers(vec![peer.clone()])?;
-                // The first call connects. The second one's answer is from the middle of its round trip.
+                // The first call only connects. The second measures the clock, assumed to be read halfway
+                // through the round trip.
                 one.status().await?;
                 let (before, status, after) = (now_seconds(), one.status().await?, now_seconds());
                 Ok::<_, ClientError>((
@@ -227,7 +230,8 @@ impl Checkup {
         }
     }
 
-    /// `offsets` are how many seconds each actor's peer is ahead. Peers refuse blocks that are more than `limit` seconds ahead.
+    /// Checks the local clock. `offsets` are the seconds by which each actor's peer is ahead. Peers refuse
+    /// blocks that are more than `limit` seconds ahead.
     fn check_clock(&mut self, offsets: &[(String, f64)], limit: f64) {
         let Some((actor, offset)) = offsets.iter().max_by(|a, b| a.1.abs().total_cmp(&b.1.abs())) else {
             return;
@@ -280,7 +284,7 @@ fn now_seconds() -> f64 {
 fn write_finding(level: &str, topic: &str, text: &dyn Display) {
     let mut report = format!("{level:5} {topic:width$}", width = INDENT - 7);
     let mut column = INDENT - 1;
-    // A text may quote a peer.
+    // The text may quote a peer, so control characters are removed.
     for word in text.to_string().replace(char::is_control, " ").split_whitespace() {
         if column >= INDENT && column + 1 + word.len() > WIDTH {
             report += &format!("\n{:1$}", "", INDENT - 1);
@@ -289,6 +293,6 @@ fn write_finding(level: &str, topic: &str, text: &dyn Display) {
         report += &format!(" {word}");
         column += 1 + word.len();
     }
-    // The exit code has the result too.
+    // A write error is ignored: the exit code also carries the result.
     let _ = writeln!(io::stdout(), "{report}");
 }

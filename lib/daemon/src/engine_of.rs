@@ -1,4 +1,4 @@
-//! Which engine another release has.
+//! Asks another `e2l-peer` executable for its engine profile.
 
 use e2l_ledger::EngineProfile;
 use std::io::{self, Read};
@@ -6,11 +6,12 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Longest wait for the program's answer, and the pause between two looks whether it has ended.
+/// Timeout for the program, and the interval at which its exit is polled.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const TICK: Duration = Duration::from_millis(10);
 
-/// The engine that an `e2l-peer` executes contracts with. Blocks the thread, for 10 s at most.
+/// Runs `program engine`, and returns the engine profile with which that `e2l-peer` executes contracts.
+/// Blocks for at most 10 s.
 ///
 /// # Errors
 /// The program cannot be run, takes too long, or prints something else.
@@ -31,7 +32,7 @@ pub fn engine_of(program: &Path) -> io::Result<EngineProfile> {
         std::thread::sleep(TICK);
     }
     let mut said = String::new();
-    // Some hundred bytes: the pipe has held them.
+    // The output has a few hundred bytes, so it fitted into the pipe's buffer.
     if let Some(output) = child.stdout.take() {
         output.take(4096).read_to_string(&mut said)?;
     }

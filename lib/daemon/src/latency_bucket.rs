@@ -1,16 +1,18 @@
-//! The buckets that collectors count latencies in and that the benchmark adds up: their width grows with the value,
-//! so a few hundred of them hold any latency.
+//! Logarithmic buckets for latency histograms, shared by collectors and the benchmark. A few hundred buckets
+//! cover any latency.
 
-/// Bits of a value that are kept: it is known to 1 part in 32.
+/// Significant bits that are kept of a value, which gives a precision of 1 part in 32.
 const KEPT_BITS: u32 = 6;
 
-/// Number of the bucket that holds a value. The first ones hold one value each, then each doubling has 32.
+/// Returns the index of the bucket for a latency in microseconds. The first buckets hold one value each;
+/// after them each doubling has 32 buckets.
 pub fn of(micros: u64) -> usize {
     let dropped = (u64::BITS - micros.leading_zeros()).saturating_sub(KEPT_BITS);
     ((dropped as usize) << (KEPT_BITS - 1)) + (micros >> dropped) as usize
 }
 
-/// The largest value in a bucket that [`of`] can return. It names the bucket wherever one is written.
+/// Returns the largest value of a bucket, which serves as the bucket's label. `bucket` must be an index that
+/// [`of`] can return.
 pub fn largest(bucket: usize) -> u64 {
     let dropped = (bucket >> (KEPT_BITS - 1)).saturating_sub(1);
     let kept = (bucket - (dropped << (KEPT_BITS - 1))) as u64;

@@ -1,7 +1,7 @@
-//! A plain HTTP/1 server: metrics, and the console.
+//! A plain HTTP/1 server for metrics and the console.
 //!
-//! Strangers may be able to connect to it. So connections are limited, and so are the size and the time of a request's header.
-//! `axum::serve` has no such limits.
+//! Untrusted clients may be able to connect. So it limits the number of connections, and the size and time of
+//! a request's header. `axum::serve` has no such limits.
 
 use axum::Router;
 use axum::serve::Listener;

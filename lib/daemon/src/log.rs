@@ -1,5 +1,5 @@
-//! The log of a daemon. What goes on for hours is said when it begins, and then rarely: a peer that is away must not fill
-//! the others' disks.
+//! A daemon's rate-limited log. A lasting condition is logged when it begins and then rarely, so that an
+//! absent peer cannot fill the other peers' disks.
 
 use crate::log_writer::{Log, LogLines};
 use std::collections::HashMap;
@@ -17,48 +17,50 @@ use tracing_subscriber::fmt::time::{FormatTime, SystemTime};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields, format};
 use tracing_subscriber::registry::LookupSpan;
 
-/// How many lines of a kind are written.
+/// A token-bucket limit on log lines.
 #[derive(Debug, Clone, Copy)]
 struct Rate {
-    /// So many at once.
+    /// Lines that may be written in a burst.
     burst: u32,
-    /// After those, one more each time that this has passed.
+    /// After a burst, one more line is allowed per this interval.
     pause: Duration,
 }
 
-/// Of lines that are alike.
+/// The limit for repeats of the same line.
 const ALIKE: Rate = Rate {
     burst: 5,
     pause: Duration::from_secs(600),
 };
-/// Of all lines from one place in the code. A liar can make each of them differ.
+/// The limit for all lines from one call site. A malicious peer can make each of them different.
 const OF_CALL_SITE: Rate = Rate {
     burst: 500,
     pause: Duration::from_secs(10),
 };
-/// Kinds of lines that are remembered.
+/// Most distinct lines or call sites that are tracked.
 const KINDS: usize = 1024;
-/// Most bytes of a line. It may quote what a liar has sent.
+/// Longest line, in bytes. A line may quote what a malicious peer has sent.
 const MAX_LINE: usize = 8 << 10;
-/// Beginning of the targets of our own crates.
+/// The prefix of this project's log targets.
 const OURS: &str = "e2l_";
 
-/// Why there is no log.
+/// Why logging could not be started.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// The filter is none.
+    /// The filter's syntax is invalid.
     #[error("`log` is no filter, such as `info` or `info,openraft=warn`: {0}")]
     Filter(#[from] tracing_subscriber::filter::ParseError),
-    /// The system gives no thread.
+    /// The writer thread could not be started.
     #[error("no thread can be started for the log: {0}; raise the limit of processes")]
     Thread(#[from] std::io::Error),
 }
 
-/// Begins to log to standard error, as `RUST_LOG` says or else `filter`, in the same syntax. What cannot be written, because a disk
-/// is full or its reader has gone or does not read, is left out. The log ends when what this returns is dropped.
+/// Starts logging to standard error. `RUST_LOG` overrides `filter`, which has the same syntax.
+///
+/// Logging never blocks: lines that cannot be written are dropped. Keep the returned guard until the program
+/// ends.
 ///
 /// # Errors
-/// The filter is none, or the system gives no thread.
+/// The filter is invalid, or the writer thread cannot be started.
 pub fn start_log(filter: &str) -> Result<Log, LogError> {
     let filter = EnvFilter::try_from_default_env().or_else(|_| EnvFilter::try_new(filter))?;
     let lines = LogLines::to(std::io::stderr())?;
@@ -67,15 +69,15 @@ pub fn start_log(filter: &str) -> Result<Log, LogError> {
         .with_env_filter(filter)
         .with_writer(move || lines.clone())
         .with_ansi(false)
-        // They would be told to standard error with a panic if it cannot be written.
+        // Internal errors would be printed to standard error, which panics if that cannot be written.
         .log_internal_errors(false)
         .event_format(Sparing::default())
         .init();
     Ok(log)
 }
 
-/// Says on standard output that this daemon is ready, for whoever has started it and waits, and what of it is to be known. As the
-/// log is often there, too, the daemon works all the same if it cannot be written.
+/// Prints `ready` and the details in `known` on standard output, for the process that started this daemon. A
+/// write error is only logged.
 pub fn say_ready(known: &str) {
     let line = format!("ready {known}");
     let mut output = std::io::stdout();
@@ -84,7 +86,8 @@ pub fn say_ready(known: &str) {
     }
 }
 
-/// How a daemon ends. An error is one line on standard error, with each cause that it does not name yet.
+/// Converts a daemon's result to its exit code. An error is printed as one line on standard error, with each
+/// cause that the message does not already contain.
 pub fn exit_code(result: Result<(), impl AsRef<dyn Error>>) -> ExitCode {
     let Err(error) = result else {
         return ExitCode::SUCCESS;
@@ -96,12 +99,12 @@ pub fn exit_code(result: Result<(), impl AsRef<dyn Error>>) -> ExitCode {
             line = format!("{line}: {cause}");
         }
     }
-    // Nobody is left to tell if this fails.
+    // There is nowhere left to report a write error.
     let _ = writeln!(std::io::stderr(), "error: {line}");
     ExitCode::FAILURE
 }
 
-/// Writes lines as they come, but few of those that are alike. Debug output is written whole: who asks for it wants all.
+/// A log formatter that suppresses repeated lines. Debug and trace lines are never suppressed.
 struct Sparing {
     format: Format<Full, ()>,
     limits: Mutex<Limits>,
@@ -150,8 +153,8 @@ where
     }
 }
 
-/// What lines are alike in: those of our own crates in everything, those of others in all but numbers. They count
-/// attempts and name how long they wait.
+/// Returns the hash under which lines count as repeats. Numbers are ignored in other crates' lines, which
+/// often contain attempt counts and delays.
 fn kind(target: &str, line: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     if target.starts_with(OURS) {
@@ -164,12 +167,12 @@ fn kind(target: &str, line: &str) -> u64 {
     hasher.finish()
 }
 
-/// One kind of line.
+/// The token bucket of one kind of line.
 #[derive(Debug)]
 struct Seen {
-    /// Lines that were written and still count.
+    /// Written lines that still count against the burst.
     written: u32,
-    /// When one of them last ceased to.
+    /// When the bucket was last refilled.
     since: Instant,
     left_out: u64,
 }
@@ -188,7 +191,7 @@ impl Limits {
         }
     }
 
-    /// As [`Repeats::admit`].
+    /// Applies both limits. Returns the same as [`Repeats::admit`].
     fn admit(&mut self, kind: u64, site: u64, now: Instant) -> Option<u64> {
         Some(self.alike.admit(kind, now)? + self.sites.admit(site, now)?)
     }
@@ -208,7 +211,8 @@ impl Repeats {
         }
     }
 
-    /// Whether a line may be written now; if so, how many alike were left out since the last one.
+    /// Returns `None` if the line must be suppressed. Otherwise returns how many similar lines were
+    /// suppressed since the last one written.
     fn admit(&mut self, kind: u64, now: Instant) -> Option<u64> {
         let Rate { burst, pause } = self.rate;
         if self.kinds.len() >= KINDS && !self.kinds.contains_key(&kind) {

@@ -1,4 +1,4 @@
-//! Writes the lines of a log on a thread of its own: whoever reads them may stand still, as a terminal does after Ctrl-S.
+//! Writes log lines on a dedicated thread, because the output may block, as a terminal does after Ctrl-S.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -7,18 +7,18 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 use std::time::Duration;
 
-/// Lines that wait to be written. What comes then is left out.
+/// Capacity of the queue of lines. Further lines are dropped.
 const WAITING: usize = 4096;
-/// How long a program that ends waits until all are written.
+/// Longest wait at exit for the queue to be written.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 enum Message {
     Line(Vec<u8>),
-    /// All before it are written: says so.
+    /// A flush request, which is acknowledged once all earlier lines are written.
     End(SyncSender<()>),
 }
 
-/// Takes lines and never waits. Cheap to clone.
+/// A non-blocking writer that queues lines for the log thread. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct LogLines {
     queue: SyncSender<Message>,
@@ -38,21 +38,21 @@ impl LogLines {
     }
 }
 
-/// What cannot be written is left out.
+/// The log thread's loop. Lines that cannot be written are dropped.
 fn write(lines: &Receiver<Message>, mut output: impl Write) {
     for message in lines {
         match message {
             Message::Line(line) => {
                 let _ = output.write_all(&line);
             }
-            // Whoever asked may not wait any more.
+            // The requester may have timed out already.
             Message::End(written) => drop(written.try_send(())),
         }
     }
 }
 
 impl Write for LogLines {
-    /// A line comes whole, in one call.
+    /// Queues one complete line.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let missing = self.left_out.swap(0, Ordering::Relaxed);
         let mut text = Vec::new();
@@ -71,7 +71,7 @@ impl Write for LogLines {
     }
 }
 
-/// A log that has begun. Dropped where a program ends, it sees to it that the last lines are written, if anybody reads them.
+/// The guard of a running log. Dropping it waits up to a second for the queued lines to be written.
 #[must_use = "the last lines are lost if it is dropped early, or never"]
 pub struct Log(pub(crate) LogLines);
 
@@ -79,7 +79,7 @@ impl Drop for Log {
     fn drop(&mut self) {
         let (written, end) = sync_channel(1);
         if self.0.queue.try_send(Message::End(written)).is_ok() {
-            // No answer: nobody reads.
+            // A timeout means that the output is blocked.
             let _ = end.recv_timeout(TIMEOUT);
         }
     }

@@ -2,7 +2,7 @@
 
 use prometheus::{CounterVec, GaugeVec, Opts, Registry, TextEncoder};
 
-/// The values of a metric's labels, in their order, and the metric's value there.
+/// One time series: its label values in the order of the label names, and its value.
 pub type Series<const N: usize> = ([String; N], f64);
 
 /// Metrics whose names share a prefix. Names follow <https://prometheus.io/docs/practices/naming/>: base units, and `_total` for counters.
@@ -14,7 +14,7 @@ pub struct Metrics {
 }
 
 impl Metrics {
-    /// None yet. Each name will begin with `prefix` and an underscore.
+    /// Creates an empty set. Each name will begin with `prefix` and an underscore.
     pub fn new(prefix: &'static str) -> Self {
         Self {
             prefix,
@@ -74,7 +74,7 @@ impl Metrics {
         }
     }
 
-    /// The text.
+    /// Renders the metrics in Prometheus's text format.
     ///
     /// # Errors
     /// A name was invalid, or added twice.

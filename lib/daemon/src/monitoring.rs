@@ -25,7 +25,7 @@ pub struct MetricsOptions {
     pub listen: Option<SocketAddr>,
 }
 
-/// The system refuses the address for metrics.
+/// The error for a metrics address that cannot be bound.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "cannot listen on {address} for metrics: {source}; stop what listens there, or change `metrics.listen`"
@@ -35,27 +35,28 @@ pub struct MetricsError {
     source: std::io::Error,
 }
 
-/// A program that tells how it is.
+/// A daemon that reports its metrics and health.
 pub trait Monitored: Send + Sync + 'static {
-    /// The text of its [`Metrics`](crate::Metrics). May block for as long as a database takes to answer.
+    /// Returns the rendered [`Metrics`](crate::Metrics). May block on a database.
     ///
     /// # Errors
-    /// What cannot be read, in one sentence.
+    /// A value cannot be read. The message is one sentence.
     fn metrics(&self) -> Result<String, String>;
 
-    /// Whether it does what it is there for.
+    /// Checks that the daemon is doing its job.
     ///
     /// # Errors
-    /// What keeps it from that, in one sentence.
+    /// The reason why the daemon is unhealthy, in one sentence.
     fn health(&self) -> Result<(), String>;
 
-    /// What else is worth knowing with that, one line each; nothing by default.
+    /// Returns further lines for the response of `/healthz`. There are none by default.
     fn notes(&self) -> Vec<String> {
         Vec::new()
     }
 }
 
-/// Serves `/metrics` and `/healthz` (200, or 503 and why; then notes) until the process ends, if an address is set.
+/// Serves `/metrics` and `/healthz` in the background, if an address is set. `/healthz` returns 200, or 503
+/// with the reason, followed by the notes.
 ///
 /// # Errors
 /// The address cannot be used.
@@ -76,10 +77,11 @@ pub async fn serve_metrics(
     Ok(())
 }
 
-/// Asks the daemon with these settings for `/healthz`, and returns its answer. It blocks.
+/// Requests `/healthz` from the daemon with these settings, and returns the response's body. Blocks the
+/// thread.
 ///
 /// # Errors
-/// Why it is not healthy, or does not answer.
+/// The daemon is unhealthy or does not answer, or `listen` is not set.
 pub fn ask_health(options: &MetricsOptions) -> Result<String, String> {
     let address = options
         .listen

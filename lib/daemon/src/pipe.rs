@@ -1,37 +1,38 @@
-//! How blocks travel through a pipe: a kind, a length (big-endian), the bytes.
+//! The protocol for sending blocks through a pipe. Each frame has a kind byte, a 32-bit big-endian length,
+//! and the payload.
 //!
-//! `e2l peer audit` runs `e2l-peer` as a child process to read a stopped peer's files or to replay blocks. So `e2l` links no
-//! RocksDB, and checks stored blocks with the same verifier as blocks from a live peer.
+//! `e2l peer audit` runs `e2l-peer` as a child process to read a stopped peer's files or to replay blocks. So
+//! `e2l` links no RocksDB, and checks stored blocks with the same verifier as blocks from a live peer.
 
 use std::io::{self, Read, Write};
 
-/// Longest content, bytes.
+/// Longest payload, in bytes.
 const MAX: u32 = 256 << 20;
 
-/// One message.
+/// One message on the pipe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Frame {
     /// Height of the newest block that follows.
     Height(u64),
     /// Canonical bytes of a block.
     Block(Vec<u8>),
-    /// Canonical bytes of the proof that the block before is final.
+    /// Canonical bytes of the proof that the preceding block is final.
     Proof(Vec<u8>),
-    /// Canonical bytes of the proof of a change of the configuration: all of them come before the blocks.
+    /// Canonical bytes of the proof of a configuration change. All such frames precede the blocks.
     ConfigChange(Vec<u8>),
-    /// What does not hold, in words; nothing follows.
+    /// A description of a failed check. No frame follows.
     Finding(String),
-    /// Everything was read, and holds as far as the sender can tell.
+    /// The end: the sender has read everything and found no fault.
     End,
 }
 
 /// Why a message cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
-    /// The pipe.
+    /// Reading the pipe failed.
     #[error("the pipe ended early: {0}")]
     Io(#[from] io::Error),
-    /// Not a message.
+    /// The frame's kind is unknown, or its length is invalid.
     #[error("{0:#04x} is not a known kind of message ({1} bytes): are both programs of one release?")]
     Unknown(u8, u32),
 }

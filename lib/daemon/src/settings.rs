@@ -20,7 +20,7 @@ pub enum SettingsError {
         /// The I/O error.
         source: std::io::Error,
     },
-    /// A setting is unknown, or its value makes no sense.
+    /// A setting is unknown, or its value is invalid.
     #[error("correct {place}: {message}")]
     Invalid {
         /// The file, or the variable.
@@ -117,7 +117,7 @@ fn set<T: DeserializeOwned>(table: &Table, key: &str, text: &str) -> Result<(T, 
     Err(why)
 }
 
-/// serde's words for a name that no field has, and for a section in the place of a plain setting.
+/// Returns whether serde's error means that the setting does not exist, rather than that its value is wrong.
 fn is_about_the_name(message: &str) -> bool {
     message.starts_with("unknown field") || message.starts_with("invalid type: map")
 }

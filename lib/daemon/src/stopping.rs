@@ -1,4 +1,4 @@
-//! How a program learns that it is to stop.
+//! Shutdown requests: signals, and the end of the parent process.
 
 use std::fs;
 use std::future::Future;
@@ -7,23 +7,24 @@ use std::thread;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 
-/// A signal that this process catches, unless it was started with that signal ignored: `nohup` does so with SIGHUP, and a shell
-/// script with the SIGINT of what it starts in the background. Whoever did wants the process to live on.
+/// A signal handler that respects an inherited "ignore". `nohup` ignores SIGHUP, and shells ignore SIGINT for
+/// background jobs, so that the process survives those signals.
 pub struct CaughtSignal(Option<Signal>);
 
 impl CaughtSignal {
-    /// Catches it from now on. Only the first call in a process can tell whether it was ignored.
+    /// Installs the handler, unless the signal is ignored. Only the first call for a signal in a process can
+    /// detect that.
     ///
     /// # Errors
-    /// The system gives no signals.
+    /// The handler cannot be installed.
     pub fn new(kind: SignalKind) -> io::Result<Self> {
-        // Where the kernel does not tell, none is.
+        // Without `/proc`, assume that no signal is ignored.
         let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
         let caught = (!is_ignored(&status, kind)).then(|| signal(kind));
         caught.transpose().map(Self)
     }
 
-    /// Waits for the next one; for ever, if it is ignored.
+    /// Waits for the next signal. Never returns if the signal is ignored.
     pub async fn recv(&mut self) {
         match &mut self.0 {
             Some(signal) => _ = signal.recv().await,
@@ -32,7 +33,7 @@ impl CaughtSignal {
     }
 }
 
-/// Whether a process ignores a signal, by its `status` in /proc.
+/// Returns whether a signal is ignored, given the text of `/proc/self/status`.
 fn is_ignored(status: &str, kind: SignalKind) -> bool {
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
     let mask = mask.and_then(|mask| u128::from_str_radix(mask.trim(), 16).ok());
@@ -40,12 +41,13 @@ fn is_ignored(status: &str, kind: SignalKind) -> bool {
     mask.is_some_and(|mask| (mask >> (kind.as_raw_value() - 1)) & 1 == 1)
 }
 
-/// Resolves when this process is asked to stop: by SIGTERM or SIGINT, and, if `with_parent`, when standard input is closed, as
-/// it is when the program that holds its other end has ended, however it did. The signals are caught from this call on; one that
-/// was ignored stays so.
+/// Returns a future that completes on SIGTERM or SIGINT. With `with_parent`, it also completes when standard
+/// input closes, which happens when the parent process ends.
+///
+/// The signals are caught from this call on. A signal that was ignored stays ignored.
 ///
 /// # Errors
-/// The system gives no signals, or no thread.
+/// A signal handler or the watching thread cannot be set up.
 pub fn asked_to_stop(with_parent: bool) -> io::Result<impl Future<Output = ()> + Send> {
     let mut terminate = CaughtSignal::new(SignalKind::terminate())?;
     let mut interrupt = CaughtSignal::new(SignalKind::interrupt())?;
@@ -56,7 +58,7 @@ pub fn asked_to_stop(with_parent: bool) -> io::Result<impl Future<Output = ()> +
     Ok(async move {
         let parent_gone = async {
             match parent {
-                // The thread says it, or is gone itself.
+                // An error means that the watching thread has died, which also counts as a request to stop.
                 Some(closed) => drop(closed.await),
                 None => std::future::pending().await,
             }
@@ -69,12 +71,12 @@ pub fn asked_to_stop(with_parent: bool) -> io::Result<impl Future<Output = ()> +
     })
 }
 
-/// Resolves when `input` has come to its end. A thread reads that no runtime knows of: a runtime waits at its end for its own
-/// threads, and this one goes on for as long as the other side lives.
+/// Returns a receiver that completes at the end of `input`. Uses a plain thread, because Tokio's shutdown
+/// would wait for a blocking task that is still reading.
 fn closed(mut input: impl Read + Send + 'static) -> io::Result<oneshot::Receiver<()>> {
     let (end, ended) = oneshot::channel();
     thread::Builder::new().name("parent".to_owned()).spawn(move || {
-        // An error is an end, too.
+        // A read error also counts as the end.
         let _ = io::copy(&mut input, &mut io::sink());
         let _ = end.send(());
     })?;

@@ -1,4 +1,5 @@
-//! The calling side. A [`Target`](crate::Target) names a peer, and a [`Channel`](crate::Channel) connects to it again whenever a call needs that.
+//! The client side. A [`Target`](crate::Target) names a peer, and a [`Channel`](crate::Channel) keeps one
+//! connection to it, reconnecting when a call needs that.
 
 pub(crate) mod channel;
 pub(crate) mod target;

@@ -1,4 +1,4 @@
-//! What callers and servers share: the messages, their codec and statuses, and the memory that a call may take.
+//! The gRPC layer that clients and servers share: messages, codec, statuses, errors and callers' quotas.
 
 pub(crate) mod codec;
 pub(crate) mod error;

@@ -29,7 +29,7 @@ pub(crate) const MAX_STREAMS: u32 = 128;
 ///
 /// `h2` never frees a stream that was reset while it waited for the connection's window. An attacker could pile up such streams.
 pub(crate) const MAX_KEPT_STREAMS: usize = 512;
-/// Bytes that may be under way on a stream that carries whole blocks over a long line.
+/// The flow-control window for streams that carry whole blocks over high-latency links, in bytes.
 pub(crate) const LARGE_WINDOW: u32 = 4 << 20;
 
 /// Pings the other side until the connection fails. It never returns: the connection reports its own end.
@@ -45,9 +45,10 @@ pub(crate) async fn keep_alive(pings: Option<PingPong>) {
     std::future::pending().await
 }
 
-/// The status of a call whose stream or connection has failed. It has a source, unlike any status that the other side sends.
+/// Converts a failure of a stream or connection into a status. It has an error source, unlike a status
+/// received from the other side.
 pub(crate) fn broken(error: h2::Error) -> Status {
-    // The text of a GOAWAY frame is the other side's, so it is left out.
+    // Drop a GOAWAY frame's debug text, which the other side controls.
     let error = error.reason().map_or(error, h2::Error::from);
     let mut status = match error.reason() {
         Some(h2::Reason::CANCEL) => Status::cancelled("the other side has cancelled the call"),

@@ -3,7 +3,7 @@
 use std::io;
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// A runtime of its own. Dropping it ends its tasks without waiting for them, so an asynchronous task may drop it.
+/// A dedicated Tokio runtime. Dropping it ends its tasks without blocking, so an async task may drop it.
 #[derive(Debug)]
 pub struct Threads {
     handle: Handle,
@@ -12,10 +12,10 @@ pub struct Threads {
 }
 
 impl Threads {
-    /// Starts one thread with this name.
+    /// Starts a runtime with one worker thread of this name.
     ///
     /// # Errors
-    /// The system gives no thread.
+    /// The thread cannot be started.
     pub fn one(name: &str) -> io::Result<Self> {
         Self::start(Builder::new_multi_thread().thread_name(name).worker_threads(1))
     }

@@ -1,4 +1,5 @@
-//! TLS failures in words, and certificates that lose their trust while a connection is open.
+//! Explanations of TLS failures, and detection of certificates that lose their trust while a connection is
+//! open.
 
 pub(crate) mod distrust;
 pub(crate) mod reason;

@@ -1,51 +1,52 @@
-//! containerd's interface, generated from `proto/containerd`.
+//! containerd's gRPC interface, generated from `proto/containerd`.
 
-/// Its events, as messages.
+/// The payloads of containerd's events.
 pub mod happened {
     include!("../../generated/containerd.events.rs");
 }
 
-/// Its event service.
+/// The event service.
 pub mod events {
     include!("../../generated/containerd.services.events.v1.rs");
 }
 
-/// Its containers.
+/// The container service.
 pub mod containers {
     include!("../../generated/containerd.services.containers.v1.rs");
 }
 
-/// Their processes.
+/// The task service. A task is a container's main process.
 pub mod tasks {
     include!("../../generated/containerd.services.tasks.v1.rs");
 }
 
-/// Its blobs, among them the manifests and configurations of images.
+/// The content service, which serves blobs such as the manifests and configurations of images.
 pub mod content {
     include!("../../generated/containerd.services.content.v1.rs");
 }
 
-/// Its images.
+/// The image service.
 pub mod images {
     include!("../../generated/containerd.services.images.v1.rs");
 }
 
-/// The namespaces that all of these are in.
+/// The namespace service.
 pub mod namespaces {
     include!("../../generated/containerd.services.namespaces.v1.rs");
 }
 
-/// Its service for Kubernetes, the Container Runtime Interface.
+/// The Container Runtime Interface (CRI), which containerd offers to Kubernetes.
 pub mod cri {
     include!("../../generated/runtime.v1.rs");
 }
 
-/// What it is.
+/// The version service.
 pub mod version {
     include!("../../generated/containerd.services.version.v1.rs");
 }
 
-/// Nanoseconds since the Unix epoch; `None` for none, and for the year 1 of a moment that never was.
+/// Converts a timestamp to nanoseconds since the Unix epoch. Returns `None` if it is absent or out of range,
+/// such as the year 1 that containerd writes for "never".
 pub fn nano(moment: Option<&prost_types::Timestamp>) -> Option<i64> {
     let moment = moment?;
     let nano = moment

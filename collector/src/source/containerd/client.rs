@@ -1,4 +1,4 @@
-//! A connection to a containerd.
+//! A gRPC client of containerd.
 
 use super::api::containers::containers_client::ContainersClient;
 use super::api::containers::{Container, GetContainerRequest, ListContainersRequest};
@@ -28,61 +28,62 @@ use tonic::metadata::{AsciiMetadataValue, MetadataMap};
 use tonic::transport::{Channel, Endpoint, Uri};
 use tonic::{Code, Request, Response, Status, Streaming};
 
-/// Longest wait for an answer.
+/// Timeout for connecting and for each request.
 const ANSWER: Duration = Duration::from_secs(30);
-/// Names the namespace of a request.
+/// The gRPC metadata key that selects a request's namespace.
 const NAMESPACE: &str = "containerd-namespace";
-/// Largest message that is taken, bytes; containerd sends up to 16 MiB.
+/// Largest accepted message, in bytes. containerd sends up to 16 MiB.
 const MAX_MESSAGE: usize = 16 << 20;
-/// Events of these topics are asked for.
+/// Filters for the event topics that the collector subscribes to.
 const TOPICS: [&str; 2] = [r#"topic~="^/containers/""#, r#"topic~="^/tasks/""#];
 
-/// Why containerd does not answer as it should.
+/// A failed request to containerd.
 #[derive(Debug, thiserror::Error)]
 pub enum ContainerdError {
-    /// It cannot be reached.
+    /// containerd cannot be reached.
     #[error("no connection: {0}")]
     Connect(String),
-    /// It refuses, or hangs up.
+    /// containerd returned an error or closed the connection.
     #[error("{what}: {}", .status.message())]
     Refused {
-        /// What was asked.
+        /// The request that failed.
         what: &'static str,
-        /// Its answer.
+        /// The gRPC status.
         status: Box<Status>,
     },
 }
 
 impl ContainerdError {
-    /// Whether an answer was too large to be sent. containerd stores containers that it cannot send.
+    /// Returns whether the response exceeded the message size limit. containerd stores containers that are
+    /// too large for it to send.
     pub fn is_too_large(&self) -> bool {
         matches!(self, Self::Refused { status, .. } if matches!(status.code(), Code::ResourceExhausted | Code::OutOfRange))
     }
 
-    /// Of a stream that breaks off.
+    /// Wraps the status with which the event stream broke off.
     pub fn interrupted(status: Status) -> Self {
         refused("events")(status)
     }
 }
 
-/// See the module.
+/// A connection to containerd. Clones share the connection.
 #[derive(Clone)]
 pub struct Client {
     channel: Channel,
 }
 
 impl Client {
-    /// Connects to a socket.
+    /// Connects to containerd's Unix socket.
     ///
     /// # Errors
-    /// Nobody listens there.
+    /// Nothing listens on the socket.
     pub async fn connect(socket: &Path) -> Result<Self, ContainerdError> {
         let socket = socket.to_owned();
         let connector = tower::service_fn(move |_: Uri| {
             let socket = socket.clone();
             async move { Ok::<_, io::Error>(TokioIo::new(UnixStream::connect(socket).await?)) }
         });
-        // The name is for HTTP only.
+        // HTTP requires a host name. The connector ignores it.
         let endpoint = Endpoint::from_static("http://containerd").connect_timeout(ANSWER);
         let channel = endpoint.connect_with_connector(connector).await;
         Ok(Self {
@@ -90,20 +91,20 @@ impl Client {
         })
     }
 
-    /// Its version.
+    /// Returns containerd's version.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails or times out.
     pub async fn version(&self) -> Result<String, ContainerdError> {
         let asked = VersionClient::new(self.channel.clone()).version(within(())).await;
         let answer = asked.map_err(refused("version"))?;
         Ok(answer.into_inner().version)
     }
 
-    /// Subscribes to its events. It answers with the first one.
+    /// Subscribes to container and task events. Returns only when the first event arrives.
     ///
     /// # Errors
-    /// It hangs up.
+    /// containerd closes the connection.
     pub async fn subscribe(&self) -> Result<Streaming<Envelope>, ContainerdError> {
         let mut client = EventsClient::new(self.channel.clone()).max_decoding_message_size(MAX_MESSAGE);
         let filters = TOPICS.map(str::to_owned).to_vec();
@@ -111,10 +112,10 @@ impl Client {
         asked.map(Response::into_inner).map_err(refused("events"))
     }
 
-    /// The namespaces that it knows.
+    /// Lists all namespaces.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails or times out.
     pub async fn namespaces(&self) -> Result<Vec<String>, ContainerdError> {
         let request = within(ListNamespacesRequest::default());
         let asked = NamespacesClient::new(self.channel.clone()).list(request).await;
@@ -122,11 +123,11 @@ impl Client {
         Ok(answer.namespaces.into_iter().map(|one| one.name).collect())
     }
 
-    /// All containers of a namespace, one after the other, since each brings its whole specification; of that only what it
-    /// reserves is kept.
+    /// Lists the containers of a namespace with their resource limits. The list is streamed, because each
+    /// container carries its whole OCI specification; only the limits are kept.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails or times out.
     pub async fn containers(
         &self,
         namespace: &str,
@@ -145,10 +146,10 @@ impl Client {
         Ok(all)
     }
 
-    /// A container, and what it reserves; `None` if there is none.
+    /// Returns a container with its resource limits, or `None` if it does not exist.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails or times out.
     pub async fn container(
         &self,
         namespace: &str,
@@ -163,10 +164,10 @@ impl Client {
         }
     }
 
-    /// The tasks of a namespace: of each container that has one, its process.
+    /// Lists the tasks (the containers' main processes) of a namespace.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails or times out.
     pub async fn tasks(&self, namespace: &str) -> Result<Vec<Process>, ContainerdError> {
         let mut client = TasksClient::new(self.channel.clone()).max_decoding_message_size(MAX_MESSAGE);
         let asked = client.list(of_namespace(namespace, ListTasksRequest::default()));
@@ -174,11 +175,11 @@ impl Client {
         Ok(answer.into_inner().tasks)
     }
 
-    /// The task of a container; `None` if it has none. A list leaves out whose shim does not answer, and this is an error
-    /// then.
+    /// Returns a container's task, or `None` if it has no task.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails, for example because the task's shim does not respond. [`Self::tasks`] silently
+    /// omits such a task.
     pub async fn task(&self, namespace: &str, id: &str) -> Result<Option<Process>, ContainerdError> {
         let container_id = id.to_owned();
         let request = of_namespace(namespace, GetRequest { container_id });
@@ -189,10 +190,10 @@ impl Client {
         }
     }
 
-    /// The ids of all containers of Kubernetes, without the pods' sandboxes.
+    /// Lists the ids of all Kubernetes containers, without the pods' sandboxes.
     ///
     /// # Errors
-    /// It does not answer, or does not serve Kubernetes.
+    /// The request fails or times out, or this containerd does not offer the CRI.
     pub async fn cri_containers(&self) -> Result<Vec<String>, ContainerdError> {
         let mut client =
             RuntimeServiceClient::new(self.channel.clone()).max_decoding_message_size(MAX_MESSAGE);
@@ -203,10 +204,10 @@ impl Client {
         Ok(answer.containers.into_iter().map(|one| one.id).collect())
     }
 
-    /// The status of a container of Kubernetes; `None` if there is none, or if the id is a sandbox's.
+    /// Returns a Kubernetes container's status, or `None` if the id is unknown or belongs to a sandbox.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails or times out.
     pub async fn cri_status(&self, id: &str) -> Result<Option<ContainerStatus>, ContainerdError> {
         let container_id = id.to_owned();
         let request = within(ContainerStatusRequest { container_id });
@@ -220,10 +221,10 @@ impl Client {
         }
     }
 
-    /// A blob; `None` if there is none. Of a blob that is larger than a message only the beginning is returned.
+    /// Reads a blob, or returns `None` if it does not exist. Reading stops after about [`MAX_MESSAGE`] bytes.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails or times out.
     pub async fn blob(&self, namespace: &str, digest: String) -> Result<Option<Vec<u8>>, ContainerdError> {
         let read = async {
             let request = of_namespace(namespace, ReadContentRequest { digest });
@@ -246,10 +247,10 @@ impl Client {
         }
     }
 
-    /// The digest that an image's name stands for now; `None` if there is none.
+    /// Resolves an image name to its current digest. Returns `None` if there is no such image.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The request fails or times out.
     pub async fn image_digest(
         &self,
         namespace: &str,
@@ -279,10 +280,10 @@ fn with_resources(mut container: Container) -> (Container, Option<Resources>) {
     (container, resources)
 }
 
-/// Whether somebody answers at a socket.
+/// Checks that containerd responds on a socket.
 ///
 /// # Errors
-/// Nobody does within `max_wait`.
+/// The request fails, or takes longer than `max_wait`.
 pub async fn is_there(socket: PathBuf, max_wait: Duration) -> Result<(), String> {
     let asked = async { Client::connect(&socket).await?.version().await };
     match timeout(max_wait, asked).await {
@@ -308,7 +309,8 @@ fn of_namespace<T>(namespace: &str, message: T) -> Request<T> {
 }
 
 fn set_namespace(metadata: &mut MetadataMap, namespace: &str) {
-    // containerd takes letters, digits, dots, dashes and underscores only: what is none it refuses for want of a name.
+    // A valid namespace is always valid metadata. An invalid one is omitted, and containerd then refuses the
+    // request.
     if let Ok(value) = AsciiMetadataValue::try_from(namespace) {
         metadata.insert(NAMESPACE, value);
     }

@@ -1,4 +1,5 @@
-//! What a container is: its image, its runtime and its labels, of which its events say nothing.
+//! Adds a container's image, runtime, labels and resource limits to its events. containerd's events carry
+//! none of them.
 
 use super::api::containers::Container;
 use super::api::nano;
@@ -12,11 +13,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Most containers that are remembered; beyond, all are asked for again.
+/// Most cached containers. A full cache is cleared.
 const MOST: usize = 4096;
-/// Longest wait for an answer; the event is recorded without it then.
+/// Timeout for looking up a container. After it, the event is recorded without the description.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// Attributes that containerd says itself. A label of such a name is dropped.
+/// Attribute names reserved for values from containerd itself. A label with such a name is dropped.
 const OWN: [&str; 7] = [
     "execID",
     "exitCode",
@@ -27,7 +28,7 @@ const OWN: [&str; 7] = [
     "runtime",
 ];
 
-/// Labels as attributes, without those that would pass for what containerd says.
+/// Converts labels to attributes, dropping labels that could impersonate containerd's own attributes.
 pub fn labels(mut labels: Labels) -> Labels {
     let count = labels.len();
     labels.retain(|name, _| !OWN.contains(&name.as_str()));
@@ -35,7 +36,7 @@ pub fn labels(mut labels: Labels) -> Labels {
     of_labels(labels, dropped as u64)
 }
 
-/// Labels, and beside them what containerd says.
+/// Returns a container's labels, image and runtime as attributes.
 pub fn attributes(container: &Container) -> Labels {
     let mut attributes = labels(container.labels.clone().into_iter().collect());
     attributes.insert("image".to_owned(), container.image.clone());
@@ -45,21 +46,21 @@ pub fn attributes(container: &Container) -> Labels {
     attributes
 }
 
-/// See the module.
+/// Looks up containers and caches their descriptions.
 pub struct Describer {
     socket: PathBuf,
     client: Option<Client>,
     known: HashMap<String, Described>,
 }
 
-/// What a container is.
+/// A container's cached description.
 struct Described {
     attributes: BTreeMap<String, String>,
     resources: Option<Resources>,
 }
 
 impl Describer {
-    /// Of the containerd at this socket.
+    /// Creates a describer for the containerd at `socket`. It connects on first use.
     pub fn new(socket: PathBuf) -> Self {
         Self {
             socket,
@@ -68,12 +69,13 @@ impl Describer {
         }
     }
 
-    /// Forgets all containers. Call it after a gap, in which others may have taken their ids.
+    /// Clears the cache. Call this after a gap, during which new containers may have reused the ids.
     pub fn forget(&mut self) {
         self.known.clear();
     }
 
-    /// Adds what is known, or is answered when `may_ask`.
+    /// Adds the container's description to an event. On a cache miss, queries containerd only if `may_ask` is
+    /// set.
     pub async fn describe(&mut self, event: &mut Event, may_ask: bool) {
         let name = event.actor_id.clone();
         let is_new = matches!(event.action.as_str(), "create" | "update");
@@ -94,7 +96,7 @@ impl Describer {
             let own = std::mem::take(&mut event.attributes);
             event.attributes = known.attributes.clone();
             event.attributes.extend(own);
-            // They hold from such an event on.
+            // Resource limits take effect with these three actions.
             if known.resources.is_some() && matches!(event.action.as_str(), "create" | "start" | "update") {
                 let facts = event.facts.get_or_insert_default();
                 facts.resources = known.resources.clone();

@@ -1,8 +1,9 @@
-//! The machine that a containerd runs on. It does not tell, and is read on its own host only: the kernel tells.
+//! Describes containerd's host from `/proc`. containerd does not report its host, but always runs on the
+//! collector's.
 
 use crate::source::identity::EngineHost;
 
-/// This host.
+/// Returns the name, CPU count and memory of the collector's own host.
 pub fn own_host() -> EngineHost {
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
     EngineHost {
@@ -14,7 +15,7 @@ pub fn own_host() -> EngineHost {
     }
 }
 
-/// All that are on, also those that this process may not use.
+/// Counts all online CPUs in `/proc/stat`, including those that this process may not use.
 fn cpus(stat: &str) -> Option<i64> {
     let of_one = |line: &&str| {
         line.strip_prefix("cpu")

@@ -1,4 +1,5 @@
-//! Asks containerd for an image's labels. Its clients copy them onto the containers that they create.
+//! Reads an image's labels from containerd. containerd's clients copy these labels onto the containers that
+//! they create.
 
 use super::client::{Client, ContainerdError};
 use super::describer;
@@ -8,17 +9,17 @@ use crate::source::image_labels::{Image, Images};
 use serde::Deserialize;
 use std::path::PathBuf;
 
-/// Most blobs that are asked for to find one image's configuration.
+/// Most blobs that are fetched to find one image's configuration.
 const MOST_BLOBS: usize = 64;
 
 /// The images of the containerd at this socket.
 pub struct ContainerdImages(pub PathBuf);
 
-/// An index, a manifest or a configuration of the OCI image format, as far as it leads to labels.
+/// An OCI image index, manifest or configuration, reduced to the fields that lead to the labels.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Document {
-    /// Of an index: a manifest for each platform. Only those that were pulled are there.
+    /// In an index: one manifest for each platform. Only pulled manifests exist locally.
     manifests: Vec<Member>,
     config: Option<Member>,
 }
@@ -56,7 +57,7 @@ impl ContainerdImages {
 
 impl Images for ContainerdImages {
     async fn labels(&mut self, image: Image<'_>) -> Result<Labels, String> {
-        // A container can be made from a directory.
+        // A container created from a directory has no image.
         let Some((namespace, _)) = split(image.container).filter(|_| !image.name.is_empty()) else {
             return Ok(Labels::new());
         };

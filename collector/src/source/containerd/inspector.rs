@@ -1,7 +1,7 @@
-//! The task that asks containerd for its state and puts the answers behind the events that were read before them.
+//! The task that lists containerd's state and queues each snapshot behind the events read so far.
 //!
-//! A shim changes a task's state first and tells of it a little later, so that an answer waits for events that it may be
-//! ahead of. Of whom one comes meanwhile, it is asked again.
+//! A shim changes a task's state first and publishes the event a little later. So a snapshot is held back
+//! until such events have arrived. A container that gets an event meanwhile is inspected again.
 
 use super::client::{Client, ContainerdError};
 use super::roster::Roster;
@@ -20,37 +20,38 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// How much later than its state a task's event is read, at most, unless its shim is in trouble.
+/// Longest delay between a task's change of state and its event, if its shim is healthy.
 const TOLD_LATER: Duration = Duration::from_millis(500);
-/// First and longest pause before it is asked again.
+/// Shortest and longest backoff before containers are inspected again.
 const AGAIN: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(60));
 /// Pause after a round that failed.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 
 type Names = BTreeSet<String>;
 
-/// See the module.
+/// Periodically reads containerd's state, for the comparison with the record.
 pub struct Inspector<S> {
-    /// Where containerd is.
+    /// containerd's socket.
     pub socket: PathBuf,
     /// Reads the state.
     pub state: S,
-    /// Takes the answers.
+    /// The queue that receives the snapshots.
     pub intake: Arc<Intake>,
-    /// Learns which tasks there are.
+    /// The table of tasks, which is updated with the tasks found.
     pub roster: Arc<Mutex<Roster>>,
-    /// Between two rounds; `None`: only when a subscription begins.
+    /// Interval between rounds. With `None`, a round runs only when a subscription begins.
     pub every: Option<Duration>,
-    /// Counts the subscriptions; even: there is none.
+    /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Receiver<u64>,
-    /// Room for answers.
+    /// Limits how many snapshots wait in the queue.
     pub places: Arc<Semaphore>,
-    /// Takes what is not known.
+    /// Receives the failures that raise an alarm.
     pub unknown: Unknown,
 }
 
 impl<S: ReadState> Inspector<S> {
-    /// Asks at the beginning of each subscription, after each period, and again for the ids that are sent to `again`.
+    /// Runs a round when a subscription begins, after each interval, and when container ids are sent to
+    /// `again`.
     pub async fn run(
         mut self,
         again: mpsc::UnboundedSender<Vec<String>>,
@@ -68,7 +69,7 @@ impl<S: ReadState> Inspector<S> {
                     Ok(()) => self.every,
                     Err(error) => {
                         tracing::warn!(socket = %self.socket.display(), %error, "containerd does not tell its state");
-                        // They are still wanted.
+                        // Keep the requested containers for the next round.
                         names = asked;
                         Some(self.every.unwrap_or(AFTER_FAILURE).min(AFTER_FAILURE))
                     }
@@ -97,7 +98,7 @@ impl<S: ReadState> Inspector<S> {
 
     async fn connected(&mut self) -> bool {
         if self.epoch.borrow().is_multiple_of(2) {
-            // The reader says that nothing is known.
+            // While disconnected, the reader raises its own alarm.
             self.unknown.is_known(Part::State);
         }
         let found = self
@@ -109,13 +110,14 @@ impl<S: ReadState> Inspector<S> {
         found
     }
 
-    /// Asks for all, and says of those that were asked for by name and are not there that they are gone.
+    /// Lists all containers and queues the snapshot. Containers in `names` that are not found are reported as
+    /// gone.
     async fn round(
         &self,
         names: &Names,
         again: &mpsc::UnboundedSender<Vec<String>>,
     ) -> Result<(), ContainerdError> {
-        // It is closed never.
+        // The semaphore is never closed.
         let Ok(place) = Arc::clone(&self.places).acquire_owned().await else {
             return Ok(());
         };
@@ -137,7 +139,7 @@ impl<S: ReadState> Inspector<S> {
         let inspected_nano = now_nano();
         sleep(TOLD_LATER).await;
         if *self.epoch.borrow() != epoch {
-            // Another subscription, or none: its beginning asks again.
+            // The subscription has ended. The next one starts a new round.
             return Ok(());
         }
         let listed: Names = seen.iter().map(|seen| seen.name.clone()).collect();
@@ -161,7 +163,7 @@ impl<S: ReadState> Inspector<S> {
                 services: None,
             },
             inspected_nano,
-            // It runs on this host, and does not tell what its clock shows.
+            // containerd runs on this host, so it has the collector's clock.
             ahead: Ahead::shown_between(now, now, now),
             again: again.clone(),
             place,
@@ -169,7 +171,7 @@ impl<S: ReadState> Inspector<S> {
         Ok(())
     }
 
-    /// When its task was started, if that was read.
+    /// Adds the task's start time, if its start event was read.
     fn with_start(&self, mut there: Inspected, pid: Option<u32>) -> Inspected {
         let mut roster = self.roster.lock();
         if let Some(pid) = pid {

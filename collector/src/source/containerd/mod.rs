@@ -1,7 +1,7 @@
-//! Events of a containerd, as they happen, and its state, to find out what did not come as an event.
+//! The source for containerd: its live events, and snapshots of its state that reveal missed events.
 //!
-//! Four tasks: one does nothing but read into memory ([`reader`]); one asks for the state ([`inspector`]); one adds to
-//! each event what its container is; the last drops the labels of images ([`ImageLabels`]).
+//! [`reader`] only reads events into memory, and [`inspector`] lists the state. Both feed one queue. From
+//! there [`describer`] adds each container's image and labels, and [`ImageLabels`] drops inherited labels.
 
 #[allow(
     dead_code,
@@ -50,14 +50,15 @@ use std::sync::Arc;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 
-/// Where it is, unless `CONTAINERD_ADDRESS` says.
+/// containerd's socket, unless `CONTAINERD_ADDRESS` is set.
 const DEFAULT_SOCKET: &str = "/run/containerd/containerd.sock";
-/// With more events waiting, a container is described only at its creation. Tariffs need the labels of that event.
+/// Above this many queued events, only `create` events trigger a lookup of their container. Tariffs need the
+/// labels of that event.
 const DESCRIBED_BACKLOG: usize = 4096;
-/// Answers that may wait.
+/// Most state snapshots that may wait in the queue.
 const ANSWERS: usize = 2;
 
-/// See the module.
+/// The source that records containerd.
 pub struct ContainerdSource {
     socket: PathBuf,
     selection: ContainerdOptions,
@@ -66,8 +67,8 @@ pub struct ContainerdSource {
 }
 
 impl ContainerdSource {
-    /// The containerd at a socket, else at the one that containerd's own client would use. Whether it answers is written to
-    /// `stats`.
+    /// Creates a source for the containerd at `socket`, by default at the socket that containerd's own client
+    /// uses. Alarms go to `stats`.
     pub fn new(
         socket: Option<&Path>,
         selection: ContainerdOptions,
@@ -84,7 +85,7 @@ impl ContainerdSource {
         }
     }
 
-    /// Where containerd is.
+    /// Returns containerd's socket.
     pub(super) fn socket(&self) -> &Path {
         &self.socket
     }
@@ -140,14 +141,14 @@ impl ContainerdSource {
     }
 }
 
-/// The tasks that read a containerd. They end when `outlet` is dropped.
+/// The running tasks that read containerd, with their queue. The tasks end when `outlet` is dropped.
 pub(super) struct Subscription {
     pub tasks: JoinSet<()>,
-    /// Takes further events, in order with containerd's.
+    /// The queue's input, for further events that must be ordered with containerd's.
     pub intake: Arc<Intake>,
-    /// Gives the events and the state.
+    /// The queue's output: events and state snapshots.
     pub outlet: Outlet,
-    /// Requests a comparison, with these containers in it.
+    /// Requests a state snapshot that includes the given containers.
     pub inspect: mpsc::UnboundedSender<Vec<String>>,
 }
 
@@ -169,7 +170,7 @@ impl Source for ContainerdSource {
     }
 
     fn repeats(&self) -> bool {
-        // A shim may tell again what containerd did not confirm.
+        // A shim may publish an event again if containerd did not acknowledge it.
         true
     }
 
@@ -191,7 +192,7 @@ impl Source for ContainerdSource {
                 ImageLabels::new(ContainerdImages(self.socket.clone()), self.stats).run(to_clean, events),
             );
             tasks.spawn(pass_on(Describer::new(self.socket), outlet, described));
-            // Its end ends the others.
+            // When `pass_on` ends it drops the outlet, which ends the other tasks.
             while tasks.join_next().await.is_some() {}
             Ok(())
         })

@@ -1,5 +1,7 @@
-//! The task that does nothing but read. containerd keeps what a subscriber has not read, and nothing for one that is not
-//! there: what happened meanwhile is known from its state only, so that each subscription begins with a gap.
+//! The task that reads containerd's events into memory.
+//!
+//! containerd buffers events for a connected subscriber, but keeps no history. So each subscription begins
+//! with a gap, and earlier changes are inferred from the state.
 
 use super::api::events::Envelope;
 use super::client::{Client, ContainerdError};
@@ -24,37 +26,37 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tonic::Streaming;
 
-/// Why each subscription begins with a gap.
+/// The reason recorded in the gap that begins each subscription.
 const FORGETS: &str = "containerd remembers no events, and the collector was not connected";
-/// containerd answers a subscription with the first event only. After so long it surely has begun.
+/// containerd confirms a subscription only with its first event. After this time it is assumed to be active.
 const BEGUN: Duration = Duration::from_millis(500);
-/// Name and version of the interface.
+/// Name and version of the event API, as recorded in the engine report.
 const API: &str = "containerd.services.events.v1";
 
-/// See the module.
+/// Subscribes to containerd's events, and reconnects when the stream ends.
 pub struct Reader {
-    /// Where containerd is.
+    /// containerd's socket.
     pub socket: PathBuf,
-    /// What of it is read.
+    /// The namespaces to record.
     pub selection: ContainerdOptions,
-    /// The Kubernetes node that it runs on, if it is read as one.
+    /// The Kubernetes node's name, if this reader serves the Kubernetes source.
     pub node: Option<String>,
-    /// Takes what is read.
+    /// The queue that receives the events.
     pub intake: Arc<Intake>,
-    /// Knows which tasks there are.
+    /// The table of tasks, which the events update.
     pub roster: Arc<Mutex<Roster>>,
-    /// Up to when everything was read, or is not this spool's, nanoseconds since the Unix epoch.
+    /// Events up to this time were read or predate the spool. Nanoseconds since the Unix epoch.
     pub read_nano: i64,
-    /// What containerd was when it was last recorded.
+    /// The container engine's identity as last recorded.
     pub identity: Option<EngineIdentity>,
-    /// Counts the subscriptions; even: there is none.
+    /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Sender<u64>,
-    /// Takes whether it answers.
+    /// Receives the alarm while containerd is unreachable.
     pub stats: SharedStats,
 }
 
 impl Reader {
-    /// Reads until nobody listens; connects again whenever the stream ends.
+    /// Reads until the queue is closed. Reconnects with backoff whenever the stream ends.
     pub async fn run(mut self) {
         let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
         let intake = Arc::clone(&self.intake);
@@ -86,7 +88,7 @@ impl Reader {
         }
     }
 
-    /// One subscription.
+    /// Subscribes, and reads until the stream ends.
     async fn subscribe(&mut self, pauses: &mut Backoff) -> Result<(), ContainerdError> {
         let client = Client::connect(&self.socket).await?;
         self.greet(&client).await?;
@@ -95,7 +97,7 @@ impl Reader {
             stream = &mut begin => Some(stream?),
             () = sleep(BEGUN) => None,
         };
-        // It is still the same.
+        // Check that containerd has not gone away during the wait.
         client.version().await?;
         let begun_nano = now_nano();
         self.say_gap(begun_nano);
@@ -133,7 +135,7 @@ impl Reader {
         Ok(())
     }
 
-    /// What was before is known from its state only.
+    /// Records a gap from the last event read up to `to_nano`.
     fn say_gap(&mut self, to_nano: i64) {
         tracing::warn!(
             alarm = true, socket = %self.socket.display(),

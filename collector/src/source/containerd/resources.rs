@@ -1,10 +1,10 @@
-//! What a container of containerd may use: its specification says so, of which nothing else is read.
+//! Extracts a containerd container's CPU and memory limits from its OCI runtime specification.
 
 use super::api::containers::Container;
 use e2l_ledger::event::Resources;
 use serde::Deserialize;
 
-/// The specification of the Open Container Initiative, as far as it is needed.
+/// The OCI runtime specification, reduced to the fields needed here.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Spec {
@@ -40,8 +40,8 @@ struct Memory {
     reservation: Option<i64>,
 }
 
-/// Takes the specification out of a container, since it is long, and reads what it reserves; `None` where there is none that can
-/// be read, as of a container of Windows.
+/// Removes the large OCI specification from a container, and returns the limits in it. Returns `None` if
+/// there is no readable Linux specification, as for a Windows container.
 pub fn take(container: &mut Container) -> Option<Resources> {
     let spec = container.spec.take()?;
     let spec: Spec = serde_json::from_slice(&spec.value).ok()?;

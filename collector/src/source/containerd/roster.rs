@@ -1,12 +1,13 @@
-//! What the events of a containerd have said of the tasks of its containers. An event names a task by its process only.
+//! Tracks the tasks (main processes) of containerd's containers. Events identify a task only by its process
+//! id.
 
 use crate::source::Alive;
 use std::collections::{HashMap, HashSet};
 
-/// Most containers that are remembered, some 200 bytes each. Beyond, all are forgotten: events are recorded without what
-/// others would have said of them.
+/// Most tracked containers, about 200 bytes each. A full table is cleared, and later events then lack the
+/// facts from earlier ones.
 const MOST: usize = 16_384;
-/// Most processes of `exec` that have the name of their container.
+/// Most tracked `exec` processes whose id equals their container's id.
 const MOST_NAMESAKES: usize = 4096;
 
 /// A container's task.
@@ -17,7 +18,7 @@ struct Task {
     out_of_memory: bool,
 }
 
-/// The last task of a container, and the one before: its end may be told late.
+/// A container's latest task and the previous one, whose exit event may arrive late.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Tasks {
     last: Task,
@@ -31,7 +32,7 @@ impl Tasks {
     }
 }
 
-/// See the module.
+/// The start time and out-of-memory flag of each container's recent tasks.
 #[derive(Debug, Default)]
 pub struct Roster {
     tasks: HashMap<String, Tasks>,
@@ -39,7 +40,7 @@ pub struct Roster {
 }
 
 impl Roster {
-    /// With what was recorded by earlier runs of the collector.
+    /// Creates a table of the containers that are recorded as running.
     pub fn new(alive: &[Alive]) -> Self {
         let mut roster = Self::default();
         for container in alive {
@@ -51,7 +52,7 @@ impl Roster {
         roster
     }
 
-    /// A task was created or started.
+    /// Records that a task was created or started.
     pub fn started(&mut self, name: &str, pid: u32, started_nano: Option<i64>) {
         if self.tasks.len() >= MOST && !self.tasks.contains_key(name) {
             self.tasks.clear();
@@ -62,7 +63,7 @@ impl Roster {
             out_of_memory: false,
         };
         let before = self.tasks.remove(name).and_then(|tasks| {
-            // It was created, and is started now.
+            // The same process id means that the task was created earlier and now starts.
             if tasks.last.pid == pid {
                 tasks.before
             } else {
@@ -72,21 +73,21 @@ impl Roster {
         self.tasks.insert(name.to_owned(), Tasks { last, before });
     }
 
-    /// A task is there, and no event has said so.
+    /// Adds a task that a state snapshot has found, unless it is already known.
     pub fn is_there(&mut self, name: &str, pid: u32) {
         if self.task(name, pid).is_none() {
             self.started(name, pid, None);
         }
     }
 
-    /// The kernel found no memory for a process of it.
+    /// Marks the container's latest task as hit by the out-of-memory killer.
     pub fn out_of_memory(&mut self, name: &str) {
         if let Some(tasks) = self.tasks.get_mut(name) {
             tasks.last.out_of_memory = true;
         }
     }
 
-    /// A process was started in it whose name is its own.
+    /// Records an `exec` process whose id equals its container's id. Its exit looks like the container's.
     pub fn has_namesake(&mut self, name: &str, pid: u32) {
         if self.namesakes.len() >= MOST_NAMESAKES {
             self.namesakes.clear();
@@ -94,24 +95,24 @@ impl Roster {
         self.namesakes.insert((name.to_owned(), pid));
     }
 
-    /// Whether the process that has ended, under the container's name, is another than the container's own; then it is
-    /// forgotten.
+    /// Returns whether an exit under the container's id belongs to an `exec` process rather than to the
+    /// container's task. Forgets that process.
     pub fn was_namesake(&mut self, name: &str, pid: u32) -> bool {
         let known = self.namesakes.remove(&(name.to_owned(), pid));
         known || self.tasks.get(name).is_some_and(|tasks| tasks.of(pid).is_none())
     }
 
-    /// When the task with this process was started, nanoseconds since the Unix epoch.
+    /// Returns the start time of the task with this process id, in nanoseconds since the Unix epoch.
     pub fn started_nano(&self, name: &str, pid: u32) -> Option<i64> {
         self.task(name, pid)?.started_nano
     }
 
-    /// Whether memory was found wanting; `None` for no sign of it.
+    /// Returns `Some(true)` if the task had an out-of-memory event, and `None` otherwise.
     pub fn was_out_of_memory(&self, name: &str, pid: u32) -> Option<bool> {
         self.task(name, pid)?.out_of_memory.then_some(true)
     }
 
-    /// The container was removed.
+    /// Forgets a removed container.
     pub fn removed(&mut self, name: &str) {
         self.tasks.remove(name);
     }

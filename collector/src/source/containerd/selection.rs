@@ -1,15 +1,15 @@
-//! Which containers of which namespace are meant, and what they are called.
+//! Selects containerd's namespaces, and forms the containers' ids on the ledger.
 
 use serde::{Deserialize, Serialize};
 
-/// Namespace of a Docker Engine, whose own collector sees more of its containers.
+/// Docker Engine's namespace. The Docker source records its containers in more detail.
 const DOCKERS: &str = "moby";
 /// Namespace of Kubernetes, which has a source of its own.
 pub const KUBERNETES: &str = "k8s.io";
-/// Between namespace and id.
+/// Separates namespace and id in a container's id on the ledger.
 const SEPARATOR: char = '/';
 
-/// What of a containerd is read.
+/// Settings of the containerd source.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ContainerdOptions {
@@ -18,7 +18,7 @@ pub struct ContainerdOptions {
 }
 
 impl ContainerdOptions {
-    /// Whether containers of this namespace are meant.
+    /// Returns whether this namespace is recorded.
     pub fn selects(&self, namespace: &str) -> bool {
         match self.namespaces.is_empty() {
             true => ![DOCKERS, KUBERNETES].contains(&namespace),
@@ -27,12 +27,13 @@ impl ContainerdOptions {
     }
 }
 
-/// What a container is called on the ledger: its id is unique in its namespace only.
+/// Returns a container's id on the ledger, `NAMESPACE/ID`. containerd's ids are unique only within a
+/// namespace.
 pub fn name(namespace: &str, id: &str) -> String {
     format!("{namespace}{SEPARATOR}{id}")
 }
 
-/// Namespace and id of such a name. Neither can hold the separator.
+/// Splits `NAMESPACE/ID` into its parts. Neither part can contain the separator.
 pub fn split(name: &str) -> Option<(&str, &str)> {
     name.split_once(SEPARATOR)
 }

@@ -1,4 +1,4 @@
-//! What containerd says when it is asked which containers there are and what their tasks do.
+//! Lists containerd's containers and the states of their tasks.
 
 use super::api::containers::Container;
 use super::api::nano;
@@ -10,31 +10,31 @@ use crate::reconcile::{Inspected, Phase, RunMark};
 use e2l_ledger::event::Resources;
 use std::collections::{BTreeSet, HashMap};
 
-/// What is said of a container.
+/// A container in a state snapshot.
 #[derive(Debug)]
 pub struct Seen {
-    /// What it is called.
+    /// The container's id on the ledger.
     pub name: String,
-    /// What it does; `None` where that is not told.
+    /// The container's state, or `None` if it could not be read.
     pub there: Option<Inspected>,
-    /// Its task's process, if it has a task.
+    /// The process id of the container's task, if there is a task.
     pub pid: Option<u32>,
 }
 
-/// The selected containers.
+/// A snapshot of the selected containers.
 #[derive(Debug, Default)]
 pub struct State {
-    /// Those that were found.
+    /// The containers that were found.
     pub seen: Vec<Seen>,
     /// A namespace that could not be listed. Of such a namespace, only wanted containers and those with a task are found.
     pub unlisted: Option<String>,
-    /// Whether containers may exist that are not in `seen`, though they are wanted.
+    /// Whether requested containers may exist although they are missing from `seen`.
     pub is_partial: bool,
 }
 
 /// Reads the state that is compared with the record.
 pub trait ReadState: Send + Sync + 'static {
-    /// Asks for all selected containers. Each one in `wanted` is found if it exists.
+    /// Lists all selected containers. The result includes each container in `wanted` that exists.
     ///
     /// # Errors
     /// containerd does not answer.
@@ -83,7 +83,7 @@ async fn tasks_by_id(client: &Client, namespace: &str) -> Result<HashMap<String,
     Ok(tasks.into_iter().map(|task| (task.id.clone(), task)).collect())
 }
 
-/// The containers of a namespace that are wanted or have a task.
+/// Fetches the containers that are in `wanted` or have a task, for a namespace that cannot be listed.
 async fn one_by_one(
     client: &Client,
     namespace: &str,
@@ -112,7 +112,7 @@ async fn one(
     (container, resources): &(Container, Option<Resources>),
     listed: Option<Process>,
 ) -> Seen {
-    // A task whose shim does not answer is left out of the list: that is not to say that it has ended.
+    // The list omits a task whose shim does not respond, so a missing task may still be running.
     let task = match listed {
         Some(task) => Ok(Some(task)),
         None => client.task(namespace, &container.id).await,
@@ -131,7 +131,7 @@ async fn one(
     }
 }
 
-/// A container that exists, and whose state could not be read.
+/// Logs the error, and returns an entry for a container that exists but whose state could not be read.
 fn untold(name: String, error: &ContainerdError) -> Seen {
     tracing::warn!(container = %name, %error, "containerd does not tell a container's state");
     Seen {
@@ -141,13 +141,14 @@ fn untold(name: String, error: &ContainerdError) -> Seen {
     }
 }
 
-/// `None` if it lacks what every container has, or nobody knows what its task does.
+/// Converts a container and its task. Returns `None` if the creation time is missing or the task's status is
+/// unknown.
 fn inspected(namespace: &str, container: &Container, task: Option<&Process>) -> Option<Inspected> {
     let phase = match task {
         Some(task) => phase(task.status())?,
         None => Phase::Created,
     };
-    // One that was only created has run nothing.
+    // A task that was created but not started is not a run.
     let run = task
         .filter(|_| phase != Phase::Created)
         .map(|task| task.pid.to_string());

@@ -1,4 +1,4 @@
-//! An event of containerd in the words of the ledger.
+//! Translates containerd's events into Docker's form and action names, which the ledger uses.
 
 use super::api::events::Envelope;
 use super::api::happened::{
@@ -14,12 +14,12 @@ use e2l_ledger::event::Facts;
 use prost::{DecodeError, Message};
 use std::collections::BTreeMap;
 
-/// Attribute for containerd's own word.
+/// The attribute that keeps containerd's original topic.
 const ACTION: &str = "action";
-/// Attribute for what tells a container's runs apart.
+/// The attribute that distinguishes a container's runs. It holds the task's process id.
 const RUN: &str = "run";
 
-/// One thing that happened to a container.
+/// A decoded container event.
 #[derive(Debug, Default)]
 struct Happened {
     id: String,
@@ -44,10 +44,11 @@ impl Happened {
     }
 }
 
-/// The event, and what it says of tasks noted; `None` for one that is about no container, or not known.
+/// Translates an event, and updates the table of tasks. Returns `None` for an unknown event type or a missing
+/// timestamp.
 ///
 /// # Errors
-/// It is not what its type claims.
+/// The payload does not decode as its declared type.
 pub fn event(envelope: &Envelope, roster: &mut Roster) -> Result<Option<EngineEvent>, DecodeError> {
     let Some(time_nano) = nano(envelope.timestamp.as_ref()) else {
         return Ok(None);
@@ -151,7 +152,7 @@ fn happened(
     }))
 }
 
-/// Of the container's own process, or of another that was started in it.
+/// Translates an exit: `die` for the container's main process, `exec_die` for an `exec` process.
 fn exit(exit: TaskExit, named: impl Fn(&str) -> String, roster: &mut Roster) -> Happened {
     let name = named(&exit.container_id);
     if exit.id != exit.container_id || roster.was_namesake(&name, exit.pid) {

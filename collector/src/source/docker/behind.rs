@@ -1,11 +1,11 @@
-//! Whether the stream was read late enough for the engine to have skipped events.
+//! Detects when the stream is read so late that Docker may have dropped events.
 
-/// Events that the engine keeps for a subscriber: it skips none before it has so many.
+/// Size of Docker's event buffer for each subscriber. Docker drops no event before this buffer is full.
 const KEPT: u32 = 1024;
-/// How long it waits for a subscriber that reads none, nanoseconds.
+/// How long Docker waits for a subscriber with a full buffer before it drops an event, in nanoseconds.
 const WAITS: i64 = 100_000_000;
 
-/// Counts the events of a subscription that were read late, one after the other.
+/// Counts consecutive events that were read late, to detect that Docker may have dropped some.
 #[derive(Debug)]
 pub struct Behind {
     late: u32,
@@ -13,7 +13,7 @@ pub struct Behind {
 }
 
 impl Behind {
-    /// Up to this moment of the engine's clock everything was read, nanoseconds since the Unix epoch.
+    /// Starts with everything read up to `read_nano` (Docker's clock, nanoseconds since the Unix epoch).
     pub fn since(read_nano: i64) -> Self {
         Self {
             late: 0,
@@ -21,8 +21,8 @@ impl Behind {
         }
     }
 
-    /// An event was read that has this time, at this moment of the same clock. `Some`: between these moments the engine
-    /// may have skipped events.
+    /// Notes that an event from `time_nano` was read at `at_nano`, both by Docker's clock. Returns the
+    /// interval in which Docker may have dropped events, if any.
     pub fn read(&mut self, time_nano: i64, at_nano: i64) -> Option<(i64, i64)> {
         if at_nano.saturating_sub(time_nano) < WAITS {
             self.late = 0;
@@ -30,7 +30,7 @@ impl Behind {
             return None;
         }
         self.late += 1;
-        // Each time that so many were waiting, so that the end of a long delay is covered as well.
+        // Report after each full buffer of late events, so that the end of a long delay is covered too.
         (self.late.is_multiple_of(KEPT)).then_some((self.on_time_nano, at_nano))
     }
 }

@@ -1,13 +1,15 @@
-//! Where the stream and inspection contradict each other.
+//! Finds contradictions between an event and the inspection of its container.
 
 use crate::reconcile::Inspected;
 use e2l_ledger::event::{Event, Facts};
 
-/// Longest piece of a foreign string in it, bytes.
+/// Most characters of an event's attribute that are quoted in a conflict.
 const MAX_TEXT: usize = 64;
 
-/// What the attributes of an event claim and inspection denies, one `name: event says A, inspection says B` after the
-/// other; `None` if they agree. Labels are copied over attributes, so that anyone can forge most of them.
+/// Lists the event's attributes that contradict the inspection, each as `name: event says A, inspection says
+/// B`. Returns `None` if all agree.
+///
+/// Docker copies labels over attributes, so a container's owner can forge most attributes.
 pub fn conflict(event: &Event, seen: &Inspected, facts: &Facts) -> Option<String> {
     let ran_seconds = || Some((facts.finished_nano? - facts.started_nano?) / 1_000_000_000);
     let claims = [
@@ -28,7 +30,7 @@ pub fn conflict(event: &Event, seen: &Inspected, facts: &Facts) -> Option<String
     (!denied.is_empty()).then(|| denied.join("; "))
 }
 
-/// The engine's own count of seconds may be one beside ours.
+/// Compares two values of an attribute. `execDuration` may differ by one second.
 fn agrees(name: &str, claim: &str, truth: &str) -> bool {
     if name != "execDuration" {
         return claim == truth;

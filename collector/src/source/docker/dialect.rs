@@ -1,24 +1,24 @@
-//! Engines that speak Docker's interface do not all mean the same by it.
+//! The differences between Docker and Podman, which both offer Docker's API.
 
 use super::super::EngineEvent;
 use bollard::models::SystemVersion;
 
-/// Name by which Podman's service calls itself among its components.
+/// The component name by which Podman identifies itself in `/version`.
 const PODMAN: &str = "Podman Engine";
-/// Attribute for the engine's own word where the record has Docker's.
+/// The attribute that keeps Podman's original action when the action is translated.
 const ACTION: &str = "action";
 
-/// Whose interface it is.
+/// The container engine behind Docker's API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Dialect {
-    /// Docker Engine: its last 256 events are in memory, for all who ask.
+    /// Docker Engine, which keeps its last 256 events in memory.
     Docker,
     /// Podman: its processes write events to a log, which its service reads.
     Podman,
 }
 
 impl Dialect {
-    /// As the engine presents itself.
+    /// Detects the dialect from the response to `/version`.
     pub fn of(version: &SystemVersion) -> Self {
         let components = version.components.iter().flatten();
         match components.into_iter().any(|component| component.name == PODMAN) {
@@ -27,7 +27,7 @@ impl Dialect {
         }
     }
 
-    /// What it is called.
+    /// Returns the container engine's product name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Docker => "Docker Engine",
@@ -35,7 +35,7 @@ impl Dialect {
         }
     }
 
-    /// Docker's word for what happened to a container, where there is one with the same meaning.
+    /// Maps an action to Docker's name for it. An action without an equivalent is returned unchanged.
     pub fn dockers_word(self, action: &[u8]) -> &[u8] {
         match (self, action) {
             (Self::Podman, b"died") => b"die",
@@ -46,8 +46,8 @@ impl Dialect {
         }
     }
 
-    /// An event in Docker's words where those mean the same, with the engine's own word beside. Newer Podmans use some of
-    /// them themselves.
+    /// Renames a Podman event's action to Docker's equivalent, and keeps the original in an attribute. Newer
+    /// versions of Podman already use some of Docker's names.
     pub fn translate(self, mut event: EngineEvent) -> EngineEvent {
         if self == Self::Docker || event.kind != "container" {
             return event;

@@ -1,11 +1,12 @@
-//! Where continuity cannot be proven.
+//! Records gaps.
 
 use super::endpoint::Endpoint;
 use crate::clock::now_nano;
 use crate::gap;
 use crate::source::intake::Intake;
 
-/// Says that events may be missing between these moments of the engine's clock, nanoseconds since the Unix epoch.
+/// Logs an alarm and queues a gap between two times (container engine's clock, nanoseconds since the Unix
+/// epoch).
 pub fn doubt(intake: &Intake, address: &Endpoint, reason: &str, (from_nano, to_nano): (i64, i64)) {
     tracing::error!(
         alarm = true, %address, %reason,

@@ -1,4 +1,4 @@
-//! Where the engine is, and how it is spoken to.
+//! The container engine's address, and connections to it over a Unix socket, TCP or TLS.
 
 use super::super::SourceError;
 use super::raw::TIMEOUT;
@@ -15,16 +15,16 @@ use tokio::net::{TcpStream, UnixStream};
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::{ClientConfig, StreamOwned};
 
-/// Where it is, unless `DOCKER_HOST` says.
+/// Docker's socket, unless `DOCKER_HOST` is set.
 const DEFAULT_SOCKET: &str = "unix:///var/run/docker.sock";
-/// Podman's, in the directory for sockets of user or machine.
+/// Podman's socket, relative to `XDG_RUNTIME_DIR` or `/run`.
 const PODMAN_SOCKET: &str = "podman/podman.sock";
-/// Port of an engine with TLS whose address names none.
+/// Default port with TLS.
 const TLS_PORT: u16 = 2376;
-/// And without: what HTTP has.
+/// Default port without TLS.
 const PLAIN_PORT: u16 = 80;
 
-/// Where an engine is, as configured.
+/// A container engine's configured address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Address {
     /// `unix://`, `tcp://`, `http://` or `https://`.
@@ -34,7 +34,7 @@ pub struct Address {
 }
 
 impl Address {
-    /// Of the socket at a path.
+    /// Returns the address of a Unix socket.
     pub fn socket(path: &Path) -> Self {
         Self {
             url: format!("unix://{}", path.display()),
@@ -42,8 +42,8 @@ impl Address {
         }
     }
 
-    /// What Docker's own client would use: `DOCKER_HOST`, `DOCKER_TLS_VERIFY`, `DOCKER_CERT_PATH` (`~/.docker`), or the
-    /// machine's socket.
+    /// Resolves the address as Docker's client does, from `DOCKER_HOST`, `DOCKER_TLS_VERIFY` and
+    /// `DOCKER_CERT_PATH` (default `~/.docker`). Falls back to the default socket.
     pub fn from_environment(variable: impl Fn(&str) -> Option<String>) -> Self {
         let set = |name: &str| variable(name).filter(|value| !value.is_empty());
         let url = set("DOCKER_HOST").unwrap_or_else(|| DEFAULT_SOCKET.to_owned());
@@ -61,8 +61,8 @@ impl Address {
 }
 
 impl Address {
-    /// What Podman's own client would use: `CONTAINER_HOST`, or the socket of the user's service if there is one, else that of
-    /// the machine's.
+    /// Resolves the address as Podman's client does: `CONTAINER_HOST`, else the user's socket if it exists,
+    /// else the system's socket.
     pub fn of_podman(variable: impl Fn(&str) -> Option<String>, exists: impl Fn(&Path) -> bool) -> Self {
         let set = |name: &str| variable(name).filter(|value| !value.is_empty());
         if let Some(url) = set("CONTAINER_HOST") {
@@ -76,7 +76,7 @@ impl Address {
     }
 }
 
-/// An engine that can be spoken to.
+/// A validated address with its loaded TLS configuration.
 #[derive(Clone)]
 pub struct Endpoint {
     url: Arc<str>,
@@ -84,10 +84,10 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    /// Reads the files of TLS, once.
+    /// Validates the address and loads its TLS files.
     ///
     /// # Errors
-    /// The address makes no sense, or a file cannot be used.
+    /// The URL scheme is unsupported, or a TLS file cannot be used.
     pub fn open(address: &Address) -> Result<Self, SourceError> {
         let fail = |why: String| SourceError::Engine {
             address: address.url.clone(),
@@ -106,12 +106,12 @@ impl Endpoint {
         })
     }
 
-    /// Whether the engine is on this machine.
+    /// Returns whether the container engine is reached over a Unix socket, and so runs on this host.
     pub fn is_local(&self) -> bool {
         self.url.starts_with("unix://")
     }
 
-    /// A client; connects at each request. A missing socket is an error here, and may be there later.
+    /// Creates a bollard client, which connects for each request. Fails if the socket does not exist yet.
     pub fn client(&self) -> Result<Docker, Error> {
         let (url, version, seconds) = (&*self.url, API_DEFAULT_VERSION, TIMEOUT.as_secs());
         if self.is_local() {
@@ -128,18 +128,18 @@ impl Endpoint {
     }
 }
 
-/// What bytes are sent and read through by a thread that blocks.
+/// A blocking byte stream.
 pub trait Blocking: Read + Write + Send {}
 
 impl<T: Read + Write + Send> Blocking for T {}
 
-/// A connection for a thread that blocks.
+/// A connection for blocking I/O.
 pub struct Wire {
-    /// What is written and read.
+    /// The byte stream, with TLS if configured.
     pub stream: Box<dyn Blocking>,
-    /// What it goes through.
+    /// The underlying socket, for timeouts and shutdown.
     pub socket: Socket,
-    /// The name to greet with.
+    /// The value of the `Host` header.
     pub host: String,
 }
 
@@ -153,7 +153,7 @@ impl Wire {
         })
     }
 
-    /// One whose engine is whoever holds the other end.
+    /// Returns a connection and its other end, on which a test plays the container engine.
     #[cfg(test)]
     pub fn pair() -> (Self, std::os::unix::net::UnixStream) {
         let (own, engine) = std::os::unix::net::UnixStream::pair().unwrap();
@@ -161,23 +161,23 @@ impl Wire {
     }
 }
 
-/// A connection, as the runtime made it.
+/// An established async connection.
 enum Dialed {
     Unix(UnixStream),
     Tcp(TcpStream),
     Tls(Box<TlsStream<TcpStream>>),
 }
 
-/// What bytes are sent and read through.
+/// An async byte stream.
 pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Connection for T {}
 
 impl Endpoint {
-    /// A connection, and the name to greet with, for what the client cannot ask.
+    /// Opens a connection for requests that bypass bollard. Also returns the value of the `Host` header.
     ///
     /// # Errors
-    /// The engine is not there.
+    /// The container engine is unreachable, or the TLS handshake fails.
     pub async fn connect(&self) -> io::Result<(Box<dyn Connection>, String)> {
         let (dialed, host) = self.dial().await?;
         let connection: Box<dyn Connection> = match dialed {
@@ -188,10 +188,10 @@ impl Endpoint {
         Ok((connection, host))
     }
 
-    /// The same for a thread that blocks.
+    /// Like [`Self::connect`], but returns a connection for blocking I/O.
     ///
     /// # Errors
-    /// The engine is not there.
+    /// The container engine is unreachable, or the TLS handshake fails.
     pub async fn wire(&self) -> io::Result<Wire> {
         let (dialed, host) = self.dial().await?;
         match dialed {
@@ -208,7 +208,7 @@ impl Endpoint {
         }
     }
 
-    /// Connects, and names the host to greet.
+    /// Connects, and returns the connection with the value of the `Host` header.
     async fn dial(&self) -> io::Result<(Dialed, String)> {
         let (scheme, place) = self.url.split_once("://").unwrap_or_default();
         if scheme == "unix" {

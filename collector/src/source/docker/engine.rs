@@ -1,4 +1,4 @@
-//! What an engine says of itself.
+//! Queries a container engine's version, host and clock.
 
 use super::super::identity::{EngineHost, EngineIdentity};
 use super::dialect::Dialect;
@@ -10,23 +10,23 @@ use bollard::models::{SystemInfo, SystemVersion};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-/// What the engine says of itself.
+/// A container engine's description, from `/version` and `/info`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Engine {
-    /// What it is.
+    /// The product, version and host.
     pub identity: EngineIdentity,
-    /// What it means by Docker's interface.
+    /// Docker or Podman.
     pub dialect: Dialect,
-    /// How far its clock is ahead of the collector's.
+    /// How far the container engine's clock is ahead of the collector's.
     pub ahead: Ahead,
-    /// Whether it manages a Swarm.
+    /// Whether this node is a Swarm manager.
     pub manages: bool,
 }
 
-/// Whether the engine manages a Swarm now.
+/// Returns whether the container engine is currently a Swarm manager.
 ///
 /// # Errors
-/// It does not answer, or refuses.
+/// The request fails or is refused.
 pub async fn manages(endpoint: &Endpoint) -> Result<bool, EngineError> {
     Ok(is_manager(&info(endpoint).await?))
 }
@@ -37,11 +37,11 @@ async fn info(endpoint: &Endpoint) -> Result<SystemInfo, EngineError> {
 }
 
 fn host(info: &SystemInfo, dialect: Dialect) -> EngineHost {
-    // Engines write an empty text or 0 where there is nothing to tell.
+    // Container engines write an empty string or 0 for an unknown value.
     let text = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
     let number = |number: Option<i64>| number.filter(|number| *number > 0);
     EngineHost {
-        // Podman makes up another one for each answer.
+        // Podman returns a different id in each response.
         engine: text(&info.id).filter(|_| dialect == Dialect::Docker),
         name: text(&info.name),
         swarm_node: info.swarm.as_ref().and_then(|swarm| text(&swarm.node_id)),
@@ -56,10 +56,10 @@ fn is_manager(info: &SystemInfo) -> bool {
 }
 
 impl Engine {
-    /// Asks it.
+    /// Queries `/version` and `/info`.
     ///
     /// # Errors
-    /// It does not answer, or refuses.
+    /// A request fails or is refused.
     pub async fn ask(endpoint: &Endpoint) -> Result<Self, EngineError> {
         let version = async { endpoint.client()?.version().await };
         let version = version.await.map_err(|error| Fault::from(error).of("/version"))?;
@@ -68,17 +68,19 @@ impl Engine {
         Ok(Self::from_answers(version, &info, before, now_nano()))
     }
 
-    /// Returns `answer`, unless that is a timeout of a Podman on this host. Then it returns a Podman of unknown version and size.
+    /// Returns `answer`, unless it is a timeout of a Podman on this host. In that case returns a Podman of
+    /// unknown version and size.
     ///
-    /// Podman locks every container to describe itself, and a workload can make it hold such a lock for ever. Its events can still be read.
+    /// Podman locks every container to describe itself, and a workload can make it hold such a lock for ever.
+    /// Its events can still be read.
     ///
     /// # Errors
-    /// That of `answer`.
+    /// Any other error in `answer`.
     pub async fn or_local_podman(
         answer: Result<Self, EngineError>,
         endpoint: &Endpoint,
     ) -> Result<Self, EngineError> {
-        // The clock of another host is not known.
+        // The fallback assumes the collector's clock, so it is only valid on this host.
         if answer.as_ref().is_err_and(EngineError::is_timeout)
             && endpoint.is_local()
             && let Ok(ping) = raw::within(raw::get(endpoint, "/_ping")).await
@@ -94,7 +96,7 @@ impl Engine {
     }
 
     fn from_answers(version: SystemVersion, info: &SystemInfo, before_nano: i64, after_nano: i64) -> Self {
-        // One that does not say is taken to agree.
+        // If the container engine reports no time, assume that the clocks agree.
         let shown_nano = nano(info.system_time.as_deref()).unwrap_or(after_nano);
         let dialect = Dialect::of(&version);
         let known = |text: Option<String>| text.unwrap_or_else(|| "unknown".to_owned());
@@ -111,13 +113,15 @@ impl Engine {
         }
     }
 
-    /// A moment of the collector's clock by the engine's, which looks at its own before it gathers the rest of its answer.
+    /// Converts a time from the collector's clock to the container engine's. Uses the largest possible
+    /// offset, because the container engine reads its clock at the start of a request.
     pub fn nano(&self, collectors_nano: i64) -> i64 {
         collectors_nano.saturating_add(self.ahead.most_nano)
     }
 }
 
-/// Nanoseconds since the Unix epoch. The engine writes year 1 for "never".
+/// Parses an RFC 3339 time into nanoseconds since the Unix epoch. Returns `None` for an invalid time, and for
+/// the year 1 that Docker writes for "never".
 pub fn nano(text: Option<&str>) -> Option<i64> {
     let moment = OffsetDateTime::parse(text?, &Rfc3339).ok()?;
     i64::try_from(moment.unix_timestamp_nanos())

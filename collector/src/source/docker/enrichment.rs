@@ -1,6 +1,8 @@
-//! Adds facts to events, and passes them on in order.
+//! The stage that adds facts from inspections to events, and passes the events on in order.
 //!
-//! A container is inspected as soon as its event is read, even if earlier events still wait. Later, its limits may have changed.
+//! A container is inspected as soon as its event is read, even if earlier events still wait. Later, its
+//! limits may have changed. [`inspection_queue`] schedules the inspections, [`facts`] picks what belongs to
+//! each event, and [`probes`] filters out health probes.
 
 use super::conflict::conflict;
 use super::endpoint::Endpoint;
@@ -21,7 +23,7 @@ use tokio::time::{Instant, sleep_until};
 /// An inspection is late if it ends this long after its event was read, in nanoseconds.
 const LATE_INSPECTION: i64 = 1_000_000_000;
 
-/// Runs until nobody takes events any more. Dropping `outlet` then ends the source's other tasks. Without `probes`, the
+/// Runs until `events` is closed. Dropping `outlet` then ends the source's other tasks. Without `probes`, the
 /// events of health probes are passed on too.
 pub async fn run(
     engine: Endpoint,
@@ -68,7 +70,7 @@ pub async fn run(
     }
 }
 
-/// The id of the container that must be inspected before an event goes on.
+/// Returns the id of the container that must be inspected before this item is passed on, if any.
 fn to_inspect(given: &Given, probes: Option<&Probes>) -> Option<String> {
     let Given::Event(Sourced { event, .. }) = given else {
         return None;
@@ -77,7 +79,8 @@ fn to_inspect(given: &Given, probes: Option<&Probes>) -> Option<String> {
     is_needed.then(|| event.actor_id.clone())
 }
 
-/// Returns the id with the answer. There is no answer if the container is gone, or if the engine refuses or is too slow.
+/// Inspects a container, and returns its id with the result. The result is `None` if the container is gone or
+/// the request fails.
 async fn inspect(engine: &Endpoint, unknown: &Unknown, id: String) -> (String, Option<Inspected>) {
     match facts::ask(engine, &id).await {
         Ok(seen) => {

@@ -1,4 +1,5 @@
-//! What inspection says, which labels cannot forge.
+//! Inspects and lists containers, and parses Swarm services. Unlike an event's attributes, these values
+//! cannot be forged with labels.
 
 use super::super::engine_event::of_labels;
 use super::endpoint::Endpoint;
@@ -14,43 +15,48 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// Longest wait for an inspection; the event is recorded without it then, and later inspected again.
+/// Timeout for inspecting an event's container. After it, the event is recorded without facts and the
+/// container is inspected again later.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// An engine tells of a start or an end so long after it at most, also when it was stopped meanwhile; nanoseconds.
+/// Longest accepted delay between a container's start or end and its event, in nanoseconds. It allows for a
+/// container engine that was stopped in between.
 const TOLD_WITHIN: i64 = 600_000_000_000;
-/// How often an answer is asked for again that cannot be read: what Podman does after a death takes seconds on a busy machine.
+/// Retries of an inspection whose response is unreadable. Podman's cleanup after a container's exit takes
+/// seconds on a busy host.
 const TRIES: u32 = 60;
-/// After so long.
+/// Pause between retries of an inspection.
 const A_MOMENT: Duration = Duration::from_millis(50);
 
-/// Fewest billionths of a CPU that are a limit. The kernel refuses a smaller quota, unless the engine has rounded it to 0: no limit.
+/// Smallest effective CPU limit, in billionths of a CPU. The kernel refuses a smaller quota, unless the
+/// container engine has rounded it to 0, which means no limit.
 const LEAST_NANO_CPUS: i64 = 10_000_000;
 
-/// Whether facts belong to this event.
+/// Returns whether this event needs facts from an inspection.
 pub fn wanted(event: &Event) -> bool {
     event.kind == EventKind::Container && are_wanted_of(event.action.as_bytes())
 }
 
-/// Whether they belong to events of a container that say this, in Docker's word.
+/// Returns whether container events with this action (in Docker's naming) need facts.
 pub fn are_wanted_of(action: &[u8]) -> bool {
     matches!(action, b"create" | b"start" | b"die" | b"update")
 }
 
-/// Asks the engine; `None` when the container is gone.
+/// Inspects an event's container, with retries and a timeout. Returns `None` if the container is gone.
 ///
 /// # Errors
-/// The engine refuses, or is slow: the event is recorded without facts, and the container inspected again later.
+/// The request is refused or times out. The event is then recorded without facts.
 pub async fn ask(engine: &Endpoint, id: &str) -> Result<Option<Inspected>, EngineError> {
     let answer = timeout(TIMEOUT, inspect_until_settled(engine, id)).await;
     match answer.unwrap_or_else(|_| Err(Fault::Silent(TIMEOUT).of(&path_of(id)))) {
         Ok(seen) => Ok(Some(seen)),
-        // With `--rm` that is a race.
+        // A container run with `--rm` may be removed before it is inspected.
         Err(error) if error.is_no_such_container() => Ok(None),
         Err(error) => Err(error),
     }
 }
 
-/// Podman names states of a moment that Docker does not know: just after a death, and before a start.
+/// Retries while Podman reports a transient state that Docker does not have: just after an exit, or before a
+/// start.
 async fn inspect_until_settled(engine: &Endpoint, id: &str) -> Result<Inspected, EngineError> {
     let mut tries = 0;
     loop {
@@ -64,14 +70,16 @@ async fn inspect_until_settled(engine: &Endpoint, id: &str) -> Result<Inspected,
     }
 }
 
-/// What inspection says of a container.
+/// Inspects a container once.
 ///
 /// # Errors
-/// The engine does not answer, or refuses; there is no such container; or the answer lacks what every container has.
+/// The request fails or is refused, the container does not exist, or the response lacks its state or creation
+/// time.
 pub async fn inspect(engine: &Endpoint, id: &str) -> Result<Inspected, EngineError> {
     let path = path_of(id);
     let answer: Inspection = match raw::json(engine, &path).await {
-        // The container that fails may only have this id as its name.
+        // Ids are also looked up as names, so the failure may come from another container that is named like
+        // this id.
         Err(error) if error.is_internal() && matches!(list::contains(engine, id).await, Ok(false)) => {
             return Err(Fault::Namesake { is_listed: false }.of(&path));
         }
@@ -88,14 +96,16 @@ fn path_of(id: &str) -> String {
     format!("/containers/{id}/json")
 }
 
-/// The facts that belong to an event. Inspection comes later, and tells of the last run only.
+/// Selects the facts that belong to an event. The inspection is later than the event, and describes only the
+/// latest run.
 pub fn of(event: &Event, seen: &Inspected) -> Facts {
     let image_digest = seen.image_digest.clone();
-    // What is younger than the event is of a later run; what is much older is, too, if the clock was set back between them.
+    // A time after the event belongs to a later run. So does a much earlier time, if the clock was set back
+    // in between.
     let by_then = |nano: &i64| *nano <= event.time_nano;
     let just_then = |nano: &i64| by_then(nano) && event.time_nano.saturating_sub(*nano) <= TOLD_WITHIN;
     let started_nano = seen.started_nano.filter(by_then);
-    // The last end before the event is that which it tells of, also when the container was started again since.
+    // The last exit before the event is the event's own, even if the container has restarted since.
     let finished_nano = seen.finished_nano.filter(just_then);
     match event.action.as_str() {
         "start" => Facts {
@@ -125,7 +135,7 @@ pub fn of(event: &Event, seen: &Inspected) -> Facts {
     }
 }
 
-/// What inspection answers, as far as it is needed.
+/// The response to `/containers/ID/json`, reduced to the fields needed here.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 struct Inspection {
@@ -136,7 +146,7 @@ struct Inspection {
     config: Config,
     host_config: Option<HostConfig>,
     state: State,
-    /// See [`LEFT_OUT`].
+    /// The number of labels that were dropped while reading. See [`LEFT_OUT`].
     #[serde(rename = "event2ledger.left_out")]
     left_out: u64,
 }
@@ -170,7 +180,7 @@ impl Config {
     }
 }
 
-/// What the container may use. The engine writes 0 and an empty text where nothing was asked for.
+/// A container's resource limits. The container engine writes 0 or an empty string for an unset limit.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 struct HostConfig {
@@ -232,7 +242,7 @@ impl Inspection {
             mark: RunMark::Start,
             started_nano: nano(state.started_at.as_deref()),
             finished_nano: nano(state.finished_at.as_deref()),
-            // A start that failed overwrites the last run's.
+            // A failed start overwrites the previous run's exit code.
             exit_code: state.exit_code.filter(|_| state.error.is_empty()),
             oom_killed: state.oom_killed,
             resources: self.host_config.map(Resources::from),
@@ -241,7 +251,8 @@ impl Inspection {
 }
 
 impl State {
-    /// The engine calls a container running that waits to be started again. `None` for a word that is not known.
+    /// Maps the status to a phase, or to `None` if the status is unknown. `Running` alone is not enough: it
+    /// is also true while a container waits for its restart.
     fn phase(&self) -> Option<Phase> {
         Some(match self.status.as_str() {
             "created" => Phase::Created,
@@ -254,7 +265,7 @@ impl State {
     }
 }
 
-/// A service, as far as it is needed.
+/// A Swarm service, reduced to the fields needed here.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 pub struct Service {
@@ -271,7 +282,7 @@ struct ServiceSpec {
     name: String,
 }
 
-/// A manager's answer; `None` if it lacks what every service has.
+/// Converts a Swarm service. Returns `None` if its id or creation time is missing.
 pub fn inspected_service(service: Service) -> Option<InspectedService> {
     let created_nano = nano(service.created_at.as_deref())?;
     Some(InspectedService {

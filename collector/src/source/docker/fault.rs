@@ -1,4 +1,4 @@
-//! Why an engine does not say what it is asked.
+//! Errors of requests to Docker or Podman.
 
 use super::raw::TIMEOUT;
 use crate::causes::{of_the_system, whole};
@@ -8,42 +8,43 @@ use hyper::StatusCode;
 use std::time::Duration;
 use std::{fmt, io};
 
-/// What is wrong with an answer, or why there is none.
+/// The cause of a failed request.
 #[derive(Debug, thiserror::Error)]
 pub enum Fault {
-    /// There is no connection, or it broke off, or what came is no HTTP.
+    /// The connection failed or broke off, or the response is not HTTP.
     #[error(transparent)]
     Connection(#[from] io::Error),
-    /// The same, as the client of HTTP says it.
+    /// A connection or protocol error from hyper.
     #[error("{}", whole(.0))]
     Http(#[from] hyper::Error),
-    /// Nothing came for so long.
+    /// No response arrived within this time.
     #[error("no answer within {} s", .0.as_secs_f32())]
     Silent(Duration),
-    /// The engine, or a proxy before it, answered with an error.
+    /// The container engine, or a proxy in front of it, returned an error status.
     #[error("{status}: {message}")]
     Status {
-        /// Status of HTTP.
+        /// The HTTP status.
         status: StatusCode,
-        /// The beginning of what was said with it.
+        /// The beginning of the response's body.
         message: String,
     },
-    /// The answer is not the JSON that such an engine answers.
+    /// The response is not the expected JSON.
     #[error("the answer cannot be read: {0}")]
     Unreadable(#[from] serde_json::Error),
-    /// It lacks the state of a container, or has one that is not known, or no time of its creation.
+    /// An inspection lacks the container's creation time or state, or has an unknown state.
     #[error("the answer has no state of a container that is known")]
     Incomplete,
-    /// The answer is too long, even after it was trimmed.
+    /// The response is too long, even after trimming.
     #[error("the answer is too long")]
     TooLong,
-    /// Engines look an id up as a name too.
+    /// The response describes another container, whose name equals the requested id. Container engines look
+    /// an id up as a name too.
     #[error("the answer is about another container, which has this id as its name")]
     Namesake {
         /// Whether the container with this id still exists.
         is_listed: bool,
     },
-    /// One of the events makes no sense.
+    /// An event cannot be parsed.
     #[error("an event cannot be read: {0}")]
     Event(#[from] LineError),
     /// Events come faster than states can be compared.
@@ -73,7 +74,7 @@ impl From<Error> for Fault {
 }
 
 impl Fault {
-    /// The request that has it.
+    /// Attaches the path of the failed request, without its query string.
     pub fn of(self, path: &str) -> EngineError {
         let asked = path.split_once('?').map_or(path, |(asked, _)| asked);
         EngineError {
@@ -83,7 +84,7 @@ impl Fault {
     }
 }
 
-/// A request to an engine that failed.
+/// A failed request to a container engine, with its path and cause.
 #[derive(Debug)]
 pub struct EngineError {
     asked: String,
@@ -91,7 +92,7 @@ pub struct EngineError {
 }
 
 impl EngineError {
-    /// Whether the collector is not allowed to ask this. Waiting does not help then.
+    /// Returns whether the collector is not permitted to make this request. Retrying does not help then.
     pub fn is_refusal(&self) -> bool {
         let Fault::Status { status, .. } = &self.fault else {
             return false;
@@ -105,7 +106,7 @@ impl EngineError {
         )
     }
 
-    /// What to do, where somebody must.
+    /// Returns advice for the operator, if the error needs manual action.
     fn advice(&self) -> Option<&'static str> {
         if self.is_refusal() {
             return Some("allow this request: the collector needs it");
@@ -126,22 +127,24 @@ impl EngineError {
         }
     }
 
-    /// Whether it will be the same in a moment: the collector is not allowed to ask this, or the engine hangs.
+    /// Returns whether an immediate retry would fail too: the request is not permitted, or the container
+    /// engine hangs.
     pub fn is_lasting(&self) -> bool {
         self.is_refusal() || self.is_timeout()
     }
 
-    /// Whether the engine has not answered in time.
+    /// Returns whether the request timed out.
     pub fn is_timeout(&self) -> bool {
         matches!(self.fault, Fault::Silent(_))
     }
 
-    /// Whether there is an answer that makes no sense.
+    /// Returns whether a response arrived but could not be interpreted.
     pub fn is_unreadable(&self) -> bool {
         matches!(self.fault, Fault::Unreadable(_) | Fault::Incomplete)
     }
 
-    /// Whether the engine has failed to give a usable answer: an internal error, or JSON that cannot be read.
+    /// Returns whether the container engine failed to give a usable response: status 500, or JSON that is
+    /// unreadable or too long.
     pub fn is_internal(&self) -> bool {
         matches!(
             self.fault,
@@ -159,13 +162,14 @@ impl EngineError {
         !self.is_refusal() && !matches!(self.fault, Fault::Connection(_) | Fault::Http(_))
     }
 
-    /// Whether the engine says that there is no such container. A proxy that hides something says "not found", too, and must
-    /// not make a container disappear.
+    /// Returns whether the container engine itself reports that the container does not exist. A proxy's "not
+    /// found" does not count, because it must not make a container disappear.
     pub fn is_no_such_container(&self) -> bool {
         matches!(self.fault, Fault::Namesake { is_listed: false }) || self.is_no_such("container")
     }
 
-    /// Whether the engine itself says that there is no such `image` or `container`.
+    /// Returns whether the container engine itself reports that there is no such `object` (`image` or
+    /// `container`).
     pub fn is_no_such(&self, object: &str) -> bool {
         matches!(&self.fault, Fault::Status { status: StatusCode::NOT_FOUND, message }
             if message.to_ascii_lowercase().contains(&format!("no such {object}")))

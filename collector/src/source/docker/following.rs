@@ -1,7 +1,7 @@
-//! What a thread does that reads a subscription: nothing else.
+//! The blocking thread that reads a subscription's events into the queue.
 //!
-//! A blocking thread reads the stream, not an async task: waking the runtime for each event was most of a collector's
-//! CPU time, and a busy runtime must not delay reading. hyper cannot run on such a thread, so it uses `ureq-proto`.
+//! It is a thread, not an async task: waking the runtime for each event was most of a collector's CPU time,
+//! and a busy runtime must not delay reading. hyper cannot run on such a thread, so it uses `ureq-proto`.
 
 use super::behind::Behind;
 use super::dialect::Dialect;
@@ -21,44 +21,45 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
-/// Why it stopped reading.
+/// Why [`Follower::read`] returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stopped {
-    /// Nothing came for as long as it was to wait.
+    /// No event arrived within the timeout.
     Quiet,
     /// The engine ended the stream.
     Ended,
 }
 
-/// A subscription that is read.
+/// The state of one subscription, which the reading thread owns.
 pub struct Following {
-    /// What is read.
+    /// The event stream.
     pub tail: Tail,
-    /// How it goes on from what the engine remembered.
+    /// Checks that the stream continues the replayed backlog.
     pub overlap: Overlap,
-    /// Whether it is read in time.
+    /// Detects that the stream is read too late.
     pub behind: Behind,
-    /// Whose it is.
+    /// The container engine's dialect and clock offset.
     pub engine: Engine,
-    /// Where that is.
+    /// The container engine's address, for log messages.
     pub address: Endpoint,
-    /// Takes what is read.
+    /// The queue that receives the events.
     pub intake: Arc<Intake>,
-    /// What was read before.
+    /// How far earlier runs of the collector have read.
     pub history: History,
-    /// See the reader.
+    /// The subscription counter. Adding 2 triggers a state comparison.
     pub epoch: Arc<watch::Sender<u64>>,
-    /// What was read and waits to be taken.
+    /// Lines that were read but not parsed yet.
     pub gathered: Gathered,
-    /// Whether an event came since that was looked at.
+    /// Whether an event has arrived since the reader last reset this flag.
     pub heard: bool,
 }
 
 impl Following {
-    /// Reads until nothing comes for `first`, or for `later` after the last event.
+    /// Reads until the stream ends or falls silent. Waits up to `first` for the first event, and up to
+    /// `later` for each further one.
     ///
     /// # Errors
-    /// As [`Tail::next`], or something else comes than events.
+    /// [`BlockingStream::next`] fails, or a line is not an event.
     pub fn read(&mut self, first: Duration, later: Duration) -> Result<Stopped, Fault> {
         let mut max_wait = first;
         loop {
@@ -71,10 +72,10 @@ impl Following {
                         self.take_all()?;
                     }
                 }
-                // For another one that they could have been taken with.
+                // No further line arrived in time to join the batch.
                 Ok(Next::Quiet) if self.gathered.max_wait().is_some() => self.take_all()?,
                 other => {
-                    // Before an error, too: they were read.
+                    // Queue the lines already read, also before returning an error.
                     self.take_all()?;
                     return match other? {
                         Next::Quiet => Ok(Stopped::Quiet),
@@ -106,13 +107,13 @@ impl Following {
             ),
         }
         if self.engine.dialect == Dialect::Podman {
-            // Its service waits for a reader that is slow, and its log is read in any case.
+            // Podman waits for a slow reader and serves events from its log, so lag loses nothing.
             self.intake.offer(event, Origin::Stream, received_nano);
             return;
         }
         let late = match event.kind == "container" {
             true => self.behind.read(event.time_nano, self.engine.nano(received_nano)),
-            // It has the clock of the Swarm's leader.
+            // A service's event is stamped by the Swarm leader's clock.
             false => None,
         };
         self.intake.offer(event, Origin::Stream, received_nano);
@@ -122,7 +123,7 @@ impl Following {
                 from_nano,
                 to_nano,
             );
-            // The comparison tells what can be told.
+            // Trigger a state comparison, which infers what it can of the dropped events.
             self.epoch.send_modify(|epoch| *epoch += 2);
         }
     }

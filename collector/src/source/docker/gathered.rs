@@ -1,5 +1,5 @@
-//! Lines that were read and not looked at yet: to take events one by one costs several times what it costs to take a few
-//! together, since everything that it needs has left the processor's caches meanwhile.
+//! Batches event lines before parsing. Handling events one by one costs several times more CPU, because the
+//! processor's caches go cold between them.
 
 use super::dialect::Dialect;
 use super::facts;
@@ -7,34 +7,34 @@ use super::lines;
 use bytes::BytesMut;
 use std::time::{Duration, Instant};
 
-/// Most lines that wait.
+/// Most lines in a batch.
 const MOST_LINES: usize = 64;
-/// Most bytes of them.
+/// Most bytes in a batch.
 const MOST_BYTES: usize = 256 << 10;
 
-/// See the module.
+/// Event lines that were read but not parsed yet.
 #[derive(Debug)]
 pub struct Gathered {
     dialect: Dialect,
     within: Duration,
     lines: Vec<ReadLine>,
     bytes: usize,
-    /// When lines were last taken.
+    /// When the previous batch was taken.
     taken: Option<Instant>,
 }
 
-/// A line, and when it was read.
+/// A line of the event stream, with the time at which it was read.
 #[derive(Debug)]
 pub struct ReadLine {
-    /// The line.
+    /// The line's bytes.
     pub text: BytesMut,
-    /// When, nanoseconds since the Unix epoch.
+    /// When the line was read, in nanoseconds since the Unix epoch.
     pub received_nano: i64,
 }
 
 impl Gathered {
-    /// Lines of an engine that are taken when the next comes after so long a time, or when none comes for so long. With zero, each
-    /// is taken at once.
+    /// Creates a batch that is due `within` after the previous batch, or after a silence of that length. With
+    /// zero, each line is due at once.
     pub fn within(dialect: Dialect, within: Duration) -> Self {
         Self {
             dialect,
@@ -45,8 +45,10 @@ impl Gathered {
         }
     }
 
-    /// Another line. Whether what waits is to be taken now: a first one after a while has none before it and waits for
-    /// nothing, one whose container is to be inspected may be about one that is soon gone, and nothing waits behind it.
+    /// Adds a line, and returns whether the batch must be processed now.
+    ///
+    /// That is so if the batch is full or due, or if the line's container must be inspected: the container
+    /// may soon be gone.
     pub fn add(&mut self, line: ReadLine, now: Instant) -> bool {
         let action = self.dialect.dockers_word(lines::action(&line.text));
         let cannot_wait = facts::are_wanted_of(action);
@@ -57,12 +59,13 @@ impl Gathered {
         cannot_wait || self.taken.is_none_or(is_due) || is_full
     }
 
-    /// How long to wait for another line before what waits is taken; `None` if nothing does.
+    /// Returns how long to wait for another line before processing the batch, or `None` if the batch is
+    /// empty.
     pub fn max_wait(&self) -> Option<Duration> {
         (!self.lines.is_empty()).then_some(self.within)
     }
 
-    /// What waits, in its order.
+    /// Removes and returns the batched lines, in order.
     pub fn take(&mut self, now: Instant) -> Vec<ReadLine> {
         if !self.lines.is_empty() {
             self.taken = Some(now);

@@ -1,35 +1,36 @@
-//! How far back an engine is asked.
+//! Decides how far back a container engine's backlog of events is requested.
 
 use super::super::intake::{Intake, PUBLISHED_WITHIN};
 use super::engine::Engine;
 use super::memory::Reach;
 use crate::clock::now_nano;
 
-/// A log is read from so long before the event that was read last: it has its order, and clocks are set back, nanoseconds.
+/// How long before the last event read Podman's log is requested on a new subscription, in nanoseconds. The
+/// margin allows for a clock that was set back.
 const BEFORE_ABSENCE: i64 = 25 * 3_600_000_000_000;
-/// The same while it is read.
+/// The same margin during a running subscription, in nanoseconds.
 const BEFORE_MOMENT: i64 = 60_000_000_000;
 
-/// What was read before.
+/// How far earlier runs of the collector have read.
 #[derive(Debug, Clone, Copy)]
 pub struct History {
-    /// Events before this moment are not this spool's, by the collector's clock, nanoseconds since the Unix epoch.
+    /// Events before this time predate the spool. Collector's clock, nanoseconds since the Unix epoch.
     pub floor_nano: i64,
-    /// The highest engine's time of the last events, in earlier runs, of what is still there, nanoseconds since the Unix epoch; 0
-    /// for none.
+    /// The latest event time that earlier runs recorded for containers and services that still exist, or 0.
+    /// Container engine's clock, nanoseconds since the Unix epoch.
     pub newest_nano: i64,
 }
 
 impl History {
-    /// What was before the spool, by the engine's clock.
+    /// Returns the field `floor_nano`, converted to the container engine's clock.
     pub fn floor_nano(&self, engine: &Engine) -> i64 {
         self.floor_nano.saturating_add(engine.ahead.surely_nano())
     }
 
-    /// Up to when the engine was read: what it has published since may be missing. By its clock, nanoseconds since the Unix
-    /// epoch.
+    /// Returns the time up to which all events were read; later events may be missing. Container engine's
+    /// clock, nanoseconds since the Unix epoch.
     pub fn read_nano(&self, intake: &Intake, engine: &Engine) -> i64 {
-        // One that is still to come says nothing: the clock was set back since.
+        // A time in the future is ignored: the clock has been set back since.
         let past = intake.read_nano().filter(|read| *read <= engine.nano(now_nano()));
         past.map_or_else(
             || self.floor_nano(engine),
@@ -37,12 +38,12 @@ impl History {
         )
     }
 
-    /// When a subscription begins.
+    /// Returns the range of the backlog to request when a subscription begins.
     pub fn reach_of_absence(&self, intake: &Intake, engine: &Engine) -> Reach {
         self.reach(intake, engine, BEFORE_ABSENCE)
     }
 
-    /// While one lasts.
+    /// Returns the range of the backlog to request during a subscription.
     pub fn reach_of_moment(&self, intake: &Intake, engine: &Engine) -> Reach {
         self.reach(intake, engine, BEFORE_MOMENT)
     }
@@ -54,7 +55,7 @@ impl History {
             None => self.floor_nano(engine),
         };
         Reach {
-            // Of an earlier run too: its clock may have been set back since.
+            // Include earlier runs, because the clock may have been set back since.
             highest_nano: intake.highest_nano().max(self.newest_nano),
             since_nano: since_nano.max(1),
         }

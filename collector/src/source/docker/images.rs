@@ -7,11 +7,11 @@ use crate::source::image_labels::{Image, Images};
 use crate::source::unknown::{Part, Unknown};
 use serde::Deserialize;
 
-/// The images of one engine.
+/// Looks up image labels at one container engine.
 pub struct DockerImages {
-    /// Where the engine is.
+    /// The container engine's address.
     pub engine: Endpoint,
-    /// Is told if a proxy refuses these requests.
+    /// Raises an alarm if a proxy refuses these requests.
     pub unknown: Unknown,
 }
 

@@ -1,38 +1,40 @@
 //! Decides which container is inspected next, while events wait in order.
 //!
-//! A customer can make the inspections of its own containers hang. So each container has one inspection at a time, which serves all of its
-//! events that were read before. A slow inspection gives its place to the next one, and goes on.
+//! A customer can make the inspections of its own containers hang. So each container has one inspection at a
+//! time, which serves all of its events that were read before. A slow inspection keeps running, but frees its
+//! slot for the next one.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// With more events than this in the queue, the first one goes on without facts. A comparison asks for them later.
+/// Above this many queued events, the first one is released without facts. A later state comparison supplies
+/// them.
 const BACKLOG: usize = 4096;
-/// Inspections at the same time, without the slow ones.
+/// Most concurrent inspections, not counting slow ones.
 const PLACES: usize = 16;
 /// An inspection is slow after this time. Each ends within five seconds, so about 320 can be open.
 const SLOW: Duration = Duration::from_millis(250);
 
 struct Queued<T> {
     event: T,
-    /// Id of the container whose inspection it waits for.
+    /// Id of the container whose inspection this event waits for.
     awaited: Option<String>,
     since: Instant,
 }
 
-/// A queue of events of the type `T`. They are numbered in the order in which they came.
+/// A queue of events that wait for inspections. Events are numbered in order of arrival.
 pub struct InspectionQueue<T> {
     events: VecDeque<Queued<T>>,
     /// Number of the first event.
     first: u64,
     /// Container and number of each event whose inspection has not started.
     unserved: BTreeSet<(String, u64)>,
-    /// The numbers of those whose container is not being inspected.
+    /// The numbers of the `unserved` events whose container is not being inspected.
     due: BTreeSet<u64>,
     /// The containers that are being inspected, with the events that the answer serves.
     running: HashMap<String, Vec<u64>>,
-    /// The inspections that hold a place, oldest first, and when each becomes slow.
+    /// The inspections that hold a slot, oldest first, and when each becomes slow.
     places: VecDeque<(String, Instant)>,
 }
 
@@ -65,7 +67,8 @@ impl<T> InspectionQueue<T> {
         });
     }
 
-    /// The next container to inspect, if a place is free. The caller must [`finish`](Self::finish) it.
+    /// Returns the next container to inspect, if a slot is free. The caller must [`finish`](Self::finish) the
+    /// inspection.
     pub fn start(&mut self, now: Instant) -> Option<String> {
         let number = *self.due.first()?;
         self.places.retain(|(_, slow_at)| now < *slow_at);
@@ -83,7 +86,7 @@ impl<T> InspectionQueue<T> {
         Some(id)
     }
 
-    /// When a place becomes free at the latest, if an inspection waits for one.
+    /// Returns when a slot becomes free at the latest, if an inspection is waiting for a slot.
     pub fn next_start(&self) -> Option<Instant> {
         self.due
             .first()
@@ -103,8 +106,8 @@ impl<T> InspectionQueue<T> {
         self.due.extend(self.unserved_of(id));
     }
 
-    /// When the first event may go on. `None` while it must wait for its inspection.
-    /// If memory is short, it does not wait for a slow one, because later events would be lost.
+    /// Returns when the first event may be released, or `None` while it must wait for its inspection. If
+    /// memory is short, the event does not wait for a slow inspection, because later events would be lost.
     pub fn next_pop(&self, is_memory_short: bool) -> Option<Instant> {
         let first = self.events.front()?;
         match first.awaited.is_none() || self.events.len() > BACKLOG {
@@ -113,7 +116,7 @@ impl<T> InspectionQueue<T> {
         }
     }
 
-    /// Takes out the first event, with or without its facts.
+    /// Removes the first event, with or without its facts.
     pub fn pop(&mut self) -> Option<T> {
         let Queued { awaited, event, .. } = self.events.pop_front()?;
         if let Some(id) = awaited {

@@ -1,9 +1,9 @@
-//! The task that asks the engine for its state and puts the answers behind the events that were published before them.
+//! The task that inspects all containers, and queues each snapshot behind the events published before it.
 //!
-//! A part of the containers at a time: inspect them, then read what the engine remembers. All that was published before
-//! the inspection is in there, or was read before, if the event that was read last before the asking is in there too. So
-//! what is remembered and was not read is put into the queue, which also mends what the engine has skipped, and the
-//! answers behind it: whoever takes them there has taken every event that they can know of.
+//! It works in chunks: inspect some containers, then read the container engine's backlog of events. If the
+//! backlog still holds the last event read before the inspection, no event in between is missing. Unread
+//! events from the backlog are queued first, which also recovers events that the stream dropped. The snapshot
+//! follows, so its consumer has already seen every event that it reflects.
 
 use super::super::intake::{Intake, Offered, Origin, PUBLISHED_WITHIN};
 use super::super::unknown::{Failures, Part, Unknown};
@@ -29,60 +29,63 @@ use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-/// Containers that are asked for together.
+/// Containers in one chunk.
 const PART: usize = 32;
-/// Inspections at the same time.
+/// Most concurrent inspections.
 const INSPECTIONS: usize = 4;
 /// Longest wait for one inspection. A workload can make Docker hold its container's lock for ever.
 const INSPECTION_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a part is asked for before it waits for its turn again.
+/// Attempts for one chunk before it is postponed.
 const TRIES: u32 = 5;
-/// First and longest pause before the same container is asked for again.
+/// Shortest and longest backoff before containers are inspected again.
 const AGAIN: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(60));
-/// A manager changes a service first and emits the event a little later.
+/// How long to wait for a service's event. A Swarm manager changes the service first and emits the event a
+/// little later.
 const TOLD_LATER: Duration = Duration::from_millis(500);
-/// An event that a log has for so long, and its stream has not brought, it will not bring; nanoseconds.
+/// An event that has been in Podman's log this long without arriving on the stream counts as skipped.
+/// Nanoseconds.
 const SKIPPED: i64 = 2_000_000_000;
 /// Pause after a round that failed.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 
-/// See the module.
+/// Periodically reads the container engine's state, for the comparison with the record.
 pub struct Inspector {
-    /// Where the engine is.
+    /// The container engine's address.
     pub address: Endpoint,
-    /// Takes the answers.
+    /// The queue that receives the snapshots.
     pub intake: Arc<Intake>,
-    /// Between two rounds; `None`: only when a subscription begins or is in doubt.
+    /// Interval between rounds. With `None`, a round runs only when a subscription begins or may have lost
+    /// events.
     pub every: Option<Duration>,
-    /// See the reader.
+    /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Receiver<u64>,
-    /// Room for answers.
+    /// Limits how many snapshots wait in the queue.
     pub places: Arc<Semaphore>,
-    /// What was read before.
+    /// How far earlier runs of the collector have read.
     pub history: History,
-    /// Told when the stream does not bring what happens.
+    /// Tells the reader to resubscribe, because its stream skips events.
     pub skips: Arc<Notify>,
-    /// Takes what is not known.
+    /// Receives the failures that raise an alarm.
     pub unknown: Unknown,
-    /// An event and its time. Everything that Docker remembered up to it has been taken.
+    /// The event, with its time, up to which Docker's backlog is known to have been queued.
     pub checked: Mutex<Option<(Fingerprint, i64)>>,
 }
 
-/// What a part is asked for with.
+/// State shared by the chunks of one round.
 struct Asking<'a> {
     engine: &'a Engine,
     again: &'a mpsc::UnboundedSender<Vec<String>>,
     epoch: u64,
     /// Number of the last event that was read before the round.
     begun_at: u64,
-    /// Whether a part was thrown away.
+    /// Whether a chunk's result was discarded, which makes the round incomplete.
     thrown: AtomicBool,
     /// Whether an inspection has timed out.
     hung: AtomicBool,
 }
 
 impl Inspector {
-    /// Asks at the beginning of each subscription, and after each period.
+    /// Runs a round when a subscription begins, and after each interval.
     pub async fn run(mut self) {
         let (again, mut wanted) = mpsc::unbounded_channel();
         let mut failures = Failures::default();
@@ -104,10 +107,10 @@ impl Inspector {
         }
     }
 
-    /// Waits for a subscription; `None` when there will be none.
+    /// Waits for a subscription. Returns `None` if the reader has ended.
     async fn connected(&mut self) -> Option<u64> {
         if self.epoch.borrow().is_multiple_of(2) {
-            // The reader says that nothing is known.
+            // While disconnected, the reader raises its own alarm.
             self.unknown.is_known(Part::State);
         }
         let found = self.epoch.wait_for(|epoch| !epoch.is_multiple_of(2)).await;
@@ -116,7 +119,7 @@ impl Inspector {
         epoch
     }
 
-    /// Until the next round asks again for whom that is wanted.
+    /// Inspects requested containers until the next round is due. Returns `None` if the source has ended.
     async fn between(
         &mut self,
         next: Option<Instant>,
@@ -135,7 +138,7 @@ impl Inspector {
             }
             tokio::select! {
                 changed = self.epoch.changed() => {
-                    // The next round takes them. The receiver lives as long as this task.
+                    // Leave the ids for the next round. Sending cannot fail: this task owns the receiver.
                     let _ = again.send(Vec::from_iter(ids));
                     return changed.ok();
                 }
@@ -157,7 +160,8 @@ impl Inspector {
         let asking = self.asking(&engine, again);
         let listed = match list::all(&self.address).await {
             Err(error) if error.may_be_of_one_container() => {
-                // Known containers that are not listed get inspected one by one. Otherwise an ended one would be billed on.
+                // Queue an empty list, so that the known containers are inspected one by one. Otherwise an
+                // ended one would still be billed.
                 asking.thrown.store(true, Ordering::Relaxed);
                 self.ask(&asking, &[], Some(BTreeSet::new())).await?;
                 return Err(error);
@@ -206,15 +210,18 @@ impl Inspector {
         }
     }
 
-    /// One part. Its answers are thrown away, and asked for again, where events may have been published before them that
-    /// were neither read nor are remembered. `listed` ends a round: with the services of a manager.
+    /// Inspects one chunk and queues its snapshot. Retries if earlier events may be missing from both the
+    /// queue and the backlog.
+    ///
+    /// `listed` holds all container ids and marks the end of a round. That snapshot also has a Swarm
+    /// manager's services.
     async fn ask(
         &self,
         asking: &Asking<'_>,
         ids: &[String],
         listed: Option<BTreeSet<String>>,
     ) -> Result<(), EngineError> {
-        // It is closed never.
+        // The semaphore is never closed.
         let Ok(place) = Arc::clone(&self.places).acquire_owned().await else {
             return Ok(());
         };
@@ -225,7 +232,7 @@ impl Inspector {
             let asked_nano = now_nano().saturating_add(asking.engine.ahead.least_nano);
             let newest = self.intake.newest();
             let containers = self.inspect(asking, &ids).await?;
-            // Another try must not wait for the same containers again.
+            // Drop the containers whose inspection failed, so that a retry does not wait for them again.
             ids = containers.iter().map(|(id, _)| id.clone()).collect();
             let services = match &listed {
                 Some(_) if asking.engine.manages => self.services().await,
@@ -237,7 +244,7 @@ impl Inspector {
             }
             let remembered = self.remembered(asking.engine, newest).await?;
             if *self.epoch.borrow() != asking.epoch {
-                // Another subscription, or none: its beginning asks again.
+                // The subscription has changed. The next one starts a new round.
                 return Ok(());
             }
             let keeps_log = asking.engine.dialect == Dialect::Podman;
@@ -246,15 +253,17 @@ impl Inspector {
                 None => (keeps_log || remembered.len() < REMEMBERED).then_some(0),
             };
             let complete = match reaches_back {
-                // Of a log all that is older was read, and there may be more of it than is known as a repeat.
+                // Skip the older part of Podman's log: it was read, and may be too long for duplicate
+                // detection.
                 Some(place) if keeps_log => self.put_log(&remembered[place..], asking.engine),
                 Some(_) => self.put(&remembered),
-                // Only a new subscription finds out what is missing of a log.
+                // Only a new subscription can establish which part of Podman's log is missing.
                 None if keeps_log => {
                     self.skips.notify_one();
                     return Ok(());
                 }
-                // Events of other kinds may have filled it; what is remembered of the others was read then.
+                // Unrecorded kinds of events may have filled the backlog. Then nothing is missing if all its
+                // recorded events are known.
                 None => self.goes_on(before.as_ref(), &remembered),
             };
             before = remembered.last().cloned();
@@ -282,12 +291,12 @@ impl Inspector {
             }
         }
         if listed.is_some() {
-            // The end of a round is nobody's in particular: all of it is tried again.
+            // The end of a round has no containers to postpone, so the whole round is retried.
             return Err(Fault::TooMuch.of("/events"));
         }
         asking.thrown.store(true, Ordering::Relaxed);
         tracing::warn!(address = %self.address, "too much happens at once to compare states: trying again");
-        // The receiver lives as long as this task.
+        // Sending cannot fail: this task owns the receiver.
         let _ = asking.again.send(ids);
         Ok(())
     }
@@ -302,7 +311,8 @@ impl Inspector {
         for id in ids {
             asked.push(async move {
                 let answer = timeout(INSPECTION_TIMEOUT, inspect_one(self.address.clone(), id.clone())).await;
-                // The container that hangs may only have this id as its name. Podman's list would hang too.
+                // The request may hang on another container that is named like this id. Podman's list would
+                // hang too.
                 if answer.is_err()
                     && asking.engine.dialect == Dialect::Docker
                     && matches!(list::contains(&self.address, id).await, Ok(false))
@@ -323,7 +333,8 @@ impl Inspector {
         Ok(answers.into_iter().flatten().collect())
     }
 
-    /// What the engine remembers. Its 256 events can have 256 MB, so the part that was checked before is left out where that is safe.
+    /// Reads the backlog of events. Docker's 256 events can total 256 MB, so the part already checked is
+    /// skipped where that is safe.
     async fn remembered(
         &self,
         engine: &Engine,
@@ -343,7 +354,8 @@ impl Inspector {
         memory::read(&self.address, engine, reach).await
     }
 
-    /// The services of a Swarm. A manager without a majority cannot tell.
+    /// Lists a Swarm's services. Returns `None` on failure, for example when the manager has lost its
+    /// majority.
     async fn services(&self) -> Option<Vec<InspectedService>> {
         match raw::json::<Vec<facts::Service>>(&self.address, "/services").await {
             Ok(services) => {
@@ -361,13 +373,13 @@ impl Inspector {
         }
     }
 
-    /// Whether nothing was missed between the try before and this one, and nothing is to be put.
+    /// Returns whether the backlog overlaps that of the previous attempt, and holds no unread event.
     fn goes_on(&self, before: Option<&EngineEvent>, remembered: &[EngineEvent]) -> bool {
         let prints = remembered.iter().filter_map(|event| print_of(event.clone()));
         before.is_some_and(|before| remembered.contains(before)) && self.intake.knows(prints)
     }
 
-    /// Puts what was not read, in its order, since what was read last is among it; whether all found room.
+    /// Queues the backlog's unread events in order. Returns whether all fitted into memory.
     fn put(&self, remembered: &[EngineEvent]) -> bool {
         let received_nano = now_nano();
         let mut complete = true;
@@ -378,7 +390,8 @@ impl Inspector {
         complete
     }
 
-    /// The same of a log, whose stream is given up if it has skipped some of it.
+    /// Like [`Self::put`], for Podman's log. Also makes the reader resubscribe if its stream has skipped
+    /// events.
     fn put_log(&self, remembered: &[EngineEvent], engine: &Engine) -> bool {
         let told_by = engine.nano(now_nano()).saturating_sub(SKIPPED);
         let due = remembered.iter().take_while(|event| event.time_nano < told_by);
@@ -399,7 +412,8 @@ fn place_of(remembered: &[EngineEvent], newest: Fingerprint) -> Option<usize> {
     remembered.iter().rposition(is_newest)
 }
 
-/// `None` for an answer that cannot be read: that is not to say that the container is gone.
+/// Inspects one container. The outer `None` means that its state is unreadable; the inner `None` means that
+/// it is gone.
 async fn inspect_one(
     engine: Endpoint,
     id: String,
@@ -407,7 +421,8 @@ async fn inspect_one(
     match facts::inspect(&engine, &id).await {
         Ok(seen) => Ok(Some((id, Some(seen)))),
         Err(error) if error.is_no_such_container() => Ok(Some((id, None))),
-        // One that cannot be inspected keeps nobody else from being compared. Who is refused one is refused all.
+        // One container's failure must not stop the comparison of the others. A refusal would affect them
+        // all.
         Err(error) if error.may_be_of_one_container() => {
             tracing::warn!(container = %id, %error, "the engine does not tell a container's state");
             Ok(None)

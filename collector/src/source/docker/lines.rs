@@ -1,4 +1,4 @@
-//! Events as an engine writes them: in JSON, one on a line.
+//! Splits an event stream into lines, and parses each line as one JSON event.
 
 use super::super::EngineEvent;
 use super::dialect::Dialect;
@@ -7,29 +7,29 @@ use super::trimmed::{KEPT, Trimmed};
 use bytes::BytesMut;
 use std::io;
 
-/// Longest line, bytes, after it was trimmed: an engine's event is much shorter, whatever labels it has.
+/// Longest line after trimming, in bytes. A trimmed event is much shorter, whatever its labels.
 const MAX_LINE: usize = 16 << 20;
 
-/// Makes lines of bytes, in whatever pieces they come.
+/// Splits bytes that arrive in arbitrary pieces into lines.
 #[derive(Default)]
 pub struct Lines {
     rest: BytesMut,
-    /// So many bytes of that hold no end of a line.
+    /// Length of the prefix of `rest` that is known to hold no newline.
     seen: usize,
-    /// The beginning of a long line, of which `rest` is more.
+    /// The trimmed beginning of an overlong line, which continues in `rest`.
     long: Option<Trimmed>,
 }
 
 impl Lines {
-    /// More bytes.
+    /// Appends bytes.
     pub fn push(&mut self, bytes: &[u8]) {
         self.rest.extend_from_slice(bytes);
     }
 
-    /// The next line that is complete, trimmed if it is long.
+    /// Returns the next complete line, trimmed if it is long.
     ///
     /// # Errors
-    /// It is too long to be an event.
+    /// The line exceeds [`MAX_LINE`] even after trimming.
     pub fn next(&mut self) -> Result<Option<BytesMut>, Fault> {
         let unseen = &self.rest[self.seen..];
         if let Some(end) = unseen.iter().position(|byte| *byte == b'\n') {
@@ -50,7 +50,7 @@ impl Lines {
         }
     }
 
-    /// The line that ends with these bytes.
+    /// Completes the current line with its last bytes.
     fn whole(&mut self, end: BytesMut) -> BytesMut {
         match self.long.take() {
             None if end.len() <= KEPT => end,
@@ -62,7 +62,7 @@ impl Lines {
         }
     }
 
-    /// What is left, when no more will come.
+    /// Returns the unterminated last line at the end of the stream, if any.
     pub fn last(&mut self) -> Option<BytesMut> {
         self.seen = 0;
         let end = self.rest.split();
@@ -70,16 +70,16 @@ impl Lines {
         (!last.is_empty()).then_some(last)
     }
 
-    /// What waits to be asked for, or for the rest of its line.
+    /// Returns the buffered bytes that were not yet returned as a line.
     pub fn rest(&self) -> &[u8] {
         &self.rest
     }
 }
 
-/// The event on a line; `None` on an empty one.
+/// Parses a line as an event with Docker's action names. Returns `None` for an empty line.
 ///
 /// # Errors
-/// It is none.
+/// The line is not an event.
 pub fn event(dialect: Dialect, line: &[u8]) -> Result<Option<EngineEvent>, Fault> {
     let text = String::from_utf8_lossy(line);
     if text.trim().is_empty() {
@@ -88,10 +88,10 @@ pub fn event(dialect: Dialect, line: &[u8]) -> Result<Option<EngineEvent>, Fault
     Ok(Some(dialect.translate(EngineEvent::parse(&text)?)))
 }
 
-/// What a line says happened, without reading it as a whole; empty if it does not say.
+/// Extracts a line's `Action` without parsing the JSON. Returns an empty slice if there is no action.
 pub fn action(line: &[u8]) -> &[u8] {
     let mut texts = line.split(|byte| *byte == b'"');
-    // Text, what is between it and the next, the next.
+    // Split at quotes, `"Action":"start"` gives the key, the colon and then the value.
     match texts.any(|text| text == b"Action") {
         true => texts.nth(1).unwrap_or_default(),
         false => &[],

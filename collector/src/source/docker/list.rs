@@ -1,4 +1,4 @@
-//! Asks an engine which containers exist.
+//! Lists a container engine's containers.
 
 use super::endpoint::Endpoint;
 use super::fault::EngineError;
@@ -15,18 +15,18 @@ struct Listed {
     id: String,
 }
 
-/// The ids of all containers.
+/// Lists the ids of all containers, running or not.
 ///
 /// # Errors
-/// The engine does not answer, or refuses.
+/// The request fails or is refused.
 pub async fn all(engine: &Endpoint) -> Result<BTreeSet<String>, EngineError> {
     ids(engine, ALL).await
 }
 
-/// Whether a container has this id. Unlike an inspection, this ignores names.
+/// Returns whether a container has this id. Unlike an inspection, this ignores names.
 ///
 /// # Errors
-/// As for [`all`].
+/// The request fails or is refused.
 pub async fn contains(engine: &Endpoint, id: &str) -> Result<bool, EngineError> {
     // The filter is `{"id":["ID"]}`.
     let path = format!("{ALL}&filters=%7B%22id%22%3A%5B%22{id}%22%5D%7D");

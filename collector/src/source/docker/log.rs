@@ -1,5 +1,5 @@
-//! The log of events that Podman keeps: in order, and for as long as its size or its journal allows. Docker's client cannot
-//! ask for it without waiting for more.
+//! Reads Podman's event log, which is ordered and reaches back as far as its file or journal allows. bollard
+//! cannot request it without waiting for further events.
 
 use super::super::EngineEvent;
 use super::dialect::Dialect;
@@ -12,20 +12,20 @@ use serde::Deserialize;
 use std::collections::VecDeque;
 use std::io;
 
-/// Most events that are taken from it, the newest ones.
+/// Most events that are kept from the log. The newest are kept.
 const MOST: usize = 16_384;
-/// Most bytes of their attributes.
+/// Most bytes of attributes that are kept from the log.
 const MOST_BYTES: usize = 64 << 20;
-/// Where Podman describes itself; the version is the first that has what is read of it.
+/// The path of Podman's own `info` call, in the first API version that reports the event logger.
 const INFO: &str = "/v4.0.0/libpod/info";
-/// What is wrong, and what to do.
+/// The error for a Podman that logs no events.
 const NO_LOG: &str =
     "this Podman keeps no events: set `events_logger` to \"journald\" or \"file\" in containers.conf";
 
-/// Asks for the log from a moment of the engine's clock on, oldest first.
+/// Reads the log from `since_nano` (Podman's clock) on, oldest first.
 ///
 /// # Errors
-/// The engine does not answer, or answers with something else.
+/// The request fails, or the response holds something other than events.
 pub async fn read(endpoint: &Endpoint, since_nano: i64) -> Result<Vec<EngineEvent>, EngineError> {
     let path = format!("{}&stream=false", path(since_nano));
     let mut told = Told::open(endpoint, Dialect::Podman, &path).await?;
@@ -46,10 +46,10 @@ pub async fn read(endpoint: &Endpoint, since_nano: i64) -> Result<Vec<EngineEven
     Ok(events.into())
 }
 
-/// Makes sure that there is a log: without one the engine tells nothing, and does not say so.
+/// Checks that Podman logs events. Without a log its event stream stays silent, with no error.
 ///
 /// # Errors
-/// There is none, or the engine does not answer.
+/// `events_logger` is `none`, or the request fails.
 pub async fn check(endpoint: &Endpoint) -> Result<(), EngineError> {
     let info: Info = raw::json(endpoint, INFO).await?;
     match info.host.event_logger.as_str() {
@@ -69,8 +69,8 @@ struct Host {
     event_logger: String,
 }
 
-/// What asks for the log from a moment of the engine's clock on, and for what happens then. Podman does not answer before the first
-/// event. Containers only: `filters` is `{"type":["container"]}`.
+/// Returns the request path for container events from `since_nano` (Podman's clock) on. Podman sends no
+/// response before the first event. The encoded filter is `{"type":["container"]}`.
 pub fn path(since_nano: i64) -> String {
     let since = memory::seconds(since_nano);
     format!("/events?since={since}&filters=%7B%22type%22%3A%5B%22container%22%5D%7D")

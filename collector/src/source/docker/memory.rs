@@ -1,4 +1,4 @@
-//! What the engine remembers: its last events, of all kinds, or a log of them.
+//! Reads a container engine's backlog: Docker's last 256 events of all kinds, or Podman's log.
 
 use super::super::EngineEvent;
 use super::dialect::Dialect;
@@ -12,41 +12,41 @@ use crate::recent::{Fingerprint, fingerprint};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
-/// How many events an engine remembers.
+/// Number of past events that Docker keeps.
 pub const REMEMBERED: usize = 256;
-/// A moment so much later than now is surely after what was published before, nanoseconds.
+/// Added to the current time, so that `until` covers all events published so far. Nanoseconds.
 const MARGIN: i64 = 5_000_000;
-/// The engine has told what it remembers when it tells nothing for so long.
+/// Without `until`, the backlog counts as complete after a silence of this length.
 const QUIET: Duration = Duration::from_millis(300);
-/// And surely after so long, whatever else happens.
+/// Without `until`, the backlog counts as complete after this total time, even if events keep coming.
 const SURELY: Duration = Duration::from_secs(1);
 
-/// What asks for everything of all kinds that the engine remembers, and for what happens then. Not from a moment on: it would
-/// stop at the first older timestamp, and clocks step.
+/// The request path for Docker's whole backlog, followed by live events. A real `since` is avoided: Docker
+/// stops at the first older timestamp, and clocks can step back.
 const ALL: &str = "/events?since=1";
 
-/// Whether the events of the stream go on where they were read last.
+/// Whether the backlog connects to the last event read.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Continuity {
-    /// The event that was read last is remembered at this place: nothing after it is missing.
+    /// The last event read is at this index of the backlog, so no later event is missing.
     Proven(usize),
-    /// There is nothing to be continuous with.
+    /// No event was read before, and none can have been missed.
     Fresh,
-    /// Events may be missing: why.
+    /// Events may be missing, for this reason.
     Broken(&'static str),
 }
 
-/// From when on an engine is asked, nanoseconds since the Unix epoch by its clock.
+/// The range of a backlog request. Container engine's clock, nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy)]
 pub struct Reach {
-    /// The highest time that was read of it.
+    /// The highest event time read so far.
     pub highest_nano: i64,
-    /// From where on its log is wanted, if it keeps one.
+    /// The time from which Podman's log is requested.
     pub since_nano: i64,
 }
 
-/// Compares what is remembered with the event that was read last. `resumed`: something may have been read since this moment
-/// of the engine's clock, though it is not known what.
+/// Checks whether the backlog connects to `newest`, the last event read. `resumed` is the time (container
+/// engine's clock) since which an earlier subscription may have existed.
 pub fn continuity(
     dialect: Dialect,
     remembered: &[EngineEvent],
@@ -73,7 +73,8 @@ pub fn continuity(
     }
 }
 
-/// Whether all that happened since a moment is remembered: something before it is, and the clock was not set back since.
+/// Returns whether the backlog covers everything since `since_nano`: it begins earlier, and its times never
+/// go back.
 fn reaches_back(remembered: &[EngineEvent], since_nano: i64) -> bool {
     remembered
         .first()
@@ -81,15 +82,15 @@ fn reaches_back(remembered: &[EngineEvent], since_nano: i64) -> bool {
         && remembered.is_sorted_by_key(|event| event.time_nano)
 }
 
-/// What an event is known by; `None` for kinds that the ledger does not record.
+/// Returns an event's fingerprint, or `None` for kinds that the ledger does not record.
 pub fn print_of(event: EngineEvent) -> Option<Fingerprint> {
     event.normalise(1).ok().flatten().map(|event| fingerprint(&event))
 }
 
-/// Asks the engine for what it remembers, oldest first.
+/// Reads the backlog, oldest first.
 ///
 /// # Errors
-/// It does not answer, or with something else.
+/// The request fails, or the response holds something other than events.
 pub async fn read(
     address: &Endpoint,
     engine: &Engine,
@@ -130,7 +131,7 @@ async fn read_docker(
     let now = engine.nano(now_nano());
     let mut events = Vec::new();
     if reach.highest_nano <= now {
-        // With an end, the engine tells what it remembers and closes the stream.
+        // With `until`, Docker sends its backlog and closes the stream.
         let path = format!("{path}&until={}", seconds(now + MARGIN));
         let mut told = Told::open(address, engine.dialect, &path).await?;
         while let Some(event) = told.next().await? {
@@ -138,7 +139,7 @@ async fn read_docker(
         }
         return Ok(events);
     }
-    // Its clock was set back: it would leave out what has a later time than the end.
+    // The clock was set back, so `until` would exclude events with later timestamps.
     let mut told = Told::open(address, engine.dialect, path).await?;
     let end = Instant::now() + SURELY;
     while let Ok(event) = timeout_at(end.min(Instant::now() + QUIET), told.next()).await
@@ -149,8 +150,8 @@ async fn read_docker(
     Ok(events)
 }
 
-/// What asks for what happens, of the kinds that are recorded, after what the engine remembers; of a log only for what is younger
-/// than `since_nano`.
+/// Returns the request path of a subscription: the backlog and then live events, of the recorded kinds only.
+/// `since_nano` applies only to Podman.
 pub fn subscription(dialect: Dialect, since_nano: i64) -> String {
     match dialect {
         Dialect::Docker => format!("{ALL}&filters=%7B%22type%22%3A%5B%22container%22%2C%22service%22%5D%7D"),
@@ -158,7 +159,7 @@ pub fn subscription(dialect: Dialect, since_nano: i64) -> String {
     }
 }
 
-/// As engines read a moment, nanoseconds since the Unix epoch.
+/// Formats nanoseconds since the Unix epoch as decimal seconds, for `since` and `until`.
 pub fn seconds(nano: i64) -> String {
     format!("{}.{:09}", nano / 1_000_000_000, nano % 1_000_000_000)
 }

@@ -58,23 +58,24 @@ pub(super) use engine::nano;
 pub use tasks::TaskOptions;
 use tasks::TaskWatch;
 
-/// Answers of the engine that may wait, of some containers each.
+/// Most state snapshots that may wait in the queue. Each covers one chunk of containers.
 const ANSWERS: usize = 4;
 
-/// How an engine is read.
+/// Settings for reading a container engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EngineOptions {
-    /// Between two comparisons of its state with what was recorded; `None`: only when a subscription begins.
+    /// Interval between comparisons of the container engine's state with the record. With `None`, they happen
+    /// only when a subscription begins.
     pub reconcile_every: Option<Duration>,
     /// Bytes of memory for events that wait for the spool.
     pub memory_max_bytes: usize,
-    /// How a Swarm's manager is asked for its tasks; `None`: it is not.
+    /// How often a Swarm manager's tasks are polled. With `None`, they are not recorded.
     pub tasks: Option<TaskOptions>,
-    /// How long events that need no inspection may wait for each other, when others came just before.
+    /// How long events that need no inspection may be delayed to form a batch.
     pub gather: Duration,
-    /// A stream that brings nothing for so long may be that of an engine that is gone: it is given up for a new one.
+    /// An event stream that is silent for this long is replaced, because the container engine may be gone.
     pub quiet: Duration,
-    /// The engine is asked so often whether it is there, and has so long to answer.
+    /// Interval and timeout of the pings that check that the container engine responds.
     pub pulse: Duration,
     /// Whether the events of health probes are recorded. Otherwise they are counted.
     pub record_probes: bool,
@@ -94,7 +95,7 @@ impl Default for EngineOptions {
     }
 }
 
-/// See the module.
+/// The source that records Docker or Podman.
 pub struct DockerSource {
     family: &'static str,
     address: Address,
@@ -103,7 +104,7 @@ pub struct DockerSource {
 }
 
 impl DockerSource {
-    /// The engine that `spec` names. Whether it answers is written to `stats`.
+    /// Creates a source for the container engine that `spec` names. Alarms go to `stats`.
     pub fn new(spec: &SourceSpec, options: EngineOptions, stats: SharedStats) -> Self {
         let variable = |name: &str| std::env::var(name).ok();
         let (family, address) = match spec {
@@ -205,7 +206,7 @@ impl Source for DockerSource {
                 gather: self.options.gather,
                 stats: self.stats.clone(),
             };
-            // The set ends all when this task is aborted.
+            // Dropping the set aborts all its tasks, also when this task is aborted.
             let mut tasks = JoinSet::new();
             let (enriched, to_clean) = mpsc::channel(QUEUE);
             let images = DockerImages {

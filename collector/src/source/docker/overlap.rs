@@ -1,4 +1,4 @@
-//! How a subscription goes on from what the engine remembered just before.
+//! Checks that a new subscription continues the backlog that was read just before.
 
 use super::super::EngineEvent;
 use super::dialect::Dialect;
@@ -6,25 +6,25 @@ use super::memory::print_of;
 use crate::recent::Fingerprint;
 use std::collections::HashSet;
 
-/// What an event of the stream says of that.
+/// How an event of a new subscription relates to the backlog.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Joint {
-    /// It goes on.
+    /// The stream continues without a gap.
     GoesOn,
-    /// The stream repeats what was remembered.
+    /// The event was already in the backlog.
     Repeats,
-    /// Events may have been forgotten between.
+    /// Events between the backlog and this event may be lost.
     Broken,
 }
 
-/// See the module.
+/// Checks that a new subscription continues the backlog that was read just before.
 pub struct Overlap {
     dialect: Dialect,
     remembered: Option<HashSet<Fingerprint>>,
 }
 
 impl Overlap {
-    /// With what was remembered.
+    /// Starts from the backlog's events.
     pub fn new(dialect: Dialect, remembered: &[EngineEvent]) -> Self {
         let prints = remembered.iter();
         let prints: HashSet<_> = prints.filter_map(|event| print_of(event.clone())).collect();
@@ -34,7 +34,7 @@ impl Overlap {
         }
     }
 
-    /// Where the next event of the stream belongs.
+    /// Classifies the next event of the stream.
     pub fn join(&mut self, event: &EngineEvent) -> Joint {
         let Some(remembered) = &mut self.remembered else {
             return Joint::GoesOn;
@@ -42,9 +42,10 @@ impl Overlap {
         let print = print_of(event.clone());
         let known = print.is_none_or(|print| remembered.contains(&print));
         match (self.dialect, known) {
-            // A log repeats itself up to where it was read.
+            // Podman replays its log, so known events are skipped until the first new one.
             (Dialect::Podman, true) => Joint::Repeats,
-            // All that is remembered comes again, so that its first event tells, and those that are known are repeats.
+            // Docker replays its whole backlog first. An unknown first event means that the old backlog was
+            // overwritten.
             (Dialect::Docker, false) => {
                 self.remembered = None;
                 Joint::Broken

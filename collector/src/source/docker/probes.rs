@@ -1,6 +1,8 @@
-//! Tells health probes from what people do. Each probe causes three events, and only a change of health is news.
+//! Counts health probes instead of recording them. Each probe causes three events, and only a change of
+//! health matters.
 //!
-//! Docker reports a probe as an `exec` of the health check's command line. Podman reports the container's health after each probe.
+//! Docker reports a probe as an `exec` of the health check's command line. Podman reports the container's
+//! health after each probe.
 
 use crate::reconcile::Inspected;
 use crate::source::{Given, LeftOut};
@@ -15,7 +17,7 @@ const MOST_TRACKED: usize = 16_384;
 /// One container's health check.
 #[derive(Debug, Default)]
 struct HealthCheck {
-    /// Its command line; `None` if the container has no health check.
+    /// The check's command line, or `None` if the container has no health check.
     command: Option<String>,
     /// The `execID` of the probe that runs.
     probe: Option<String>,
@@ -28,7 +30,8 @@ struct HealthCheck {
 }
 
 impl HealthCheck {
-    /// How many probes an event stands for; `None` if it is to be recorded.
+    /// Returns how many probes (0 or 1) to count in place of this event, or `None` if the event must be
+    /// recorded.
     fn probes(&mut self, event: &Event) -> Option<u64> {
         let (verb, detail) = event.action.split_once(": ").unwrap_or((&event.action, ""));
         let (is_check, exec) = (
@@ -61,7 +64,7 @@ pub struct Probes {
 }
 
 impl Probes {
-    /// No container is known yet.
+    /// Creates a filter that adds its counts to `stats`.
     pub fn new(stats: SharedStats) -> Self {
         Self {
             checks: HashMap::new(),
@@ -69,14 +72,14 @@ impl Probes {
         }
     }
 
-    /// Whether an event may belong to a probe, and its container was not inspected yet.
+    /// Returns whether the event may belong to a probe of a container that was not inspected yet.
     pub fn needs_inspection(&self, event: &Event) -> bool {
         event.kind == EventKind::Container
             && is_probe(&event.action)
             && !self.checks.contains_key(&event.actor_id)
     }
 
-    /// Takes the result of a container's inspection; `None` if it has failed.
+    /// Stores a container's health check from an inspection. `seen` is `None` if the inspection failed.
     pub fn learn(&mut self, id: &str, seen: Option<&Inspected>) {
         if self.checks.len() >= MOST_TRACKED {
             self.checks.clear();

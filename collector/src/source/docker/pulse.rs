@@ -1,4 +1,4 @@
-//! Whether an engine is there. One that hangs tells nothing, and its stream stays open.
+//! Pings the container engine. A hung container engine keeps its event stream open, but sends nothing.
 
 use super::endpoint::Endpoint;
 use super::fault::{EngineError, Fault};
@@ -8,18 +8,19 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-/// What costs an engine least to answer.
+/// The path of the cheapest request.
 const PING: &str = "/_ping";
 
-/// Asks it. `skips` is told where the stream may have lost its other end, and would not say so.
+/// Pings the container engine. If a remote one fails, notifies `skips`, because its event stream may be dead
+/// without an error.
 ///
 /// # Errors
-/// It does not answer within `max_wait`, or a proxy before it says so.
+/// No response arrives within `max_wait`, the connection fails, or the status is a server error.
 pub async fn ask(engine: Endpoint, max_wait: Duration, skips: Arc<Notify>) -> Result<(), EngineError> {
     let answer = timeout(max_wait, raw::open(&engine, PING)).await;
     let fault = match answer.unwrap_or(Err(Fault::Silent(max_wait))) {
         Ok(_) => return Ok(()),
-        // Somebody is there who does not let this be asked.
+        // A 4xx status shows that the server is alive, although it forbids the ping.
         Err(Fault::Status { status, .. }) if status.is_client_error() => return Ok(()),
         Err(fault) => fault.of(PING),
     };

@@ -1,4 +1,7 @@
-//! Requests to an engine, each on a connection of its own.
+//! HTTP requests to a container engine, each on its own connection.
+//!
+//! They use hyper directly, because bollard buffers a whole response, and a container's owner can make a
+//! response arbitrarily large.
 
 use super::endpoint::Endpoint;
 use super::fault::{EngineError, Fault};
@@ -15,22 +18,22 @@ use std::io;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Longest wait for an answer, or for it to go on.
+/// Timeout for a response's head, and for each piece of its body.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
-/// Longest answer that is read as a whole, bytes, after it was trimmed.
+/// Longest buffered response after trimming, in bytes.
 const MAX_ANSWER: usize = 64 << 20;
 /// Longest error message, bytes.
 const MAX_MESSAGE: usize = 4096;
 
-/// What the engine answers, in JSON.
+/// Sends a `GET` request, and parses the trimmed response as JSON.
 ///
 /// # Errors
-/// It does not, refuses, or answers with something else.
+/// The request fails or is refused, or the response is too long or not the expected JSON.
 pub async fn json<T: DeserializeOwned>(endpoint: &Endpoint, path: &str) -> Result<T, EngineError> {
     trimmed_json(endpoint, path, Trimmed::default()).await
 }
 
-/// Like [`json`], but `kept` chooses what is kept of the answer.
+/// Like [`json`], but `kept` chooses which parts of the response are kept.
 ///
 /// # Errors
 /// As for [`json`].
@@ -54,22 +57,22 @@ async fn text(endpoint: &Endpoint, path: &str, mut text: Trimmed) -> Result<Byte
     Ok(text.take())
 }
 
-/// The body of an answer, as it comes. The engine may take its time with the first byte.
+/// Sends a `GET` request, and returns the streaming body. There is no timeout.
 ///
 /// # Errors
-/// It is not there, or refuses.
+/// The connection fails, or the status is not 200.
 pub async fn open(endpoint: &Endpoint, path: &str) -> Result<Incoming, Fault> {
     get(endpoint, path).await.map(Response::into_body)
 }
 
-/// Like [`open`], with the answer's headers.
+/// Like [`open`], but also returns the response's headers.
 ///
 /// # Errors
 /// As for [`open`].
 pub async fn get(endpoint: &Endpoint, path: &str) -> Result<Response<Incoming>, Fault> {
     let (stream, host) = endpoint.connect().await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    // It ends with the answer's body, which says itself if it is cut short.
+    // The connection ends with the body, which reports its errors.
     tokio::spawn(connection);
     let request = Request::get(path).header(HOST, host);
     let request = request.body(Empty::<Bytes>::new()).map_err(io::Error::other)?;
@@ -80,7 +83,7 @@ pub async fn get(endpoint: &Endpoint, path: &str) -> Result<Response<Incoming>, 
     }
 }
 
-/// The next piece of a body.
+/// Returns the next piece of a body, or `None` at its end.
 ///
 /// # Errors
 /// The connection breaks.
@@ -93,10 +96,10 @@ pub async fn next(body: &mut Incoming) -> Result<Option<Bytes>, Fault> {
     Ok(None)
 }
 
-/// Not longer than an engine may take.
+/// Awaits a request for at most [`TIMEOUT`].
 ///
 /// # Errors
-/// It took longer, or what was asked failed.
+/// The request fails or times out.
 pub async fn within<T>(asked: impl Future<Output = Result<T, Fault>>) -> Result<T, Fault> {
     timeout(TIMEOUT, asked)
         .await
@@ -108,7 +111,7 @@ async fn refusal(mut answer: Response<Incoming>) -> Fault {
     refused(answer.status(), &body.unwrap_or_default())
 }
 
-/// What an engine answers that refuses, with the beginning of what it says.
+/// Builds the error for a status other than 200, with the beginning of the response's body.
 pub fn refused(status: StatusCode, said: &[u8]) -> Fault {
     let said = &said[..said.len().min(MAX_MESSAGE)];
     Fault::Status {

@@ -1,5 +1,7 @@
-//! The task that sees to it that the engine is read: subscribes, and leaves the reading to a thread that does nothing else
-//! ([`super::following`]), because the engine skips a subscriber that does not.
+//! The task that subscribes to events, and resubscribes when a stream fails.
+//!
+//! A dedicated thread ([`super::follower`]) does the reading, because Docker drops events for a slow
+//! subscriber.
 
 use super::super::EngineEvent;
 use super::super::identity::EngineIdentity;
@@ -30,11 +32,11 @@ use tokio::sync::{Notify, watch};
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
-/// When the stream of a log has brought nothing for so long, it is looked whether it still would.
+/// After this much silence, Podman's stream is checked against its log.
 const LOOK: Duration = Duration::from_secs(2);
-/// Between two looks at the clock of such an engine.
+/// Interval between checks that Podman's clock was not set back.
 const CLOCK: Duration = Duration::from_secs(15);
-/// How much older that is than now, when it begins, nanoseconds.
+/// How far into the past a subscription to Podman begins, in nanoseconds.
 const OVERLAP: i64 = 60_000_000_000;
 
 /// After so many short streams in a row, Podman's log counts as damaged. A restart of its service causes one at most.
@@ -42,44 +44,46 @@ const SHORT_STREAMS: u64 = 4;
 
 /// Why a subscription ended.
 enum Ended {
-    /// It brought nothing for so long that the engine may be gone.
+    /// The stream was silent for so long that the container engine may be gone.
     Quiet,
-    /// It may not bring what happens.
+    /// The stream may be skipping events.
     Doubtful,
-    /// The engine closed it.
+    /// The container engine closed the stream.
     ByEngine,
 }
 
-/// See the module.
+/// Maintains the subscription to a container engine's events.
 pub struct Reader {
-    /// Where the engine is.
+    /// The container engine's address.
     pub address: Endpoint,
-    /// Takes what is read.
+    /// The queue that receives the events.
     pub intake: Arc<Intake>,
-    /// What was read before.
+    /// How far earlier runs of the collector have read.
     pub history: History,
-    /// Whether something may have been read before.
+    /// Whether an earlier subscription may have existed, in this run of the collector or an earlier one.
     pub resumed: bool,
-    /// Up to when the last subscription had brought everything, if it was given up only for being quiet. Nanoseconds since the Unix epoch.
+    /// If the last subscription was closed only for being silent: the time up to which it was complete, in
+    /// nanoseconds since the Unix epoch.
     pub quiet_nano: Option<i64>,
-    /// How many streams in a row Podman has ended at once.
+    /// Number of consecutive streams that Podman has ended immediately.
     pub short_streams: u64,
-    /// What the engine was when it was last recorded.
+    /// The container engine's identity as last recorded.
     pub identity: Option<EngineIdentity>,
-    /// Counts the subscriptions, and what makes the engine's state worth a comparison; even: there is none.
+    /// The subscription counter: odd while subscribed, even while disconnected. Each new odd value triggers a
+    /// state comparison.
     pub epoch: Arc<watch::Sender<u64>>,
-    /// Somebody knows that the stream does not bring what happens.
+    /// Notified by other tasks when the stream skips events or may be dead.
     pub skips: Arc<Notify>,
-    /// A stream that brings nothing for so long is given up for a new one.
+    /// A stream that is silent for this long is replaced.
     pub quiet: Duration,
-    /// How long events that need no inspection may wait for each other.
+    /// How long events that need no inspection may be delayed to form a batch.
     pub gather: Duration,
-    /// Takes whether the engine answers.
+    /// Receives the alarm while the container engine is unreachable.
     pub stats: SharedStats,
 }
 
 impl Reader {
-    /// Reads until nobody listens; connects again whenever the stream ends.
+    /// Reads until the queue is closed. Reconnects with backoff whenever the stream ends.
     pub async fn run(mut self) {
         let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
         let intake = Arc::clone(&self.intake);
@@ -95,10 +99,10 @@ impl Reader {
                 connected
             });
             let why = match ended {
-                // Asking again shows whether it is still there, and loses nothing.
+                // Resubscribing shows whether the container engine is alive, and loses no events.
                 Ok(Ended::Quiet) => {
-                    // An engine of this machine cannot go without an end of the stream: nothing was missed, though there may be
-                    // no event to prove it by.
+                    // A local container engine cannot vanish without closing the stream. So nothing was
+                    // missed, even if no event can prove it.
                     self.resumed &= self.intake.newest().is_some() || !self.address.is_local();
                     self.quiet_nano = self.address.is_local().then(|| now_nano() - PUBLISHED_WITHIN);
                     continue;
@@ -120,15 +124,16 @@ impl Reader {
         }
     }
 
-    /// One subscription. Asks for everything that the engine still has; repeats are known by their content.
+    /// Runs one subscription. It begins with the whole backlog; duplicates are recognised by their
+    /// fingerprints.
     async fn subscribe(&mut self, pauses: &mut Backoff) -> Result<Ended, EngineError> {
         let engine = Engine::or_local_podman(self.greet().await, &self.address).await?;
-        // Of an earlier subscription: what it missed is read now.
+        // Discard a notification about the previous subscription. The backlog covers what that one missed.
         let _ = self.skips.notified().now_or_never();
         let reach = self.history.reach_of_absence(&self.intake, &engine);
         let remembered = memory::read(&self.address, &engine, reach).await?;
         let overlap = Overlap::new(engine.dialect, &remembered);
-        // Taken now: the engine may forget the oldest of them until the subscription begins.
+        // Queue the backlog now: its oldest events may be gone by the time the subscription begins.
         let received_nano = now_nano();
         for event in self.missed(remembered, &engine) {
             self.intake.offer(event, Origin::Stream, received_nano);
@@ -180,7 +185,7 @@ impl Reader {
         }
     }
 
-    /// Has it read until it ends.
+    /// Runs the reading thread until the subscription ends or must be replaced.
     async fn follow(
         &self,
         mut following: Following,
@@ -205,7 +210,8 @@ impl Reader {
                 read = &mut reading => read,
                 () = self.skips.notified() => {
                     drop(closer);
-                    // Nothing of it comes behind what the next subscription brings.
+                    // Wait for the thread, so that none of its events is queued after those of the next
+                    // subscription.
                     if let Ok((following, _)) = reading.await
                         && following.heard
                     {
@@ -230,10 +236,9 @@ impl Reader {
                 return Ok(Ended::Quiet);
             }
             let is_doubtful = match looked {
-                // Its clock was set back, and a log's stream has nothing older than `since_nano`.
+                // If Podman's clock was set back before `since_nano`, the stream would filter out new events.
                 true => engine.nano(now_nano()) < since_nano.saturating_add(OVERLAP / 2),
-                // A file that has grown too long was replaced by a shorter one: Podman's service tells nothing more then, and
-                // does not end the stream.
+                // After Podman has rotated its log file, the stream stays open but delivers nothing.
                 false => self.has_skipped(&engine).await?,
             };
             if is_doubtful {
@@ -263,10 +268,11 @@ impl Reader {
         Ok(engine)
     }
 
-    /// What is remembered and may not have been taken. Records a gap unless the event that was read last is remembered.
+    /// Returns the backlog's events that may be unread. Records a gap unless the backlog connects to the last
+    /// event read.
     fn missed(&mut self, mut remembered: Vec<EngineEvent>, engine: &Engine) -> Vec<EngineEvent> {
         let newest = self.intake.newest();
-        // What was before the spool, by the engine's clock. Only of what surely is older: clocks step.
+        // Events before this time certainly predate the spool, even allowing for the clocks' offset.
         let floor_nano = self.history.floor_nano(engine);
         let resumed = self.resumed.then_some(floor_nano);
         let quiet_nano = self
@@ -283,7 +289,7 @@ impl Reader {
                 };
                 let bounds = (from_nano, engine.nano(now_nano()));
                 doubt(&self.intake, &self.address, why, bounds);
-                // Said once: from here on there is nothing to be continuous with.
+                // Forget the last event, so that this gap is recorded only once.
                 self.intake.forget_newest();
                 if newest.is_none() { remembered.len() } else { 0 }
             }
@@ -291,7 +297,8 @@ impl Reader {
         let proven = newest.is_some() && older > 0;
         self.resumed = true;
         if engine.dialect == Dialect::Podman {
-            // A log has its order: what is before the event that was read last was read, or was not this spool's.
+            // Podman's log is ordered: everything before the last event read was read too, or predates the
+            // spool.
             return if proven {
                 remembered.split_off(older)
             } else {
@@ -306,7 +313,7 @@ impl Reader {
         remembered
     }
 
-    /// Whether the log has what the stream did not bring.
+    /// Returns whether the last event in Podman's log has not arrived on the stream.
     async fn has_skipped(&self, engine: &Engine) -> Result<bool, EngineError> {
         let reach = self.history.reach_of_moment(&self.intake, engine);
         let remembered = memory::read(&self.address, engine, reach).await?;
@@ -315,7 +322,7 @@ impl Reader {
     }
 }
 
-/// An error of the subscription.
+/// Wraps an error of the request `/events`.
 fn of_events(fault: impl Into<Fault>) -> EngineError {
     fault.into().of("/events")
 }

@@ -1,5 +1,7 @@
-//! What an engine tells as it happens, read by a thread that blocks. To wake the runtime for each event costs several times what
-//! the event does, and nothing that the runtime is at can delay this.
+//! A blocking HTTP client for the live event stream.
+//!
+//! Waking the async runtime for each event costs several times more than handling the event. A busy runtime
+//! also cannot delay a blocking read.
 
 use super::endpoint::Wire;
 use super::fault::Fault;
@@ -17,59 +19,59 @@ use ureq_proto::BodyMode;
 use ureq_proto::client::state::{RecvBody, RecvResponse};
 use ureq_proto::client::{Call, RecvResponseResult, SendRequestResult};
 
-/// Bytes that are read at once, and longest request.
+/// Size of the read buffer and limit of the request, in bytes.
 const PIECE: usize = 16 << 10;
-/// Longest head of an answer, or what is around a chunk of its body, bytes.
+/// Longest response head or chunk framing, in bytes.
 const MAX_FRAME: usize = 64 << 10;
 
-/// What came next.
+/// The result of waiting for a line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Next {
-    /// A line, with an event on it.
+    /// A line with one event.
     Line(BytesMut),
-    /// Nothing, for as long as one was waited for.
+    /// No complete line arrived within the timeout.
     Quiet,
     /// The engine ended the stream.
     Ended,
 }
 
-/// A stream of events.
+/// A blocking reader of the chunked response to `/events`.
 pub struct Tail {
     wire: Wire,
     max_wait: Option<Duration>,
     answer: Answer,
-    /// Read from the connection and not looked at.
+    /// Bytes that were read from the connection but not decoded yet.
     input: BytesMut,
-    /// What is read with.
+    /// Scratch buffer for reading and decoding.
     piece: Box<[u8]>,
     lines: Lines,
 }
 
-/// How far the engine's answer has come.
+/// The state of the HTTP response.
 enum Answer {
-    /// Nothing, or not all of its head. Podman sends none before the first event.
+    /// Waiting for the response's head. Podman sends no head before the first event.
     Head(Call<RecvResponse>),
-    /// Events come.
+    /// Reading the body.
     Body(Call<RecvBody>),
-    /// No more will come.
+    /// The response is complete.
     Ended,
 }
 
-/// Ends a stream when it is dropped, wherever it is being read.
+/// Shuts the stream's socket down when dropped, which unblocks the reading thread.
 pub struct Closer(Socket);
 
 impl Drop for Closer {
     fn drop(&mut self) {
-        // Whoever reads finds out; if it is closed already, nobody does.
+        // An error means that the socket is already closed.
         let _ = self.0.shutdown(Shutdown::Both);
     }
 }
 
 impl Tail {
-    /// Asks, and waits for no answer.
+    /// Sends the request, without waiting for the response.
     ///
     /// # Errors
-    /// The request cannot be made or written.
+    /// The request cannot be encoded or written.
     pub fn open(mut wire: Wire, path: &str) -> Result<Self, Fault> {
         let request = Request::get(path).header(HOST, wire.host.as_str());
         let request = request.body(()).map_err(io::Error::other)?;
@@ -92,7 +94,7 @@ impl Tail {
         })
     }
 
-    /// Ends it when that is dropped.
+    /// Returns a guard that ends this stream when dropped.
     ///
     /// # Errors
     /// The process has too many files open.
@@ -100,10 +102,10 @@ impl Tail {
         self.wire.socket.try_clone().map(Closer)
     }
 
-    /// Waits for the next line.
+    /// Waits up to `max_wait` for the next line.
     ///
     /// # Errors
-    /// The engine refuses, the connection breaks, or what comes is no HTTP.
+    /// The request is refused, the connection breaks, or the response is not HTTP.
     pub fn next(&mut self, max_wait: Duration) -> Result<Next, Fault> {
         let began = Instant::now();
         loop {
@@ -113,14 +115,14 @@ impl Tail {
             if matches!(self.answer, Answer::Ended) {
                 return Ok(self.lines.last().map_or(Next::Ended, Next::Line));
             }
-            // What comes in drops is no line for as long, too.
+            // Also check the total time, because bytes may trickle in without completing a line.
             if began.elapsed() >= max_wait || !self.read(max_wait)? {
                 return Ok(Next::Quiet);
             }
         }
     }
 
-    /// Waits for bytes; whether some came, or the end.
+    /// Waits for input. Returns `false` on a timeout, and `true` if bytes arrived or the stream ended.
     fn read(&mut self, max_wait: Duration) -> Result<bool, Fault> {
         if self.max_wait != Some(max_wait) {
             self.wire.socket.set_read_timeout(Some(max_wait))?;
@@ -154,7 +156,7 @@ impl Tail {
         let Some(head) = head else {
             return match used {
                 0 => self.unframed().map(|()| Answer::Head(call)),
-                // One that only announces another.
+                // That was an interim (1xx) response. The final one follows.
                 _ => self.head(call),
             };
         };
@@ -186,7 +188,7 @@ impl Tail {
         }
     }
 
-    /// Sees to it that what waits for more bytes is no more than what HTTP puts around an event.
+    /// Fails if more undecoded input is buffered than HTTP framing can explain.
     fn unframed(&self) -> Result<(), Fault> {
         match self.input.len() > MAX_FRAME {
             true => Err(io::Error::other("what the engine answers is no HTTP").into()),
@@ -196,7 +198,7 @@ impl Tail {
 
     fn refusal(&mut self, status: StatusCode, answer: Answer) -> Fault {
         self.answer = answer;
-        // It is in the same packet, or follows it.
+        // Read the beginning of the error's body, which may arrive after the head.
         while self.lines.rest().is_empty() && !matches!(self.answer, Answer::Ended) {
             if !matches!(self.read(TIMEOUT), Ok(true)) {
                 break;

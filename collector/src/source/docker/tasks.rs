@@ -1,7 +1,9 @@
-//! The task that asks a Swarm's manager which tasks there are, so that what labels claim can be compared with it.
+//! Polls a Swarm manager for its tasks and records them, so that readers can check the containers' Swarm
+//! labels.
 //!
-//! A task has its container for good. So each is said once, when its container is known, and all of them again at long
-//! intervals and at the start: what was said may have found a full spool.
+//! A Swarm task never changes its container. So each is recorded once, when its container is known. The full
+//! list is recorded at the start and at long intervals, because a full spool may have dropped an earlier
+//! report.
 
 use super::endpoint::Endpoint;
 use super::engine::manages as engine_manages;
@@ -19,33 +21,33 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-/// Until an engine that manages no Swarm, or does not answer, is asked again.
+/// Pause before polling again if the node is not a Swarm manager or does not respond.
 const NO_MANAGER: Duration = Duration::from_secs(30);
 
-/// How tasks are asked for.
+/// Intervals for recording a Swarm's tasks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TaskOptions {
-    /// Between two looks at the manager's tasks.
+    /// Interval between polls of the manager's tasks.
     pub every: Duration,
-    /// Between two statements of all tasks.
+    /// Interval between records of the full task list.
     pub restate_every: Duration,
 }
 
-/// See the module.
+/// Polls a Swarm manager's tasks, and queues reports about them.
 pub struct TaskWatch {
-    /// Where the engine is.
+    /// The container engine's address.
     pub address: Endpoint,
-    /// Takes what is said.
+    /// The queue that receives the reports.
     pub intake: Arc<Intake>,
-    /// `None`: tasks are not asked for.
+    /// The intervals, or `None` to disable polling.
     pub options: Option<TaskOptions>,
-    /// See the reader.
+    /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Receiver<u64>,
-    /// Takes whether the tasks are not known.
+    /// Raises an alarm if the request for tasks is refused.
     pub unknown: Unknown,
 }
 
-/// A task as the interface has it, as far as it is needed.
+/// A Swarm task in Docker's API, reduced to the fields needed here.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 struct Told {
@@ -83,7 +85,7 @@ struct ToldContainer {
 type Tasks = BTreeMap<String, BTreeSet<SwarmTask>>;
 
 impl TaskWatch {
-    /// Asks as long as somebody listens.
+    /// Polls until the queue is closed.
     pub async fn run(mut self) {
         let Some(options) = self.options else { return };
         let mut said = Said::new(options);
@@ -118,8 +120,8 @@ impl TaskWatch {
         }
     }
 
-    /// The tasks; `None` if the engine manages no Swarm. It is asked about that first, unless it did the last time: one that
-    /// does not would write an error into its log when it is asked for tasks.
+    /// Lists the Swarm's tasks, or returns `None` if the node is not a manager. Checks the node's role first
+    /// unless the last poll succeeded, because Docker logs an error when a worker is asked for tasks.
     async fn ask(&self, manages: &mut bool) -> Result<Option<Vec<Told>>, EngineError> {
         if !*manages {
             *manages = engine_manages(&self.address).await?;
@@ -157,17 +159,17 @@ fn by_service(told: Vec<Told>) -> Tasks {
             reserved: (reserved("NanoCPUs"), reserved("MemoryBytes")),
         };
         let of_service = tasks.entry(one.service).or_default();
-        // One that has no container yet has no node, or no place on it.
+        // Skip tasks without a container: they are not scheduled or not started yet.
         if task.is_sound() {
             of_service.insert(task);
         }
     }
-    // Tasks of networks have no service.
+    // Network attachment tasks have no service.
     tasks.remove("");
     tasks
 }
 
-/// What is to be said of one service.
+/// The tasks to record for one service.
 #[derive(Debug, PartialEq, Eq)]
 struct News {
     tasks: Vec<SwarmTask>,
@@ -175,12 +177,12 @@ struct News {
     every_s: u64,
 }
 
-/// What was said, of the tasks that are there.
+/// The current tasks that were already recorded.
 #[derive(Debug)]
 struct Said {
     options: TaskOptions,
     tasks: Tasks,
-    /// When all are said again.
+    /// When the full task list is next recorded.
     all_at: Option<Instant>,
 }
 
@@ -193,7 +195,7 @@ impl Said {
         }
     }
 
-    /// What is to be said now that these are all tasks.
+    /// Takes the full list of current tasks, and returns what must be recorded for each service.
     fn news(&mut self, tasks: Tasks, now: Instant) -> Vec<(String, News)> {
         let all = self.all_at.is_none_or(|at| at <= now);
         if all {
@@ -203,7 +205,7 @@ impl Said {
         let mut news = Vec::new();
         for (service, tasks) in &tasks {
             let known = self.tasks.get(service);
-            // A service that is new is said as a whole: it begins.
+            // A new service begins with its full task list.
             let whole = all || known.is_none();
             let before = known.filter(|_| !whole).unwrap_or(&nothing);
             let new: Vec<SwarmTask> = tasks.difference(before).cloned().collect();

@@ -1,5 +1,5 @@
-//! An engine behind TLS: the authority in `ca.pem`, and no other, says which it is; the collector shows `cert.pem`. The names
-//! are those of Docker's own client.
+//! Mutual TLS to a remote container engine. Only the authority in `ca.pem` is trusted, and the collector
+//! presents `cert.pem`. The file names are those of Docker's client.
 
 use bollard::BollardRequest;
 use bollard::errors::Error;
@@ -20,10 +20,10 @@ use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
-/// Reads the three files of a directory.
+/// Loads `ca.pem`, `cert.pem` and `key.pem` from a directory.
 ///
 /// # Errors
-/// Which one cannot be used, and why.
+/// A file is missing or invalid. The message names the file.
 pub fn load(directory: &Path) -> Result<Arc<ClientConfig>, String> {
     let path = |name: &str| directory.join(name);
     let fail = |name: &str, why: &dyn std::fmt::Display| format!("{}: {why}", path(name).display());
@@ -51,10 +51,10 @@ pub fn load(directory: &Path) -> Result<Arc<ClientConfig>, String> {
     Ok(Arc::new(config))
 }
 
-/// A connection.
+/// Opens a TLS connection to `authority` (`HOST:PORT`).
 ///
 /// # Errors
-/// The engine is not there, or is another.
+/// The container engine is unreachable, or its certificate is not trusted.
 pub async fn connect(config: Arc<ClientConfig>, authority: &str) -> io::Result<TlsStream<TcpStream>> {
     let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
     let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(io::Error::other)?;
@@ -62,10 +62,10 @@ pub async fn connect(config: Arc<ClientConfig>, authority: &str) -> io::Result<T
     TlsConnector::from(config).connect(name, stream).await
 }
 
-/// One request on a connection of its own.
+/// Sends one of bollard's requests on a new TLS connection.
 ///
 /// # Errors
-/// The engine is not there, is another, or does not answer.
+/// The connection, the handshake or the request fails.
 pub async fn request(
     config: Arc<ClientConfig>,
     authority: Arc<str>,
@@ -73,7 +73,7 @@ pub async fn request(
 ) -> Result<Response<Incoming>, Error> {
     let stream = connect(config, &authority).await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    // It ends with the answer's body, which says itself if it is cut short.
+    // The connection ends with the body, which reports its errors.
     tokio::spawn(connection);
     let path = request.uri().path_and_query().cloned();
     *request.uri_mut() = path.unwrap_or_else(|| PathAndQuery::from_static("/")).into();

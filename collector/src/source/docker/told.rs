@@ -1,4 +1,4 @@
-//! What an engine has told until now, as the answer to one question.
+//! Reads the response to one request for past events.
 
 use super::super::EngineEvent;
 use super::dialect::Dialect;
@@ -8,7 +8,7 @@ use super::lines::{self, Lines};
 use super::raw;
 use hyper::body::Incoming;
 
-/// Events of an answer.
+/// An async reader of the events in one response to `/events`.
 pub struct Told {
     dialect: Dialect,
     path: String,
@@ -17,10 +17,10 @@ pub struct Told {
 }
 
 impl Told {
-    /// Asks.
+    /// Sends the request, and waits for the response's head.
     ///
     /// # Errors
-    /// The engine does not answer, or refuses.
+    /// The request fails, times out or is refused.
     pub async fn open(endpoint: &Endpoint, dialect: Dialect, path: &str) -> Result<Self, EngineError> {
         let opened = raw::within(raw::open(endpoint, path)).await;
         Ok(Self {
@@ -31,10 +31,10 @@ impl Told {
         })
     }
 
-    /// The next event; `None` at the end. Nothing is lost when this is dropped before it is done.
+    /// Returns the next event, or `None` at the end. It is safe to cancel this.
     ///
     /// # Errors
-    /// The answer breaks off, or holds something else.
+    /// The response breaks off, or holds something other than events.
     pub async fn next(&mut self) -> Result<Option<EngineEvent>, EngineError> {
         let next = self.read().await;
         next.map_err(|fault| fault.of(&self.path))

@@ -1,29 +1,30 @@
-//! JSON of an engine, kept within bounds while it is read. Whoever starts a container can give it labels of any length and
-//! number: they must neither fill the collector's memory nor end the reading.
+//! Bounds the size of a container engine's JSON while it is read.
 //!
-//! Text is kept as it comes up to a bound. Of longer text, strings that are very long are cut, and members that lie as deep as
-//! labels do are left out, but for those that say whom an event is about and what became of it: they lie among the labels. What
-//! stays is JSON of the same form, and says how many members were left out.
+//! A container's owner can set labels of any length and number. They must neither fill the collector's memory
+//! nor stop the reading. So JSON beyond [`KEPT`] bytes is trimmed: very long strings are cut, and members at
+//! the depth of labels are dropped, except those that the collector needs. The result is valid JSON of the
+//! same shape, with a count of the dropped members.
 
 use crate::labels::is_wanted;
 use bytes::BytesMut;
 
-/// Text that is kept as it comes, bytes.
+/// JSON up to this many bytes is kept unchanged.
 pub const KEPT: usize = 1 << 20;
-/// Longest string in a longer text, bytes.
+/// Longest string in trimmed JSON, in bytes.
 const LONGEST: usize = 512 << 10;
 /// Replaces [`LONGEST`] beyond [`KEPT`], for labels and in lists. There can be many such strings.
 const LONGEST_WHEN_FULL: usize = 1 << 10;
 /// Members of a Swarm task or service that lie as deep as labels, and are needed.
 const OF_SWARM: [&str; 3] = ["ContainerStatus", "Name", "Resources"];
-/// Labels are members of an object in an object in an object, or in a list.
+/// The nesting depth of labels, counting the outermost object or list as 1.
 const DEEP: usize = 3;
 /// Bytes of a member's name that are read. Every name that is always kept is shorter.
 const NAME: usize = 256;
-/// Member of the outermost object that has the number of those that were left out. No label is there.
+/// The member that is added to the outermost object to count the dropped members. No label can appear at that
+/// depth.
 pub const LEFT_OUT: &str = "event2ledger.left_out";
 
-/// Text that grows, and is trimmed once it is longer than [`KEPT`].
+/// A buffer of JSON text that is trimmed once it is longer than [`KEPT`].
 #[derive(Debug, Default)]
 pub struct Trimmed {
     text: BytesMut,
@@ -31,7 +32,7 @@ pub struct Trimmed {
 }
 
 impl Trimmed {
-    /// For a list of objects. Only the member `Id` of each is kept.
+    /// Creates a buffer for a list of objects, which keeps only the member `Id` of each.
     pub fn only_ids() -> Self {
         let trimmer = Trimmer {
             keeps_only_ids: true,
@@ -43,7 +44,7 @@ impl Trimmed {
         }
     }
 
-    /// More of it.
+    /// Appends the next bytes of the JSON text.
     pub fn push(&mut self, bytes: &[u8]) {
         if let Some(trimmer) = &mut self.trimmer {
             return trimmer.push(bytes, &mut self.text);
@@ -56,59 +57,59 @@ impl Trimmed {
         }
     }
 
-    /// Bytes that are kept of it.
+    /// Returns the number of bytes kept.
     pub fn len(&self) -> usize {
         self.text.len()
     }
 
-    /// All that is kept; the next text begins.
+    /// Returns the kept text, and resets the buffer for the next document.
     pub fn take(&mut self) -> BytesMut {
         self.trimmer = None;
         self.text.split()
     }
 }
 
-/// Where in a string the text stands.
+/// The lexer's position relative to a JSON string.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 enum Place {
     #[default]
     Outside,
     /// Before a character.
     Character,
-    /// Behind a backslash.
+    /// After a backslash.
     Escape,
-    /// In the digits of `\u`: how many are to come, and the number so far.
+    /// Inside a `\u` escape: the number of remaining digits, and the value so far.
     Digits(u8, u16),
 }
 
-/// Reads JSON byte by byte, and writes what is kept of it.
+/// A state machine that reads JSON byte by byte and writes the parts that are kept.
 #[derive(Debug, Default)]
 struct Trimmer {
-    /// See [`Trimmed::only_ids`].
+    /// See [`BoundedJson::only_ids`].
     keeps_only_ids: bool,
     place: Place,
-    /// Objects and lists that are open.
+    /// Number of open objects and lists.
     depth: usize,
-    /// Where the string begins in what is kept.
+    /// Offset of the current string in the kept text.
     begins: usize,
-    /// Where it may be cut.
+    /// The last offset at which the current string can be cut without splitting a character.
     safe: usize,
     is_cut: bool,
-    /// The character before is the first half of one.
+    /// The previous escape was the first half of a UTF-16 surrogate pair.
     is_half: bool,
     /// The current member of the outermost object is a list, such as a command's arguments.
     is_outer_list: bool,
-    /// What lies as deep as labels is a list.
+    /// The open value at the depth of labels is a list, not an object.
     is_list: bool,
-    /// Nothing is kept yet of the object that lies so deep.
+    /// No member of the open object at the depth of labels has been kept yet.
     is_empty: bool,
-    /// There is no more room: the name of the next member says whether it is kept.
+    /// The buffer is full, so the next member's name decides whether the member is kept.
     asks: bool,
-    /// That name, while it is read.
+    /// The name of the member that is being decided on, while it is read.
     name: Option<Vec<u8>>,
-    /// The member is left out; of a list, all that follow.
+    /// The current member is being dropped. In a list, all remaining elements are.
     skips: bool,
-    /// The member that is left out now is counted.
+    /// The member being dropped is already included in `left_out`.
     counted: bool,
     left_out: u64,
     /// A list within a member that is always kept, such as a task's generic resources: its depth, and where its elements begin in the kept text.
@@ -121,7 +122,7 @@ struct Trimmer {
 }
 
 impl Trimmer {
-    /// The depth at which members are left out.
+    /// Returns the depth at which members are dropped.
     fn deep(&self) -> usize {
         DEEP - usize::from(self.is_outer_list || self.keeps_only_ids)
     }
@@ -191,13 +192,13 @@ impl Trimmer {
         }
     }
 
-    /// From here on there is no room for what lies as deep as labels.
+    /// Starts dropping members at the depth of labels, because the buffer is full.
     fn leave_out(&mut self) {
         (self.skips, self.asks) = (self.is_list, !self.is_list);
         self.counted = false;
     }
 
-    /// Before the name of a member.
+    /// Handles a byte that precedes the name of a member that may be dropped.
     fn ask(&mut self, byte: u8, kept: &mut BytesMut) {
         match byte {
             b'"' => {
@@ -213,7 +214,7 @@ impl Trimmer {
         }
     }
 
-    /// Behind the name of a member.
+    /// Keeps or drops a member, once its name is complete.
     fn decide(&mut self, name: &[u8], kept: &mut BytesMut) {
         self.asks = false;
         let is_needed = |name| match self.keeps_only_ids {
@@ -230,7 +231,7 @@ impl Trimmer {
         }
     }
 
-    /// Outside of strings, among members that are left out.
+    /// Handles a byte outside strings while a member is being dropped.
     fn skip(&mut self, byte: u8, kept: &mut BytesMut) {
         let ends = matches!(byte, b'}' | b']');
         if ends && self.cut_depth == Some(self.depth) {

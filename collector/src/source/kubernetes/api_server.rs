@@ -27,7 +27,7 @@ pub type Scope = Option<String>;
 #[derive(Debug, Clone)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
 pub enum Change {
-    /// These are all pods now.
+    /// The complete list of pods, which replaces the previous one.
     Listed(Vec<(PodObject, String)>),
     /// A pod was added or changed.
     Applied(PodObject, String),
@@ -37,17 +37,17 @@ pub enum Change {
     Failed(String),
 }
 
-/// See the module.
+/// A watch of one node's pods at the Kubernetes API server.
 pub struct PodWatch {
-    /// Which pods it watches.
+    /// The watched namespace, or `None` for all.
     pub namespace: Scope,
     field_selector: String,
-    /// By the namespace and UID of a ReplicaSet or Job.
+    /// Cached workloads, by the namespace and UID of a ReplicaSet or Job.
     workloads: HashMap<String, String>,
 }
 
 impl PodWatch {
-    /// It finds the API server as `kubectl` does, or else by the pod's service account.
+    /// Creates a watch. It finds the API server as `kubectl` does, or else by the pod's service account.
     pub fn new(node: &str, namespace: Scope) -> Self {
         Self {
             namespace,
@@ -59,14 +59,14 @@ impl PodWatch {
     /// Checks that pods can be listed.
     ///
     /// # Errors
-    /// Why not, for people.
+    /// The request fails. The message is for the operator.
     pub async fn probe(&self) -> Result<(), String> {
         let one = ListParams::default().fields(&self.field_selector).limit(1);
         let listed = async { self.pods(connect().await?).list(&one).await };
         listed.await.map(drop).map_err(|error| reason(&error))
     }
 
-    /// Reports for ever. After a failure it lists again, with growing pauses.
+    /// Passes each change to `report`, for ever. After a failure it lists the pods again, with backoff.
     pub async fn run(mut self, mut report: impl FnMut(Change) + Send) {
         let mut pauses = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
         loop {
@@ -79,7 +79,8 @@ impl PodWatch {
         }
     }
 
-    /// Returns when the server has forgotten the version that it watches from.
+    /// Lists the pods, then watches them. Returns `Ok` when the watched resource version has expired (status
+    /// 410).
     async fn list_and_watch(
         &mut self,
         report: &mut impl FnMut(Change),
@@ -133,7 +134,8 @@ impl PodWatch {
         }
     }
 
-    /// The controller of a pod. For a ReplicaSet or Job it is their own controller, if they have one: a Deployment or CronJob.
+    /// Returns a pod's workload as `KIND/NAME`. That is the pod's controller, or the Deployment or CronJob
+    /// that controls its ReplicaSet or Job.
     async fn workload(&mut self, client: &Client, pod: &ObjectMeta) -> kube::Result<String> {
         let text = |owner: &OwnerReference| format!("{}/{}", owner.kind, owner.name);
         // The node owns its static pods.

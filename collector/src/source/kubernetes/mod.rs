@@ -44,13 +44,13 @@ const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(10);
 const POD_TIMEOUT: Duration = Duration::from_secs(2);
 /// Between two checks while waiting.
 const POLL: Duration = Duration::from_millis(10);
-/// The trouble while pods are not watched.
+/// The alarm that is raised while pods are not watched.
 const API_AWAY: &str =
     "the Kubernetes API server is not read, so new containers lack requests, limits, workload and labels";
 
 type SharedNode = Arc<Mutex<Node>>;
 
-/// See the module.
+/// The source that records a Kubernetes node.
 pub struct KubernetesSource {
     containerd: ContainerdSource,
     watches: Vec<PodWatch>,
@@ -60,8 +60,8 @@ pub struct KubernetesSource {
 }
 
 impl KubernetesSource {
-    /// The node that `NODE_NAME` names, else the one with this host's name. `socket` is as for [`ContainerdSource::new`]. Without
-    /// `namespaces` all are read.
+    /// Creates a source for the node that `NODE_NAME` names, by default this host. `socket` is as for
+    /// [`ContainerdSource::new`]. An empty `namespaces` selects all.
     pub fn new(
         socket: Option<&Path>,
         namespaces: BTreeSet<String>,
@@ -142,7 +142,8 @@ impl Source for KubernetesSource {
                 let (scope, stats) = (watch.namespace.clone(), self.stats.clone());
                 tasks.spawn(watch.run(move |change| {
                     let mut node = node.lock();
-                    // A comparison completes the containers that were recorded without their pods. It fails only when the source ends.
+                    // The API server is back: a comparison completes the containers that were recorded
+                    // without their pods. Sending fails only at shutdown.
                     if matches!(change, Change::Listed(_)) && node.api_error().is_some() {
                         let _ = inspect.send(Vec::new());
                     }
@@ -165,7 +166,8 @@ impl Source for KubernetesSource {
     }
 }
 
-/// The event for a change of a container's requests or limits, which the API server has told. `id` is containerd's.
+/// Builds the event for a change of a container's requests or limits. `id` is containerd's id of the
+/// container.
 fn resize(id: &str, time_nano: i64) -> EngineEvent {
     EngineEvent {
         kind: EventKind::Container.to_string(),
@@ -205,7 +207,7 @@ struct Translator {
 }
 
 impl Translator {
-    /// Passes everything on in order, until nobody listens.
+    /// Translates and forwards all items in order, until `events` is closed.
     async fn run(mut self, mut outlet: Outlet, events: mpsc::Sender<Given>) {
         wait_while(FIRST_LIST_TIMEOUT, || self.node.lock().is_connecting()).await;
         loop {
@@ -244,7 +246,8 @@ impl Translator {
         Given::LeftOut(LeftOut::of(sourced.print))
     }
 
-    /// Tells the node what a container of containerd is, unless it is a sandbox. The error says why that is not known.
+    /// Fetches a container's CRI status and passes it to the [`Node`]. Sandboxes are ignored. The error says
+    /// why the status is unavailable.
     async fn learn(&mut self, id: &str, is_start: bool) -> Result<(), String> {
         let failed = |error: ContainerdError| error.to_string();
         let client = match self.client.take() {
@@ -265,7 +268,8 @@ impl Translator {
         Ok(())
     }
 
-    /// Records that a run may be missing. A comparison finds it if Kubernetes still knows it.
+    /// Records a gap for a run whose pod is unknown. A later comparison finds the run if Kubernetes still
+    /// knows it.
     fn say_gap(&self, start: &Event, why: &str) {
         tracing::warn!(container = %start.actor_id, %why, "containerd does not tell a container's pod");
         let reason = "a container has started whose pod could not be read";

@@ -22,11 +22,11 @@ const RESIZE_SHOWN_WITHIN: i64 = 10_000_000_000;
 /// The attributes of containerd's events that are kept.
 const KEPT: [&str; 3] = ["event2ledger.action", "execID", "exitCode"];
 
-/// What becomes of an event.
+/// Whether an event is recorded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
     Record,
-    /// It ends a probe, which is only counted.
+    /// The event ends a health probe, which is only counted.
     Probe,
     LeaveOut,
 }
@@ -39,7 +39,7 @@ enum Watch {
     Failed(String),
 }
 
-/// A container of containerd, and what its events have said.
+/// A containerd container, with the facts collected from its events.
 struct Tracked {
     container: RuntimeContainer,
     /// Its pod as last seen. A pod can be deleted before its containers have ended.
@@ -49,11 +49,11 @@ struct Tracked {
     updated_nano: Option<i64>,
     /// Probes since its last recorded event.
     probes: u64,
-    /// Whether containerd's last list lacked it. Its last events may still be queued then.
+    /// Whether containerd's last list lacked this container. Its last events may still be queued then.
     is_unlisted: bool,
 }
 
-/// See the module.
+/// The node's pods and containerd containers, and the mapping between them.
 pub struct Node {
     watches: BTreeMap<Scope, Watch>,
     /// By namespace and name.
@@ -87,10 +87,10 @@ impl Node {
         })
     }
 
-    /// Takes a watch's report. Returns containerd's ids of the containers that it has resized.
+    /// Applies a change of pods. Returns containerd's ids of the containers that were resized.
     pub fn note(&mut self, scope: &Scope, change: Change) -> Vec<String> {
         match change {
-            // When the resizes in a list happened is not known. The comparison records them with a gap.
+            // A list does not say when its resizes happened. The comparison records them with a gap.
             Change::Listed(pods) => {
                 self.pods
                     .retain(|(namespace, _), _| scope.as_ref().is_some_and(|listed| listed != namespace));
@@ -110,7 +110,7 @@ impl Node {
         Vec::new()
     }
 
-    /// Returns containerd's ids of the pod's containers that had other resources before.
+    /// Stores a pod. Returns containerd's ids of its containers whose resources have changed.
     fn insert(&mut self, pod: Pod) -> Vec<String> {
         let pod = Arc::new(pod);
         for tracked in self
@@ -147,12 +147,12 @@ impl Node {
         action == "start" || !self.knows(id) && !matches!(action, "create" | "cleanup" | "destroy")
     }
 
-    /// Whether a working watch has not shown a container's pod yet.
+    /// Returns whether the watch is working but has not yet shown this container's pod.
     pub fn awaits_pod(&self, owner: &PodContainer) -> bool {
         self.watch_of(owner) == Some(&Watch::Current) && self.pod_of(owner).is_none()
     }
 
-    /// Takes a container's status.
+    /// Stores a container's CRI status.
     pub fn learn(&mut self, mut container: RuntimeContainer) {
         if let Some(tracked) = self.tracked.get_mut(&container.id) {
             // A list can be older than the start that was translated meanwhile.
@@ -171,7 +171,8 @@ impl Node {
         self.tracked.insert(tracked.container.id.clone(), tracked);
     }
 
-    /// Makes an event of containerd's container `id` one of the pod's container.
+    /// Rewrites an event of containerd's container `id` as an event of the pod's container, and decides
+    /// whether it is recorded.
     pub fn translate(&mut self, id: &str, sourced: &mut Sourced) -> Verdict {
         let Some(mut tracked) = self.tracked.remove(id) else {
             return Verdict::LeaveOut;
@@ -187,7 +188,7 @@ impl Node {
         verdict
     }
 
-    /// The state of all pods' containers, given all that containerd has.
+    /// Builds the state of all pods' containers from containerd's complete list.
     pub fn state(&mut self, containers: Vec<RuntimeContainer>) -> State {
         self.tracked
             .retain(|_, tracked| !std::mem::replace(&mut tracked.is_unlisted, true));
@@ -287,7 +288,7 @@ impl Tracked {
                 self.was_out_of_memory = true;
                 None
             }
-            // containerd knows when, and the API server will say to what.
+            // containerd reports when a resize happened. The API server reports the new values later.
             "update" => {
                 self.updated_nano = Some(event.time_nano);
                 return Verdict::LeaveOut;
@@ -367,7 +368,8 @@ fn attributes(owner: &PodContainer, pod: Option<&Pod>, image: &str) -> Labels {
     attributes
 }
 
-/// The state of a pod's container. `runs` ascend. `None` if containerd has lost track of one.
+/// Builds the state of a pod's container from its `runs`, oldest first. Returns `None` if containerd has lost
+/// track of a run.
 fn inspected(owner: &PodContainer, runs: &[&RuntimeContainer], pod: Option<&Pod>) -> Option<Inspected> {
     if runs.iter().any(|run| run.is_unknown) {
         return None;

@@ -102,7 +102,7 @@ pub struct Pod {
     pub is_being_deleted: bool,
     /// `KIND/NAME`.
     pub workload: String,
-    /// Its labels, without those that could say where a container belongs.
+    /// The pod's labels, without those that could forge a container's project or service.
     pub labels: Labels,
     /// By name, with init containers, sidecars and ephemeral containers.
     pub containers: BTreeMap<String, Container>,
@@ -122,7 +122,7 @@ pub struct Container {
 }
 
 impl Pod {
-    /// `workload` is its controller, as `KIND/NAME`.
+    /// Converts the API server's pod. `workload` is its controller, as `KIND/NAME`.
     pub fn of(object: PodObject, workload: String) -> Self {
         let (meta, spec, status) = (object.metadata, object.spec, object.status.unwrap_or_default());
         let statuses = [
@@ -141,7 +141,7 @@ impl Pod {
                 .chain(spec.init_containers)
                 .map(of_spec),
         );
-        // An ephemeral container cannot have resources. Those of its whole pod limit it.
+        // An ephemeral container has no limits of its own. It is limited by the sum for the whole pod.
         let sum = |limit: fn(&Resources) -> Option<i64>| {
             containers.values().try_fold(0_i64, |sum, container| {
                 sum.checked_add(limit(&container.resources)?)

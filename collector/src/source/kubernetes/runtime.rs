@@ -7,7 +7,8 @@ use e2l_ledger::event::labels::{NAMESPACE, POD, POD_UID};
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// containerd notes a container's start time just after it has published the start. It is asked so often, with this pause.
+/// Number of retries, and the pause between them, while waiting for a container's start time. containerd
+/// stores that time just after publishing the start event.
 const START_RETRIES: (u32, Duration) = (100, Duration::from_millis(10));
 
 /// A container of a pod, across its restarts.
@@ -56,7 +57,8 @@ pub struct RuntimeContainer {
 }
 
 impl RuntimeContainer {
-    /// `None` for a container that no kubelet has created. The kubelet sets these labels, and neither pod nor image can.
+    /// Converts a CRI status. Returns `None` for a container that no kubelet has created. The kubelet sets
+    /// the labels read here; neither pod nor image can.
     fn of(status: &ContainerStatus) -> Option<Self> {
         let (metadata, label) = (status.metadata.as_ref()?, |key| status.labels.get(key).cloned());
         let exit = (status.state() == ContainerState::ContainerExited)
@@ -93,7 +95,7 @@ impl RuntimeContainer {
     }
 }
 
-/// An end, as containerd and the API server describe it.
+/// Builds a run's exit from the values that containerd or the API server reports.
 pub fn exit(finished_nano: i64, code: i64, reason: &str) -> Exit {
     Exit {
         finished_nano,
@@ -103,7 +105,8 @@ pub fn exit(finished_nano: i64, code: i64, reason: &str) -> Exit {
     }
 }
 
-/// One container; `None` if it is gone, or a sandbox. If it `may_have_started`, waits up to a second for its start time.
+/// Fetches one container. Returns `None` if it is gone or is a sandbox. With `may_have_started`, waits up to
+/// a second for its start time.
 ///
 /// # Errors
 /// containerd does not answer.
@@ -127,7 +130,7 @@ pub async fn one(
     }
 }
 
-/// All containers.
+/// Fetches all Kubernetes containers of this node.
 ///
 /// # Errors
 /// containerd does not answer.

@@ -346,7 +346,7 @@ fn whenever_the_collector_is_down_the_truth_lies_within_the_range() {
         for name in whole.names() {
             let (truth, usage) = (whole.usage(name), replay.usage(name));
             let context = format!("{name}, down from second {begin} for {seconds}: {usage:?}, not {truth:?}");
-            // Of a pod that came and went meanwhile, only the collector's gap is left.
+            // A pod that came and went during the outage leaves only the collector's gap.
             if usage.runs == 0 && name.contains("/web-") {
                 continue;
             }

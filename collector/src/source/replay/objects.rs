@@ -10,14 +10,14 @@ const MAX_OBJECT: usize = 64 << 20;
 /// Characters of a line that an error shows.
 const EXCERPT: usize = 60;
 
-/// A piece of a recording.
+/// One JSON object of a recording, or the invalid text found in its place.
 #[derive(Debug)]
 pub struct Object {
     /// The line on which it begins, from 1.
     pub line: u64,
-    /// Its text; if it is no object, that of its first line.
+    /// The object's text. For invalid input, the text of the offending line.
     pub text: String,
-    /// Why it is no object.
+    /// Why the text is not a JSON object, if it is not.
     pub error: Option<LineError>,
 }
 
@@ -30,16 +30,17 @@ impl Object {
     }
 }
 
-/// Takes a file's bytes in pieces. It stops at the first thing that is no object.
+/// An incremental splitter of a file's bytes into JSON objects. Invalid input yields an [`Object`] with an
+/// error.
 #[derive(Default)]
 pub struct Objects {
     decoder: Option<Decoder>,
-    /// The last line, while it has no end.
+    /// The current line, until its newline arrives.
     rest: String,
     lines: u64,
     /// The object that has begun, and how many of its braces are open.
     open: Option<(Object, usize)>,
-    /// The pieces that are complete.
+    /// The complete objects, in order.
     pub ready: VecDeque<Object>,
 }
 
@@ -53,7 +54,7 @@ impl Objects {
             _ => UTF_8.new_decoder(),
         });
         let mut text = String::with_capacity(decoder.max_utf8_buffer_length(bytes.len()).unwrap_or_default());
-        // The text has room for all of it.
+        // The reserved capacity is enough for the whole input.
         let _ = decoder.decode_to_string(bytes, &mut text, bytes.is_empty());
         for piece in text.split_inclusive('\n').chain(bytes.is_empty().then_some("\n")) {
             self.rest.push_str(piece);
@@ -75,7 +76,7 @@ impl Objects {
     fn take_line(&mut self, line: &str) {
         self.lines += 1;
         if line.starts_with('{') {
-            // No tool indents an inner object so.
+            // An unindented brace begins a new object, so the open one was never closed.
             self.close(Some(LineError::Unfinished));
         }
         let (mut is_in_string, mut is_escaped) = (false, false);

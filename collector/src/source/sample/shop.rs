@@ -107,7 +107,7 @@ impl Replica {
         self.event("die", to, facts)
     }
 
-    /// A run that ends well, and the removal after it.
+    /// Returns the events of a run that exits with code 0, followed by the container's removal.
     fn last_run(self, (from, to): (i64, i64)) -> [Event; 3] {
         [
             self.start(from),
@@ -117,7 +117,7 @@ impl Replica {
     }
 }
 
-/// Gives the shop's events in the order of their times, without an end.
+/// An endless generator of the shop's events, in order of time.
 pub struct Shop {
     collector: String,
     opened_nano: i64,
@@ -131,7 +131,7 @@ pub struct Shop {
 }
 
 impl Shop {
-    /// `collector` is the id of the collector that records it.
+    /// Creates a shop that opens on `first_day` and is recorded by the collector with the id `collector`.
     pub fn new(first_day: Day, collector: &str) -> Self {
         Self {
             collector: collector.to_owned(),
@@ -143,7 +143,7 @@ impl Shop {
         }
     }
 
-    /// The next event, unless it is after this moment.
+    /// Returns the next event, unless it is later than `moment_nano`.
     pub fn next_until(&mut self, moment_nano: i64) -> Option<Event> {
         while self.opened_nano + self.days * DAY <= moment_nano {
             self.schedule_day(self.days);
@@ -163,7 +163,7 @@ impl Shop {
         Some(event)
     }
 
-    /// The containers that run after the last event given.
+    /// Builds an inventory of the containers that run after the last event returned.
     pub fn inventory(&self, time_nano: i64) -> Event {
         let containers = self.running.iter().map(|(id, started)| RunningContainer {
             id: id.clone(),

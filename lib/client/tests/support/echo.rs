@@ -1,4 +1,4 @@
-//! The `Ledger` service without a ledger: it says back what it hears, and misbehaves on request.
+//! A fake `Ledger` service that echoes requests, and misbehaves on demand.
 
 use e2l_transport::{caller, refusal, refusal_status, wire};
 use futures::StreamExt;
@@ -9,10 +9,10 @@ use wire::ledger_server::Ledger;
 use wire::refusal::Reason;
 use wire::submit_reply::Outcome;
 
-/// How it answers.
+/// Controls how the fake service answers.
 #[derive(Default)]
 pub struct Behaviour {
-    /// Calls that were heard.
+    /// Number of calls received.
     pub calls: AtomicU32,
     /// How often `submit` says that it is busy before it takes anything.
     pub busy: AtomicU32,
@@ -129,7 +129,7 @@ impl Ledger for EchoLedger {
             left -= reply.events.len() as u64;
         }
         let replies = futures::stream::iter(replies.into_iter().map(Ok));
-        // What the peer does not have yet: it waits for it.
+        // Wait for events that this peer does not have yet.
         let more = self.behaviour.partial > 0 || request.follow;
         if more && left > 0 {
             return Ok(Response::new(replies.chain(futures::stream::pending()).boxed()));

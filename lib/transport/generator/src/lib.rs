@@ -14,9 +14,9 @@ struct Interfaces {
     package: &'static str,
     /// Where its `.proto` files are, inside the crate.
     protos: &'static str,
-    /// Whether code for the calling side is needed.
+    /// Whether to generate clients.
     client: bool,
-    /// Whether code for the answering side is needed.
+    /// Whether to generate servers.
     server: bool,
     /// Fields of type `bytes` are `Bytes`, which are shared, instead of `Vec<u8>`, which are copied.
     shared_bytes: bool,
@@ -51,7 +51,7 @@ impl Interfaces {
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(self.package)
     }
 
-    /// What is generated now, by file name.
+    /// Generates the code, and returns it by file name.
     fn generate(&self) -> BTreeMap<String, String> {
         let protos = self.package().join(self.protos);
         let files: Vec<PathBuf> = fs::read_dir(&protos).unwrap().map(|file| file.unwrap().path()).collect();

@@ -1,4 +1,4 @@
-//! How many connections there may be: in all, of a member, and of all members of one kind of an actor.
+//! Limits on established connections: in total, for each member, and for each group of an actor's members.
 
 use crate::accept::incoming::IncomingLimits;
 use crate::grpc::share::{Group, Kind, Quota, Share};
@@ -7,10 +7,10 @@ use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-/// One in so many places is kept for groups that have few connections, the same for each.
+/// One in this many connection slots is reserved, in equal parts for each group.
 const KEPT: usize = 4;
 
-/// Whoever has connections, or has had some and still has work done.
+/// The connection count and quota of one member or group. It is kept while their calls still use the quota.
 #[derive(Debug)]
 struct Taking {
     connections: usize,
@@ -24,15 +24,17 @@ struct Counts {
     groups: HashMap<Group, Taking>,
 }
 
-/// Counts established connections. A member that opens too many shuts out itself, nobody else. An actor that issues itself too many
-/// members takes only places that no other actor must find: its peers, its collectors and its readers have some each.
+/// Counts and limits established connections.
+///
+/// A member that opens too many locks out only itself. An actor that issues itself many certificates cannot
+/// take the slots reserved for the other actors' peers, collectors and readers.
 #[derive(Debug, Clone)]
 pub(crate) struct Admission {
     limits: IncomingLimits,
     counts: Arc<Mutex<Counts>>,
 }
 
-/// One counted connection; dropping it makes room.
+/// The slot of one admitted connection. Dropping it frees the slot.
 #[derive(Debug)]
 pub(crate) struct Admitted {
     admission: Admission,
@@ -42,7 +44,7 @@ pub(crate) struct Admitted {
 }
 
 impl Admitted {
-    /// What calls on it may take.
+    /// Returns the quotas for calls on this connection.
     pub(crate) fn share(&self) -> Share {
         self.share.clone()
     }
@@ -60,12 +62,13 @@ impl Admission {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Connections that are counted now.
+    /// Returns the number of established connections.
     pub(crate) fn count(&self) -> usize {
         self.counts().all
     }
 
-    /// Counts a connection, or says why there is no room for it. Places are kept for each of `actors`, those of the configuration.
+    /// Admits a connection, or returns why there is no slot for it. Slots are reserved for each of the
+    /// configuration's `actors`.
     pub(crate) fn admit<'a>(
         &self,
         member: Option<Member>,
@@ -93,7 +96,8 @@ impl Admission {
         })
     }
 
-    /// A quarter of all places is kept for those who have few.
+    /// Checks that a slot is free for `group`. A quarter of all slots is reserved for groups with few
+    /// connections.
     fn find_place<'a>(
         &self,
         counts: &Counts,
@@ -131,7 +135,8 @@ fn connections<K: Hash + Eq>(taking: &HashMap<K, Taking>, who: &K) -> usize {
     taking.get(who).map_or(0, |taking| taking.connections)
 }
 
-/// Counts a connection. Whoever comes back finds the quota that his calls of before still take from.
+/// Counts a connection, and returns its quota. A caller that reconnects gets the quota that its earlier calls
+/// still use.
 fn count_one<K: Hash + Eq + Clone>(
     taking: &mut HashMap<K, Taking>,
     who: &K,

@@ -1,4 +1,4 @@
-//! Serves one call within its caller's share: how much of its question may wait, and how many answers may wait to be taken.
+//! Serves one call within its caller's quota, which bounds buffered request bytes and unread responses.
 
 use crate::accept::caller::Caller;
 use crate::accept::serve::MAX_MESSAGE_BYTES;
@@ -22,12 +22,14 @@ use tonic::body::Body;
 use tonic::service::Routes;
 use tower::ServiceExt;
 
-/// A stream whose buffer has more KiB is ended when buffers are scarce.
+/// A stream with a buffer above this many KiB is ended when buffer memory is scarce.
 const LARGE_KIB: usize = 64;
-/// How long such a stream lives at least, so that its caller gets work done. After that it is looked at this often.
+/// Shortest lifetime of a stream with a large buffer, so that its caller makes progress. Also the interval at
+/// which the stream is checked.
 const TURN: Duration = Duration::from_secs(10);
 
-/// Longest message of a call, bytes. A question stays in memory as long as it is answered, so only calls that bring data may be long.
+/// Returns the size limit of a call's request messages, in bytes. A request stays in memory until it is
+/// answered, so only calls that carry data may be large.
 fn longest_message(path: &str) -> usize {
     match path.rsplit('/').next() {
         Some("Submit" | "Raft" | "Forward" | "Announce") => MAX_MESSAGE_BYTES,
@@ -36,7 +38,8 @@ fn longest_message(path: &str) -> usize {
     }
 }
 
-/// Answers a call within its caller's share, or refuses it with `BUSY`. Ends when the answer is queued, or the caller has gone.
+/// Serves a call within its caller's quota, or refuses it with `BUSY`. Returns when the response is queued,
+/// or the caller has gone.
 pub(crate) async fn serve_call(
     routes: Routes,
     caller: Caller,
@@ -53,7 +56,7 @@ pub(crate) async fn serve_call(
             "its caller, or the other members of its actor, have too many {kind} open here: end some, or ask another peer"
         );
         let refused = refusal_status(&refusal(Reason::Busy, message));
-        // It fails if the caller has gone.
+        // Sending fails only if the caller has gone.
         return drop(respond.send_response(refused.into_http::<()>(), true));
     };
     let request = question(request, caller, &place);
@@ -78,10 +81,11 @@ pub(crate) async fn serve_call(
     }
 }
 
-/// The request as the services get it. Its body is received and counted from now on, also while the call waits.
+/// Converts a request for the services. Its body is received and counted from now on, even while the call
+/// waits.
 fn question(request: Request<RecvStream>, caller: Caller, place: &Place) -> Request<Body> {
     let (mut head, stream) = request.into_parts();
-    // The original keeps the whole buffer that it was read into.
+    // Copy the URI: the original keeps its whole read buffer alive.
     head.uri = Uri::try_from(head.uri.path()).unwrap_or_default();
     let body = Question {
         body: Inbound::new(stream, Some(caller.share.room())),
@@ -96,8 +100,10 @@ fn question(request: Request<RecvStream>, caller: Caller, place: &Place) -> Requ
     Request::from_parts(head, Body::new(body))
 }
 
-/// What a caller sends. The gRPC library reserves a buffer for a message at its first byte, and never shrinks the buffer of a call. So a
-/// call's longest message counts against its caller's quota until the call has ended.
+/// A request body that is counted against its caller's quota.
+///
+/// tonic reserves a message's buffer at its first byte, and never shrinks a call's buffer. So a call's
+/// longest message counts until the call ends.
 struct Question {
     body: Inbound,
     place: Place,
@@ -120,8 +126,9 @@ impl Question {
         self.place.make_room(bytes.max(piece.len()))
     }
 
-    /// Whether no more messages are read, so that the call ends and frees its buffer. Otherwise streams that have each had one long
-    /// message could keep all room for ever. What was read is still answered, and the caller opens another stream.
+    /// Returns whether to stop reading messages, so that the call ends and frees its buffer. Otherwise
+    /// streams that once had a long message could hold all buffer memory for ever. Messages already read are
+    /// answered, and the caller opens a new stream.
     fn must_make_room(&mut self, cx: &mut Context<'_>) -> bool {
         if self.place.buffer_kib() <= LARGE_KIB || !self.framing.is_between_messages() {
             return false;

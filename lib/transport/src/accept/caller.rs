@@ -1,4 +1,4 @@
-//! Who is at the other end of a connection.
+//! The identity of a connection's client.
 
 use crate::grpc::share::Share;
 use crate::grpc::status::{refusal, refusal_status};
@@ -6,36 +6,37 @@ use crate::wire::refusal::Reason;
 use e2l_ledger::{Certificate, Role};
 use tonic::{Request, Status};
 
-/// The other end of a connection.
+/// The client of an accepted connection.
 #[derive(Debug, Clone)]
 pub(crate) struct Caller {
-    /// Its certificate, which TLS verified when the connection was made; `None` where the server's TLS
-    /// configuration does not demand one.
+    /// The certificate that TLS verified in the handshake, or `None` if the server does not require one.
     pub certificate: Option<Certificate>,
-    /// What its calls may take.
+    /// The quotas for this client's calls.
     pub(crate) share: Share,
 }
 
 impl Caller {
-    /// Its actor; empty without a certificate.
+    /// Returns the client's actor, or an empty string without a certificate.
     pub(crate) fn actor(&self) -> &str {
         self.certificate
             .as_ref()
             .map_or("", |certificate| &certificate.member().actor)
     }
 
-    /// Whether it is a peer of the network.
+    /// Returns whether the client has a peer's certificate.
     pub(crate) fn is_peer(&self) -> bool {
         let certificate = self.certificate.as_ref();
         certificate.is_some_and(|certificate| certificate.member().role == Role::Peer)
     }
 }
 
-/// The certificate of the caller, from the request's extensions. It was checked when the connection was made: whoever must know that it is
-/// not revoked *now* checks it again ([`Certificate::check`]).
+/// Returns the certificate of a request's caller.
+///
+/// It was verified only in the TLS handshake. Use [`Certificate::check`] to make sure that it has not been
+/// revoked since.
 ///
 /// # Errors
-/// `UNAUTHENTICATED`, ready to be returned: no certificate.
+/// The status `UNAUTHENTICATED` if the connection has no certificate.
 pub fn caller<T>(request: &Request<T>) -> Result<Certificate, Status> {
     request.extensions().get::<Certificate>().cloned().ok_or_else(|| {
         refusal_status(&refusal(

@@ -24,7 +24,7 @@ pub struct TlsConnection {
     inner: TlsStream<TcpStream>,
     caller: Caller,
     _admitted: Admitted,
-    /// Says whether the server is stopping, once it serves this connection.
+    /// Whether the server is stopping. Set once the server serves this connection.
     stopping: Option<watch::Receiver<bool>>,
     hearing: Hearing,
     taking: Taking,
@@ -52,7 +52,7 @@ impl TlsConnection {
         }
     }
 
-    /// Who is at the other end.
+    /// Returns the connection's client.
     pub(crate) fn caller(&self) -> &Caller {
         &self.caller
     }
@@ -67,10 +67,11 @@ impl TlsConnection {
         self.stopping = Some(stopping);
     }
 
-    /// Has the current runtime watch the socket, in place of the one that accepted it. That saves a change of threads for each message.
+    /// Moves the socket from the accepting runtime to the current one. That saves a thread switch for each
+    /// message.
     pub(crate) fn on_this_runtime(mut self) -> Self {
         let socket = self.inner.get_mut().0;
-        // Without a descriptor to spare it stays where it is, which works too.
+        // If no file descriptor is free, the socket stays with the accepting runtime, which also works.
         if let Ok(copy) = socket
             .as_fd()
             .try_clone_to_owned()

@@ -1,7 +1,8 @@
-//! Shares processor time between the sources of handshakes.
+//! Shares processor time fairly between the source addresses of TLS handshakes.
 //!
-//! A replayed ClientHello costs its sender nothing, and costs the server a key exchange and a signature. Without turns, a flood puts
-//! a thousand such steps in front of every other task. With them, one step runs at a time, and each source waits behind its own.
+//! A replayed ClientHello costs its sender nothing, and costs the server a key exchange and a signature. A
+//! flood would put a thousand such steps in front of every other task. So only one step runs at a time, and
+//! each source queues behind its own handshakes.
 
 use crate::accept::handshakes::Source;
 use std::collections::HashMap;
@@ -20,7 +21,7 @@ pub(crate) struct FairTurns {
 
 type Queues = HashMap<Source, Arc<Mutex<()>>>;
 
-/// Where one source's handshakes wait. Only the first of a source waits in its site's queue, and only the first of a site in the shared one.
+/// The queues that one source's handshakes pass in turn: the source's, its site's and the shared one.
 pub(crate) struct Queue {
     own: Arc<Mutex<()>>,
     site: Arc<Mutex<()>>,
@@ -28,7 +29,7 @@ pub(crate) struct Queue {
 }
 
 impl FairTurns {
-    /// The queue of a source. Forgets the queues that nobody holds.
+    /// Returns a source's queue, and forgets the queues that are no longer used.
     pub(crate) fn queue(&mut self, source: Source) -> Queue {
         let find = |queues: &mut Queues, key| {
             queues.retain(|_, queue| Arc::strong_count(queue) > 1);

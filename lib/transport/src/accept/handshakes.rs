@@ -1,17 +1,17 @@
-//! Handshakes under way.
+//! Limits on concurrent TLS handshakes.
 
 use std::collections::{HashMap, VecDeque};
 use std::net::{IpAddr, Ipv6Addr};
 use tokio::task::{AbortHandle, JoinSet};
 
-/// Where a connection comes from: an IPv4 address, or the first half of an IPv6 address, since whoever has one address there has all
-/// that share that half.
+/// A connection's origin: an IPv4 address, or the /64 prefix of an IPv6 address. One IPv6 host usually
+/// controls a whole /64.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Source(IpAddr);
 
 impl From<IpAddr> for Source {
     fn from(address: IpAddr) -> Self {
-        // A socket that listens for both shows IPv4 addresses as IPv6 ones, which all share their first half.
+        // A dual-stack socket shows IPv4 addresses as IPv6-mapped ones, which would all share one /64.
         Self(match address.to_canonical() {
             IpAddr::V6(address) => {
                 let [a, b, c, d, ..] = address.segments();
@@ -32,7 +32,7 @@ impl Source {
     }
 }
 
-/// The most frequent source. Of several, the one that comes first.
+/// Returns the most frequent source. On a tie, returns the one that comes first.
 fn most_frequent(mut sources: impl Iterator<Item = Source> + Clone) -> Option<Source> {
     let mut counts: HashMap<Source, usize> = HashMap::new();
     for source in sources.clone() {
@@ -42,9 +42,11 @@ fn most_frequent(mut sources: impl Iterator<Item = Source> + Clone) -> Option<So
     sources.find(|source| counts.get(source) == most)
 }
 
-/// Handshakes under way, bounded in all and for each source. When there are too many, the oldest one of the busiest source is ended. An
-/// honest handshake is short, so the oldest of many is probably held open on purpose. A source that opens thousands a second ends its own
-/// handshakes this way, and not those of others on slow lines.
+/// The handshakes in progress, bounded in total and for each source.
+///
+/// At a limit, the busiest source's oldest handshake is aborted. An honest handshake is short, so the oldest
+/// is probably held open on purpose. A flooding source thus aborts its own handshakes, not those of slow
+/// clients.
 #[derive(Debug)]
 pub(crate) struct Handshakes {
     tasks: JoinSet<()>,
@@ -71,7 +73,7 @@ impl Handshakes {
         }
     }
 
-    /// Starts a handshake; whether another one had to give way for it.
+    /// Starts a handshake. Returns whether another one was aborted to make room.
     pub(crate) fn start(
         &mut self,
         source: Source,

@@ -25,18 +25,19 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 
-/// Bounds on what strangers and members may take.
+/// A server's limits on handshakes and connections.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IncomingLimits {
-    /// Handshakes under way; when there are more, the oldest of the busiest source is dropped.
+    /// Most concurrent handshakes. Beyond that, the busiest source's oldest handshake is dropped.
     pub handshakes: usize,
-    /// Handshakes under way from one address, or the first half of an IPv6 address; when there are more, its oldest is dropped.
+    /// Most concurrent handshakes from one IPv4 address or IPv6 /64. Beyond that, its oldest handshake is
+    /// dropped.
     pub handshakes_per_source: usize,
     /// Longest time for a handshake and the first byte after it.
     pub handshake_timeout: Duration,
-    /// Established connections.
+    /// Most established connections.
     pub connections: usize,
-    /// Established connections of one member.
+    /// Most established connections of one member.
     pub connections_per_member: usize,
 }
 
@@ -44,7 +45,7 @@ impl Default for IncomingLimits {
     fn default() -> Self {
         Self {
             handshakes: 1024,
-            // Those behind a proxy share one address.
+            // Clients behind a proxy share one address.
             handshakes_per_source: 256,
             handshake_timeout: Duration::from_secs(10),
             connections: 1024,
@@ -53,9 +54,10 @@ impl Default for IncomingLimits {
     }
 }
 
-/// Accepted TLS connections, for [`serve`](crate::accept::serve). Never ends
-/// and never fails by itself: garbage, half-open connections and a lack of file descriptors cost the one who
-/// causes them, and are logged, one line per second and reason. Dropping it closes the port.
+/// A stream of accepted TLS connections, for [`serve`](crate::serve). Dropping it closes the port.
+///
+/// The stream never ends or fails. Invalid handshakes, half-open connections and a lack of file descriptors
+/// are logged, at most one line per second and reason.
 #[derive(Debug)]
 pub struct TlsIncoming {
     accepted: mpsc::Receiver<TlsConnection>,
@@ -64,7 +66,7 @@ pub struct TlsIncoming {
     admission: Admission,
 }
 
-/// Whom a server trusts, and notice of each change.
+/// The certificates that a server trusts, and a channel that reports each change of the configuration.
 struct Followed {
     trust: Arc<dyn Trust>,
     config: watch::Receiver<Arc<InForce>>,
@@ -75,17 +77,17 @@ struct Followed {
 pub struct OpenConnections(Admission);
 
 impl OpenConnections {
-    /// How many there are now.
+    /// Returns the current number of established connections.
     pub fn count(&self) -> usize {
         self.0.count()
     }
 }
 
 impl TlsIncoming {
-    /// Binds `address` and accepts on it. Inside a Tokio runtime only.
+    /// Binds `address` and starts accepting. Must be called inside a Tokio runtime.
     ///
     /// # Errors
-    /// The address cannot be bound; names it.
+    /// The address cannot be bound. The message names the address.
     pub async fn bind(
         address: SocketAddr,
         tls: Arc<ServerConfig>,
@@ -150,12 +152,12 @@ impl TlsIncoming {
         })
     }
 
-    /// Counts its connections, also when it is gone.
+    /// Returns a counter of the established connections, which may outlive this listener.
     pub fn connections(&self) -> OpenConnections {
         OpenConnections(self.admission.clone())
     }
 
-    /// Where it listens; the port is the real one when it was bound to port 0.
+    /// Returns the listening address, with the actual port if port 0 was requested.
     pub fn local_addr(&self) -> SocketAddr {
         self.address
     }
@@ -175,7 +177,7 @@ impl Stream for TlsIncoming {
     }
 }
 
-/// What every handshake needs.
+/// Runs a listener's TLS handshakes, and admits the connections.
 struct Door {
     acceptor: TlsAcceptor,
     admission: Admission,
@@ -187,7 +189,7 @@ struct Door {
 
 /// Why a connection is refused.
 struct Refused {
-    /// One word out of a fixed set.
+    /// A keyword from a fixed set, by which log lines are rate-limited.
     reason: &'static str,
     why: String,
 }
@@ -220,7 +222,7 @@ async fn accept(listener: TcpListener, door: Arc<Door>, mut handshakes: Handshak
                 }
             }
             Err(error) if is_the_callers(&error) => {}
-            // Out of descriptors or memory: accepting at once again would only burn the processor.
+            // Out of descriptors or memory. Retrying at once would only waste CPU time.
             Err(error) => {
                 let pause = pauses.fail();
                 tracing::error!(%error, ?pause, "cannot accept connections: raise the limit of open files");
@@ -231,7 +233,7 @@ async fn accept(listener: TcpListener, door: Arc<Door>, mut handshakes: Handshak
     }
 }
 
-/// The connection was gone before it was taken; the next may be fine.
+/// Returns whether an error of `accept` concerns only that one connection.
 fn is_the_callers(error: &io::Error) -> bool {
     use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, Interrupted, TimedOut};
     matches!(
@@ -248,7 +250,7 @@ impl Door {
             Err(Refused::new("timeout", format!("no handshake within {limit} s")))
         });
         match connection {
-            // The server is gone: nobody is left to serve it.
+            // Sending fails only if the server has stopped.
             Ok(connection) => drop(self.accepted.send(connection).await),
             Err(Refused { reason, why }) => {
                 if let Some(suppressed) = self.log.admit(reason) {
@@ -261,7 +263,7 @@ impl Door {
     async fn handshake(&self, tcp: TcpStream, queue: Queue) -> Result<TlsConnection, Refused> {
         tcp.set_nodelay(true)
             .map_err(|error| Refused::new("connection", error))?;
-        // A silent connection needs no turn.
+        // Wait for the first bytes, so that a silent connection takes no turn in the queue.
         tcp.readable()
             .await
             .map_err(|error| Refused::new("connection", error))?;
@@ -269,8 +271,9 @@ impl Door {
             .run(self.acceptor.accept(tcp))
             .await
             .map_err(|error| Refused::new(tls_kind(&error), tls_reason(&error)))?;
-        // A finished handshake does not show that the caller wants this peer. A third one may have passed it on, and the caller then
-        // hangs up without a word. Counting such connections would let that third peer use up the caller's places.
+        // Wait for application data before counting the connection. A malicious peer can relay a member's
+        // handshake here, and the member then hangs up. Counting it would let that peer use up the member's
+        // slots.
         match tls.fill_buf().await {
             Ok([_, ..]) => {}
             Ok([]) | Err(_) => return Err(Refused::new("connection", "it hung up after the handshake")),
@@ -287,7 +290,7 @@ impl Door {
             .admit(member)
             .map_err(|why| Refused::new("connections", why))?;
         let distrust = match (&certificate, &self.followed) {
-            // A token's holder has one short call to make.
+            // A token is only for enrolment, which is one short call.
             (Some(certificate), Some(followed)) if followed.trust.is_token(certificate) => {
                 sleep(self.handshake_timeout).boxed()
             }

@@ -3,7 +3,7 @@
 use crate::accept::incoming::IncomingLimits;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
-/// Files that are kept for everything but incoming connections.
+/// File descriptors that are reserved for everything except incoming connections.
 const RESERVED: usize = 2048;
 /// The limit is not raised beyond this.
 const ENOUGH: u64 = 1 << 20;
@@ -17,7 +17,8 @@ pub fn raise_open_file_limit() -> Option<usize> {
 }
 
 impl IncomingLimits {
-    /// These limits, or lower ones if a process that may open so many `files` could run out of them. It warns if it lowers them.
+    /// Lowers these limits if a process that may open only `files` descriptors could run out of them. Logs a
+    /// warning if it does.
     pub fn within_open_files(mut self, files: usize) -> Self {
         let needed = self
             .handshakes

@@ -1,4 +1,4 @@
-//! The serving side's settings, the counterpart of those in `channel`.
+//! The gRPC server: its HTTP/2 settings, and one runtime for each calling actor.
 
 use crate::accept::bounded::serve_call;
 use crate::accept::connection::TlsConnection;
@@ -26,33 +26,33 @@ use tonic::service::Routes;
 /// Largest message in bytes, in both directions.
 pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
 
-/// Bytes of a call's head, which waits with it: ours have some 200.
+/// Largest request header list, in bytes. It stays in memory while a call waits. Normal calls need about 200.
 const MAX_HEAD: u32 = 4 << 10;
 /// Bytes that a collector or a reader may send on a stream before they are read.
 const SMALL_WINDOW: u32 = 512 << 10;
 
-/// The `Ledger` service with the wire's message limits.
+/// Wraps a `Ledger` implementation as a server, with messages limited to [`MAX_MESSAGE_BYTES`].
 pub fn ledger_server<S: Ledger>(service: S) -> LedgerServer<S> {
     LedgerServer::new(service)
         .max_decoding_message_size(MAX_MESSAGE_BYTES)
         .max_encoding_message_size(MAX_MESSAGE_BYTES)
 }
 
-/// The `Peering` service with the wire's message limits.
+/// Wraps a `Peering` implementation as a server, with messages limited to [`MAX_MESSAGE_BYTES`].
 pub fn peering_server<S: Peering>(service: S) -> PeeringServer<S> {
     PeeringServer::new(service)
         .max_decoding_message_size(MAX_MESSAGE_BYTES)
         .max_encoding_message_size(MAX_MESSAGE_BYTES)
 }
 
-/// Serves until `stop` resolves, each call within what its caller may take. Then the port is closed and calls under way have `grace`
-/// to end; streams without an end, such as followed events, are cut off.
+/// Serves calls, each within its caller's quota, until `stop` completes. Then closes the port and gives
+/// running calls `grace` to finish. Endless streams, such as followed events, are cut off.
 ///
-/// Each actor's connections are served by threads of their own. However many an actor opens, and whatever it sends, the others' calls
-/// do not wait in a queue with them. A peer that answered late would be taken for absent.
+/// Each actor's connections have their own threads, so that one actor's load cannot delay the other actors'
+/// calls. A peer that answered late would be considered absent.
 ///
 /// # Errors
-/// The system gives no threads; accepting itself does not fail.
+/// Threads cannot be started. Accepting itself never fails.
 pub async fn serve(
     routes: Routes,
     mut incoming: TlsIncoming,
@@ -76,7 +76,7 @@ pub async fn serve(
         () = stop => {}
     }
     drop(incoming);
-    // What has not ended by then is cut off.
+    // Calls that outlast the grace period are cut off.
     let _ = timeout(grace, join_all(actors.values().map(ActorServer::stop))).await;
     Ok(())
 }
@@ -119,7 +119,8 @@ impl ActorServer {
     }
 }
 
-/// Starts a task for each call. After `stopping` it takes no new calls, and ends with the last one.
+/// Serves one connection, with a task for each call. After `stopping` it accepts no new calls, and returns
+/// when the last call ends.
 async fn serve_connection(
     routes: Routes,
     connection: TlsConnection,
@@ -169,7 +170,8 @@ fn poll_calls(
 ) -> Poll<Result<(), h2::Error>> {
     loop {
         let next = connection.poll_accept(cx)?;
-        // Check this even when no call has arrived: `h2` refuses some streams itself, and still keeps them in memory.
+        // Check this even when no call has arrived: `h2` refuses some streams itself, and still keeps them in
+        // memory.
         if connection.num_wired_streams() > MAX_KEPT_STREAMS {
             return Poll::Ready(Err(h2::Reason::ENHANCE_YOUR_CALM.into()));
         }

@@ -27,7 +27,7 @@ use tower::Service;
 const MAX_HEAD: u32 = 16 << 10;
 /// Most bytes of answers that wait unread on one connection.
 const CONNECTION_WINDOW: u32 = 2 * LARGE_WINDOW;
-/// Why a call fails whose runtime has ended.
+/// The error message for a call whose runtime has shut down.
 const STOPPING: &str = "this process is stopping";
 
 /// Connects at once. The channel connects again by itself when the connection is lost.
@@ -79,7 +79,7 @@ impl Service<Request<Body>> for Channel {
     }
 }
 
-/// An attempt to connect. Its error is a sentence for people.
+/// A connection attempt that concurrent calls share. Its error is a message for the user.
 type Attempt = Shared<BoxFuture<'static, Result<Arc<Connection>, String>>>;
 
 /// Keeps one connection to a target.
@@ -91,8 +91,8 @@ struct Dialer {
 }
 
 impl Dialer {
-    /// The connection in use, or the attempt that is under way, or a new one. An attempt goes on when its callers give up: on a slow
-    /// line it takes longer than they wait.
+    /// Returns the working connection or the attempt in progress, or else starts a new attempt. An attempt
+    /// continues after its callers time out, because on a slow line it can take longer than they wait.
     fn connection(&self) -> Attempt {
         let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
         let is_of_use = |attempt: &&Attempt| match (*attempt).clone().now_or_never() {
@@ -147,7 +147,7 @@ fn unreachable(why: String) -> Status {
 /// An HTTP/2 connection. It is closed when its channel and its calls have dropped it.
 struct Connection {
     sender: SendRequest<Bytes>,
-    /// One for each call that is open, or has bytes in the queue.
+    /// One permit for each call that is open or still has queued bytes.
     places: Arc<Semaphore>,
     _running: Task<()>,
 }
@@ -169,7 +169,7 @@ impl Connection {
         let pings = keep_alive(connection.ping_pong());
         let running = async move {
             tokio::select! {
-                // Each call learns why it has ended.
+                // The result is ignored here: each call gets the error from its own stream.
                 _ = connection => {}
                 () = pings => {}
             }
@@ -181,7 +181,8 @@ impl Connection {
         }))
     }
 
-    /// False after a failure or a GOAWAY frame, and where streams would pile up in `h2`.
+    /// Returns whether the connection can take new calls. It cannot after a failure or a GOAWAY frame, or if
+    /// streams would pile up in `h2`.
     fn takes_calls(&self) -> bool {
         let mut sender = self.sender.clone();
         let ready = sender.poll_ready(&mut Context::from_waker(Waker::noop()));
@@ -200,24 +201,25 @@ impl Connection {
 /// The sending half of a call. Dropping it discards what is unsent: a peer may answer early, and never read the rest.
 struct Question {
     stream: SendStream<Bytes>,
-    /// Bytes in the queue hold clones of it. It is never `None`, because nothing closes the semaphore.
+    /// The call's permit, which queued bytes share. It is never `None`, because nothing closes the semaphore.
     place: Arc<Option<OwnedSemaphorePermit>>,
 }
 
 impl Drop for Question {
     fn drop(&mut self) {
-        // `h2` cancels a dropped stream by itself, unless the answer has ended and the whole question is in its queue.
+        // `h2` cancels a dropped stream by itself, unless the response has ended and the whole request is
+        // queued.
         if Arc::strong_count(&self.place) > 1 {
             self.stream.send_reset(Reason::CANCEL);
         }
     }
 }
 
-/// The body of an answer. Dropping it ends the call.
+/// The body of a response. Dropping it cancels the call.
 pub struct Answer {
     body: Inbound,
     framing: Framing,
-    /// The task that sends the question, and the connection.
+    /// Keeps alive the connection and the task that sends the request.
     _call: Box<dyn Send>,
 }
 

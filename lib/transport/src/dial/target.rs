@@ -33,7 +33,8 @@ const FROZEN: Duration = Duration::from_secs(5);
 /// Replaces [`FROZEN`] on connections for large messages. On a slow line the ping waits behind those messages.
 const FROZEN_OR_BUSY: Duration = Duration::from_secs(60);
 
-/// A peer to connect to, and how.
+/// A peer's address with the TLS configuration for connecting to it. Clones share the record of the last
+/// connection failure.
 #[derive(Clone)]
 pub struct Target {
     address: String,
@@ -46,9 +47,9 @@ pub struct Target {
     received: Arc<AtomicU64>,
     /// See [`Target::share_line`].
     sharers: Arc<()>,
-    /// After how much silence a connection is given up.
+    /// A connection that is silent for this long is closed.
     silence: Duration,
-    /// Where its connections run; `None` for the runtime of the caller.
+    /// The runtime for this target's connections, or `None` for the caller's runtime.
     runtime: Option<Handle>,
 }
 
@@ -86,8 +87,8 @@ impl Target {
         })
     }
 
-    /// Accepts only this member behind the address: otherwise one actor's peer could answer in place of
-    /// another's, with a certificate that is as valid.
+    /// Requires the peer's certificate to name this member. Otherwise another actor's peer, whose certificate
+    /// is equally valid, could answer in its place.
     pub fn expecting(mut self, member: Member) -> Self {
         self.expected = Some(member);
         self
@@ -99,8 +100,8 @@ impl Target {
         self
     }
 
-    /// For messages that may take a slow line's time: a connection over which one travels is not taken for a dead one.
-    /// What it [`received`](Self::received) is counted apart.
+    /// Allows a minute of silence, so that a large message on a slow line is not mistaken for a dead
+    /// connection. The returned target has its own count of [`received`](Self::received) bytes.
     pub fn for_large_messages(mut self) -> Self {
         self.silence = PING_PAUSE + FROZEN_OR_BUSY;
         self.received = Arc::default();
@@ -113,13 +114,14 @@ impl Target {
         self
     }
 
-    /// Bytes that have come from the peer on all connections to this target: who waits for a large answer sees whether it is
-    /// on its way.
+    /// Returns the bytes received on all connections to this target. It shows whether a large response is
+    /// making progress.
     pub fn received(&self) -> u64 {
         self.received.load(Ordering::Relaxed)
     }
 
-    /// Counts a call among those that wait for a large answer, until the result is dropped. Its `weak_count` is their number.
+    /// Registers a call that waits for a large response, until the returned value is dropped.
+    /// [`Weak::weak_count`] gives the number of such calls.
     pub fn share_line(&self) -> Weak<()> {
         Arc::downgrade(&self.sharers)
     }
@@ -140,7 +142,7 @@ impl Target {
         }
     }
 
-    /// Whether the peer's certificate was refused when it was last connected to.
+    /// Returns whether the peer's certificate was refused in the last handshake.
     pub fn is_untrusted(&self) -> bool {
         self.trouble.is_untrusted()
     }
@@ -151,22 +153,23 @@ impl Target {
         self.trouble.is_unreachable()
     }
 
-    /// Why the peer has last refused this side's certificate, until it accepts one or cannot be reached. This is only the peer's word.
+    /// Returns the reason that the peer gave for refusing the caller's certificate. It is cleared when the
+    /// peer accepts a certificate or becomes unreachable.
     pub fn refusal(&self) -> Option<&'static str> {
         self.trouble.refusal()
     }
 
-    /// Explains the status of a failed call, with what the connection has noticed.
+    /// Converts a failed call's status into an error, using the connection's last failure as the explanation.
     pub fn error(&self, status: &Status) -> ClientError {
         status_error(&self.address, status, self.trouble.get())
     }
 
-    /// What the connection noticed last.
+    /// Returns the record of the last connection failure.
     pub(crate) fn trouble(&self) -> Trouble {
         self.trouble.clone()
     }
 
-    /// The runtime that its connections run on.
+    /// Returns the runtime for this target's connections.
     pub(crate) fn runtime(&self) -> Handle {
         self.runtime.clone().unwrap_or_else(Handle::current)
     }
@@ -178,7 +181,8 @@ impl Target {
         built.map_err(|error| Status::internal(format!("{path} is not the path of a call: {error}")))
     }
 
-    /// Connects, and notes the result for [`trouble`](Self::trouble). The error is a sentence for people.
+    /// Connects, and stores the result in the [`diagnosis`](Self::diagnosis). The error is a message for the
+    /// user.
     pub(crate) async fn open(&self) -> Result<WatchedStream, String> {
         let opened = self.handshake().await;
         match &opened {
@@ -188,7 +192,7 @@ impl Target {
         opened
     }
 
-    /// The certificate whose key the peer proves in a new handshake; `None` if that fails.
+    /// Runs a new handshake, and returns the peer's certificate. Returns `None` if the handshake fails.
     pub async fn certificate(&self) -> Option<Certificate> {
         self.connect_tls().await.ok()?.1
     }
@@ -254,7 +258,8 @@ impl Target {
         if certificate.member() == expected || self.is_successor(certificate.member(), expected) {
             return Ok(());
         }
-        // It may be a successor that this side does not know yet. An introduction would prove that.
+        // It may be a replacement peer that is not known yet. Marking it untrusted makes the client fetch
+        // configuration changes.
         if certificate.member().actor == expected.actor {
             self.trouble.set_untrusted();
         }
@@ -264,8 +269,8 @@ impl Target {
         ))
     }
 
-    /// Whether the peer has taken the expected one's place. An actor that replaces a lost peer gives the new one another name, and the newest
-    /// configuration has that name.
+    /// Returns whether `member` has replaced the expected peer in the newest configuration. A replacement
+    /// peer has another name.
     fn is_successor(&self, member: &Member, expected: &Member) -> bool {
         let config = self.trust.as_ref().map(|trust| trust.config());
         let actor = config.as_ref().and_then(|config| config.actor(&expected.actor));

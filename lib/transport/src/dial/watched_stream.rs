@@ -15,7 +15,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 
-/// The last thing that went wrong with a connection to one peer, in words for people.
+/// The last failure of a connection to one peer, with a message for the user. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Trouble(Arc<Mutex<Noted>>);
 
@@ -36,12 +36,12 @@ impl Trouble {
         self.noted().why = Some(why);
     }
 
-    /// The peer's certificate was refused.
+    /// Records that the peer's certificate was refused.
     pub(crate) fn set_untrusted(&self) {
         self.noted().untrusted = true;
     }
 
-    /// Whether the peer's certificate was refused when it was last connected to.
+    /// Returns whether the peer's certificate was refused in the last handshake.
     pub(crate) fn is_untrusted(&self) -> bool {
         self.noted().untrusted
     }
@@ -74,7 +74,8 @@ impl Trouble {
     }
 }
 
-/// The stream below HTTP/2. gRPC statuses lose the TLS alert on their way up, hence the note on the side.
+/// The client's TLS stream below HTTP/2. It records its errors in a [`Diagnosis`], because a gRPC status
+/// loses the TLS alert.
 pub(crate) struct WatchedStream {
     inner: TlsStream<TcpStream>,
     trouble: Trouble,
@@ -88,7 +89,7 @@ pub(crate) struct WatchedStream {
     lost_trust: bool,
     /// Whether data has arrived, which shows that the peer accepts this side's certificate.
     is_accepted: bool,
-    /// A write has failed with this, and what there is to read is being read.
+    /// The error of a failed write, held back while the remaining input is read.
     cut: Option<io::Error>,
 }
 
@@ -123,8 +124,8 @@ impl WatchedStream {
         poll
     }
 
-    /// A write fails when the other side has hung up; why it did stands in an alert that may be unread yet,
-    /// so the failure is told after the last byte is read. That does not take long: the connection is dead.
+    /// Handles a write's result. If the peer has hung up, first reads the remaining input, which may hold a
+    /// TLS alert with the reason. That is quick, because the connection is dead.
     fn settle<T>(&mut self, cx: &mut Context<'_>, poll: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         match self.taking.watch(cx, poll) {
             Poll::Ready(Err(error)) if hung_up(&error) => {
@@ -141,7 +142,7 @@ impl WatchedStream {
             let mut buffer = ReadBuf::new(&mut scratch);
             let read = ready!(Pin::new(&mut self.inner).poll_read(cx, &mut buffer));
             if read.is_err() || buffer.filled().is_empty() {
-                // Only for its note: what is returned is the write's failure.
+                // Only record the read's error. The write's error is returned.
                 let _ = self.note(Poll::Ready(read));
                 let cut = self.cut.take();
                 return self.note(Poll::Ready(Err(
@@ -163,7 +164,7 @@ impl AsyncRead for WatchedStream {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        // HTTP/2 always reads, also while it waits: so this wakes it.
+        // HTTP/2 always has a read pending, so a loss of trust wakes the connection here.
         if self.distrust.as_mut().poll(cx).is_ready() {
             self.distrust = std::future::pending().boxed();
             self.lost_trust = true;

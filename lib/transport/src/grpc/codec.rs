@@ -11,9 +11,9 @@ use tonic_prost::ProstEncoder;
 
 /// Most reads of one message. A field takes two or three: its tag, its length and its content.
 const MAX_READS: usize = 1 << 21;
-/// About the memory that one read leaves in the decoded message, bytes, besides the content.
+/// Estimated memory that one read adds to the decoded message, apart from its content, in bytes.
 const BYTES_PER_READ: usize = 64;
-/// No Protobuf tag begins like this.
+/// Bytes that are not a valid Protobuf tag.
 const NO_TAG: [u8; 16] = [0xff; 16];
 
 /// Encodes `T` and decodes `U`. The generated clients and servers use it for every call.
@@ -49,7 +49,8 @@ impl<T, U: Message + Default> Decoder for BoundedCodec<T, U> {
     }
 }
 
-/// Decodes a message. Its fields count against the caller that this task works for: the message may have to wait for its handler.
+/// Decodes a message, and counts its estimated memory against the current caller's quota. The message may
+/// have to wait for its handler.
 fn decode<U: Message + Default>(bytes: impl Buf) -> Result<U, Status> {
     let length = bytes.remaining();
     let mut counted = Counted { bytes, reads: 0 };
@@ -63,7 +64,8 @@ fn decode<U: Message + Default>(bytes: impl Buf) -> Result<U, Status> {
     message.map_err(|error| Status::internal(error.to_string()))
 }
 
-/// Counts the reads of a buffer. prost cannot be told to stop, so after [`MAX_READS`] it is shown bytes that it cannot decode.
+/// A buffer that counts its reads. prost cannot be aborted, so after [`MAX_READS`] the buffer feeds it
+/// invalid bytes.
 struct Counted<B> {
     bytes: B,
     reads: usize,

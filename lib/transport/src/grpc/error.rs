@@ -1,4 +1,4 @@
-//! What can go wrong between a client and a peer, each with the next step.
+//! Errors of calls to a peer, and advice on how to fix them.
 
 use crate::grpc::remedy::refusal_remedy;
 use crate::wire::refusal::Reason;
@@ -7,13 +7,13 @@ use std::time::Duration;
 /// Longest pause that a peer can ask for. An honest one asks for no more.
 const LONGEST_RETRY: Duration = Duration::from_secs(10);
 
-/// Why a call to a peer failed. Cheap enough to clone, so that one failure can be told to many waiters.
+/// Why a call to a peer failed. It can be cloned, so that one failure can be passed to many waiters.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
     /// An address is not `host:port`.
     #[error("`{address}` is not an address: {why}; write host:port, such as 127.0.0.1:7051")]
     Address {
-        /// What was given.
+        /// The invalid address.
         address: String,
         /// What is wrong with it.
         why: String,
@@ -31,7 +31,7 @@ pub enum ClientError {
     NoPeer {
         /// How many were tried.
         tried: usize,
-        /// The last failure of each.
+        /// The last failure of each peer.
         attempts: String,
     },
     /// No peer answered, and most refuse the caller's certificate for the same reason. An earlier attempt may have been accepted.
@@ -39,10 +39,10 @@ pub enum ClientError {
     CertificateRefused {
         /// Their actors, separated by commas.
         actors: String,
-        /// What they say, and what to do about it.
+        /// The reason that the peers give, with advice.
         why: &'static str,
     },
-    /// The peer is reachable and silent.
+    /// The peer did not answer in time.
     #[error(
         "no answer to {call} from {address} within {} s: whether it was done is unknown; send the same again \
          (nothing is stored twice)", after.as_secs_f32()
@@ -50,9 +50,9 @@ pub enum ClientError {
     Timeout {
         /// `host:port`.
         address: String,
-        /// What was asked.
+        /// The name of the call.
         call: &'static str,
-        /// How long was waited.
+        /// The time waited.
         after: Duration,
     },
     /// The peer refused an envelope; nothing of it is stored.
@@ -60,38 +60,38 @@ pub enum ClientError {
     Refused {
         /// Kind of refusal.
         reason: Reason,
-        /// What the peer says.
+        /// The peer's message.
         message: String,
         /// When to send the same bytes again, if that helps.
         retry_after: Option<Duration>,
         /// For `SEQUENCE_GAP`: the number that the peer expects, else 0.
         expected_sequence: u64,
     },
-    /// The caller may not do this.
+    /// The caller is not authenticated, or its role is not allowed to make this call.
     #[error("{address} denies this: {message}; use an identity whose role may do it")]
     Denied {
         /// `host:port`.
         address: String,
-        /// What the peer says.
+        /// The peer's message.
         message: String,
     },
-    /// What was asked for is not there, or not final yet.
+    /// The requested item does not exist, or is not final yet.
     #[error("{address} does not have it: {message}")]
     NotFound {
         /// `host:port`.
         address: String,
-        /// What the peer says.
+        /// The peer's message.
         message: String,
     },
-    /// The question makes no sense to the peer.
+    /// The peer rejects the request as invalid.
     #[error("{address} does not accept the request: {message}")]
     Invalid {
         /// `host:port`.
         address: String,
-        /// What the peer says, and what to correct.
+        /// The peer's message, which says what to correct.
         message: String,
     },
-    /// A stream ended before it was through; what was not answered is unknown.
+    /// A stream broke off. The outcome of unanswered messages is unknown.
     #[error("the stream with {address} broke off: {why}; open a new one and send what is unanswered again")]
     Disconnected {
         /// `host:port`.
@@ -99,12 +99,12 @@ pub enum ClientError {
         /// What happened.
         why: String,
     },
-    /// What the peer has of it is damaged, and is not served.
+    /// The peer's copy of the requested data is damaged.
     #[error("the peer at {address} does not serve it: {why}")]
     Damaged {
         /// `host:port`.
         address: String,
-        /// What was found, and what the peer does about it.
+        /// The damage found, and what the peer does about it.
         why: String,
     },
     /// An answer that this release does not understand, or a defect of the peer.
@@ -131,7 +131,7 @@ impl ClientError {
         }
     }
 
-    /// How long the peer asks to wait, 10 s at most.
+    /// Returns the retry delay that the peer asks for, capped at 10 s.
     pub fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::Refused { retry_after, .. } => *retry_after,
@@ -139,7 +139,7 @@ impl ClientError {
         }
     }
 
-    /// A refusal as an error.
+    /// Converts a peer's refusal into an error.
     pub fn refused(refusal: &crate::wire::Refusal) -> Self {
         Self::Refused {
             reason: refusal.reason(),

@@ -1,33 +1,33 @@
-//! Follows the messages of a gRPC body without decoding them.
+//! Tracks the message boundaries in a gRPC body without decoding the messages.
 
 use tonic::Status;
 
-/// Whether the caller of this path may send many messages.
+/// Returns whether the call with this path has a streaming request.
 pub(crate) fn has_streamed_question(path: &str) -> bool {
     matches!(path.rsplit('/').next(), Some("Submit" | "Announce"))
 }
 
-/// Whether the answer to a call of this path may have many messages.
+/// Returns whether the call with this path has a streaming response.
 pub(crate) fn has_streamed_answer(path: &str) -> bool {
     has_streamed_question(path)
         || matches!(path.rsplit('/').next(), Some("Events" | "FetchBlocks" | "Backup"))
 }
 
-/// Where a body stands. Each message has a flag byte, a length of four bytes, and that many bytes.
+/// The parser's position in a gRPC body. Each message has a flag byte, a four-byte length, and the payload.
 #[derive(Debug)]
 pub(crate) struct Framing {
     is_stream: bool,
     /// Whether a message has begun.
     has_message: bool,
     head: [u8; 5],
-    /// Bytes of the next head that have come.
+    /// Bytes received of the next message's five-byte prefix.
     known: usize,
     /// Bytes of the current message that are still to come.
     left: usize,
 }
 
 impl Framing {
-    /// Unless it `is_stream`, the body may have only one message.
+    /// Creates a parser. Unless `is_stream` is set, the body may have only one message.
     pub(crate) fn new(is_stream: bool) -> Self {
         Self {
             is_stream,
@@ -38,10 +38,11 @@ impl Framing {
         }
     }
 
-    /// Reads the next piece. Returns the length of the longest message that begins in it, or 0.
+    /// Consumes the next piece of the body. Returns the length of the longest message that begins in it, or
+    /// 0.
     ///
     /// # Errors
-    /// A second message where only one may come. tonic would decode and drop further ones for as long as they come.
+    /// A unary body has a second message. tonic would decode and drop further messages without limit.
     pub(crate) fn pass(&mut self, mut piece: &[u8]) -> Result<usize, Status> {
         let mut longest = 0;
         loop {

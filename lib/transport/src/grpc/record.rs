@@ -1,17 +1,17 @@
-//! Events as peers send them.
+//! Converts events from their wire form into [`EventRecord`]s.
 
 use crate::wire;
 use e2l_ledger::event::Event;
 use e2l_ledger::{Digest, Member, Role, ValidationCode};
 use e2l_reader::{Endorsers, EventRecord, Place};
 
-/// Why a peer's event cannot be shown.
+/// The error for an event from a peer that cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "the peer sent event {index} of block {height} in a form that cannot be read: {why}; upgrade e2l if the peer is newer"
 )]
 pub struct RecordError {
-    /// Height of its block.
+    /// Height of the event's block.
     pub height: u64,
     /// Index in the block.
     pub index: u32,

@@ -3,7 +3,7 @@
 use crate::wire::refusal::Reason;
 use std::io;
 
-/// What to do about a refusal, in one sentence.
+/// Returns one sentence of advice for a reason of refusal.
 pub fn refusal_remedy(reason: Reason) -> &'static str {
     match reason {
         Reason::Unspecified => "see the peer's log",
@@ -28,7 +28,7 @@ pub fn refusal_remedy(reason: Reason) -> &'static str {
     }
 }
 
-/// Why no TCP connection came about, with the next step.
+/// Explains why a TCP connection failed, with advice.
 pub(crate) fn tcp_reason(error: &io::Error) -> String {
     let remedy = match error.kind() {
         io::ErrorKind::ConnectionRefused => "nothing listens there: start the peer, or correct the address",

@@ -1,4 +1,7 @@
-//! What callers may take of a server at once: no member exhausts the others, and no actor by issuing itself more members.
+//! Quotas on a server's calls, streams, threads and buffer memory.
+//!
+//! Each call counts against its member's quota and its group's. So no member can starve the others, and
+//! neither can an actor that issues itself more certificates.
 
 use crate::grpc::status::{refusal, refusal_status};
 use crate::wire::Refusal;
@@ -9,14 +12,14 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 use tonic::Status;
 
-/// What callers come for. Those of one kind cannot shut out another's.
+/// The class of a caller. Each class has separate quotas, so that one cannot lock out another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Kind {
-    /// Orders and endorses.
+    /// A peer.
     Peer,
-    /// Brings events.
+    /// A collector.
     Collector,
-    /// Anyone else.
+    /// Any other caller.
     Reader,
 }
 
@@ -24,7 +27,7 @@ impl Kind {
     pub(crate) const ALL: [Self; 3] = [Self::Peer, Self::Collector, Self::Reader];
 }
 
-/// All members of one kind of an actor.
+/// All members of one actor that have the same [`Kind`].
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Group {
     pub(crate) actor: String,
@@ -32,7 +35,7 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    /// Of a caller; those without a certificate are one.
+    /// Returns a caller's group. Callers without a certificate share one group.
     pub(crate) fn of(member: Option<&Member>) -> Self {
         let kind = match member.map(|member| member.role) {
             Some(Role::Peer) => Kind::Peer,
@@ -46,25 +49,25 @@ impl Group {
 
 /// KiB of a call's buffer that count against no quota, so that short messages are never refused.
 const FREE_KIB: usize = 16;
-/// A buffer counts in steps of so many KiB.
+/// Buffer memory is counted in steps of this many KiB.
 const STEP_KIB: usize = 16;
-/// What all members of a group may keep in the buffers of their calls, MiB.
+/// A group's quota of buffer memory, in MiB.
 const GROUP_BUFFERS_MIB: usize = 256;
 /// How long a caller should wait when its buffers are full, in milliseconds.
 const RETRY_MS: u64 = 200;
 /// The limit on open calls is this multiple of the limit on served calls. An open call waits until it can be served.
 const OPEN_PER_SERVED: usize = 16;
 
-/// What one member, or one group, may take at once.
+/// The resources that one member, or one group, may use at once.
 #[derive(Debug)]
 pub(crate) struct Quota {
-    /// Calls with one answer, whether they wait or are served.
+    /// Unary calls, whether waiting or being served.
     open_calls: Arc<Semaphore>,
-    /// Calls with one answer that are served, until the caller has taken the answer.
+    /// Unary calls being served, until the caller has read the response.
     calls: Arc<Semaphore>,
-    /// Calls whose answer is a stream.
+    /// Calls with a streaming response.
     streams: Arc<Semaphore>,
-    /// Threads that read the disk, or compute.
+    /// Threads for disk reads and computation.
     threads: Arc<Semaphore>,
     /// KiB of buffers for the messages of calls.
     buffers: Arc<Semaphore>,
@@ -96,17 +99,17 @@ impl Quota {
     }
 }
 
-/// What the calls of a connection may take: of its member's quota and of its group's. Never more than both allow.
+/// The two quotas that a connection's calls count against: the member's and the group's.
 #[derive(Debug, Clone)]
 pub(crate) struct Share {
     member: Arc<Quota>,
     group: Arc<Quota>,
 }
 
-/// One of the things that a quota bounds.
+/// Selects one resource of a quota.
 type Kept = fn(&Quota) -> &Arc<Semaphore>;
 
-/// Taken of both quotas; dropping it gives it back.
+/// Permits from the member's and the group's quota. Dropping them releases the resource.
 type Taken = [Option<OwnedSemaphorePermit>; 2];
 
 impl Share {
@@ -114,15 +117,16 @@ impl Share {
         Self { member, group }
     }
 
-    /// Waits until there is one. Whoever waits for the group's holds the member's: members who ask for more wait longer.
+    /// Waits for one permit from both quotas. The member's is taken first, so a greedy member mostly delays
+    /// itself.
     async fn take(&self, of: Kept) -> Taken {
         let (member, group) = (of(&self.member).clone(), of(&self.group).clone());
-        // They are never closed, so there is always a permit in the end.
+        // The semaphores are never closed, so acquiring cannot fail.
         let member = member.acquire_owned().await.ok();
         [member, group.acquire_owned().await.ok()]
     }
 
-    /// Takes so many if there are as many now.
+    /// Takes `count` permits from both quotas, if they are available now.
     fn take_now(&self, of: Kept, count: u32) -> Option<Taken> {
         let take = |quota: &Quota| of(quota).clone().try_acquire_many_owned(count).ok();
         let member = take(&self.member)?;
@@ -130,7 +134,7 @@ impl Share {
         Some([Some(member), Some(group)])
     }
 
-    /// Takes so many KiB of the room for buffers, or refuses with `BUSY`.
+    /// Takes `kib` KiB of buffer memory, or refuses with `BUSY`.
     fn take_buffers(&self, kib: usize) -> Result<Taken, Refusal> {
         let taken = self.take_now(|quota| &quota.buffers, u32::try_from(kib).unwrap_or(u32::MAX));
         let message = "its caller's open calls hold too many bytes of messages here: send fewer at once";
@@ -140,19 +144,21 @@ impl Share {
         })
     }
 
-    /// A place for a call with one answer, unless too many wait already. The call is served when it has [its turn](Place::wait_for_turn).
+    /// Returns a slot for a unary call, unless too many are open. The call must then [wait for its
+    /// turn](CallSlot::wait_for_turn).
     pub(crate) fn call(&self) -> Option<Place> {
         let taken = self.take_now(|quota| &quota.open_calls, 1)?;
         Some(Place::new(self, taken))
     }
 
-    /// A place for a call whose answer is a stream, if there is one now: streams may be open for ever.
+    /// Returns a slot for a streaming call, if one is free now. Waiting is pointless, because streams may
+    /// stay open for ever.
     pub(crate) fn stream(&self) -> Option<Place> {
         let taken = self.take_now(|quota| &quota.streams, 1)?;
         Some(Place::new(self, taken))
     }
 
-    /// Room for a buffer that is still empty.
+    /// Returns an empty reservation of buffer memory.
     pub(crate) fn room(&self) -> Room {
         Room {
             share: self.clone(),
@@ -162,25 +168,26 @@ impl Share {
     }
 }
 
-/// What one buffer has taken of its caller's quota. Dropping it gives that back.
+/// The memory reserved for one buffer in its caller's quota. Dropping it releases the memory.
 #[derive(Debug)]
 pub(crate) struct Room {
     share: Share,
     kib: usize,
-    /// What it took each time it grew, with the KiB that it had before.
+    /// For each growth: the size before it in KiB, and the permits taken.
     steps: Vec<(usize, Taken)>,
 }
 
 impl Room {
-    /// KiB that a buffer of so many bytes counts as.
+    /// Returns the KiB that a buffer of `bytes` counts against the quota.
     fn counted_kib(bytes: usize) -> usize {
         (bytes.div_ceil(STEP_KIB << 10) * STEP_KIB).saturating_sub(FREE_KIB)
     }
 
-    /// Takes room for so many bytes in all, unless it has that much already.
+    /// Grows the reservation to cover `bytes`, if it is smaller.
     ///
     /// # Errors
-    /// `BUSY` if there is no room now. A message that waited for room would fill the connection, and hold up those that make room.
+    /// `BUSY` if the quota is exhausted. Waiting instead would fill the connection's window, and block the
+    /// calls that free memory.
     pub(crate) fn grow_to(&mut self, bytes: usize) -> Result<(), Status> {
         let kib = Self::counted_kib(bytes);
         if kib <= self.kib {
@@ -195,7 +202,7 @@ impl Room {
         Ok(())
     }
 
-    /// Gives back the steps that so many bytes do not need.
+    /// Releases the steps of the reservation that `bytes` does not need.
     pub(crate) fn shrink_to(&mut self, bytes: usize) {
         let kib = Self::counted_kib(bytes);
         while let Some((before, _)) = self.steps.pop_if(|(before, _)| *before >= kib) {
@@ -205,12 +212,12 @@ impl Room {
 }
 
 tokio::task_local! {
-    /// Of the call that a task works for.
+    /// The slot of the call that the current task serves.
     static PLACE: Option<Place>;
 }
 
-/// A call's place among those of its caller. It is free again when the caller has taken the answer, or has gone, and nothing is
-/// done for the call any more.
+/// A call's slot in its caller's quota. It is freed when the response has been read or the caller has gone,
+/// and all work for the call has ended.
 #[derive(Debug, Clone)]
 pub(crate) struct Place(Arc<Held>);
 
@@ -218,9 +225,9 @@ pub(crate) struct Place(Arc<Held>);
 struct Held {
     share: Share,
     _taken: Taken,
-    /// Set when a call with one answer has its turn.
+    /// The permits to be served, set when a unary call gets its turn.
     turn: OnceLock<Taken>,
-    /// For the call's longest message.
+    /// The reservation for the call's longest message.
     buffer: Mutex<Room>,
 }
 
@@ -234,7 +241,7 @@ impl Place {
         }))
     }
 
-    /// Waits until a call with one answer may be served.
+    /// Waits until this unary call may be served.
     pub(crate) async fn wait_for_turn(&self) {
         let turn = self.0.share.take(|quota| &quota.calls).await;
         self.0.turn.get_or_init(|| turn);
@@ -244,36 +251,36 @@ impl Place {
         self.0.buffer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// KiB that the call has taken for messages.
+    /// Returns the KiB that the call has reserved for messages.
     pub(crate) fn buffer_kib(&self) -> usize {
         self.buffer().kib
     }
 
-    /// Takes room for a message of so many bytes until the call has ended, unless the call has that much already.
+    /// Reserves memory for a message of `bytes` until the call ends, unless that much is already reserved.
     ///
     /// # Errors
-    /// `BUSY` if there is no room now.
+    /// `BUSY` if the quota is exhausted.
     pub(crate) fn make_room(&self, bytes: usize) -> Result<(), Status> {
         self.buffer().grow_to(bytes)
     }
 
-    /// Whether the caller's group has taken more than half of its room for buffers.
+    /// Returns whether the caller's group uses more than half of its buffer memory.
     pub(crate) fn are_buffers_scarce(&self) -> bool {
         self.0.share.group.buffers.available_permits() < (GROUP_BUFFERS_MIB << 10) / 2
     }
 
-    /// That of the call which this task works for, if it works for one. Work that a caller who goes does not end must hold it until
-    /// it is done: otherwise calls that are made and dropped pile up.
+    /// Returns the slot of the call that the current task serves, if any. Work that outlives its caller must
+    /// hold the slot, or cancelled calls could pile up.
     fn current() -> Option<Self> {
         PLACE.try_with(Clone::clone).ok().flatten()
     }
 
-    /// Runs `work` for this call.
+    /// Runs `work` with this slot as the current one.
     pub(crate) fn scope<F: Future>(&self, work: F) -> impl Future<Output = F::Output> + use<F> {
         PLACE.scope(Some(self.clone()), work)
     }
 
-    /// Waits for one of the threads that its caller may occupy.
+    /// Waits for a permit in the caller's quota of threads.
     async fn thread(self) -> Thread {
         let taken = self.0.share.take(|quota| &quota.threads).await;
         Thread {
@@ -283,7 +290,7 @@ impl Place {
     }
 }
 
-/// One of the threads that a caller may occupy; whoever works on it holds this.
+/// A permit to occupy one thread on a caller's behalf. Hold it for as long as the blocking work runs.
 #[derive(Debug)]
 pub struct Thread {
     _taken: Taken,
@@ -291,7 +298,7 @@ pub struct Thread {
 }
 
 impl Thread {
-    /// Waits for one that the caller may occupy whom this task answers; `None` if the task answers no call.
+    /// Waits for a permit in the current caller's quota. Returns `None` if the current task serves no call.
     pub async fn for_call() -> Option<Self> {
         match Place::current() {
             Some(place) => Some(place.thread().await),
@@ -300,16 +307,16 @@ impl Thread {
     }
 }
 
-/// Counts an answer like a message of the call that this task works for. A stream keeps its last answer for as long as the caller does
-/// not take it.
+/// Counts a response against the current call's buffer memory. A stream keeps its last response in memory
+/// until the caller reads it.
 ///
 /// # Errors
-/// `BUSY`: the caller's calls hold too much already.
+/// `BUSY` if the caller's quota is exhausted.
 pub fn make_room_for(answer: &impl prost::Message) -> Result<(), Status> {
     make_room(answer.encoded_len())
 }
 
-/// Like [`Place::make_room`], for the call that this task works for, if any.
+/// Like [`CallSlot::make_room`], for the current call, if any.
 pub(crate) fn make_room(bytes: usize) -> Result<(), Status> {
     Place::current().map_or(Ok(()), |place| place.make_room(bytes))
 }
@@ -320,10 +327,11 @@ pub struct Reserved {
     _taken: Option<Taken>,
 }
 
-/// Counts so many bytes against the caller that this task works for, if any. Use it for what a call keeps besides its messages.
+/// Counts `bytes` against the current caller's quota, if the task serves a call. Use it for memory that a
+/// call holds besides its messages.
 ///
 /// # Errors
-/// `BUSY`: the caller's calls hold too much already.
+/// `BUSY` if the caller's quota is exhausted.
 pub fn reserve(bytes: usize) -> Result<Reserved, Refusal> {
     let taken = Place::current().map(|place| place.0.share.take_buffers(bytes.div_ceil(1 << 10)));
     Ok(Reserved {
@@ -331,7 +339,7 @@ pub fn reserve(bytes: usize) -> Result<Reserved, Refusal> {
     })
 }
 
-/// Starts a task that works for the call which this one works for.
+/// Spawns a task that counts against the same call as the current task.
 pub fn spawn_for_call(work: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
     tokio::spawn(PLACE.scope(Place::current(), work))
 }

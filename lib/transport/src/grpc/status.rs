@@ -1,4 +1,4 @@
-//! Between gRPC statuses and what they mean here.
+//! Conversions between gRPC statuses, refusals and [`ClientError`].
 
 use crate::grpc::error::ClientError;
 use crate::wire;
@@ -14,10 +14,10 @@ use tonic::{Code, Status};
 const REFUSAL_KEY: &str = "e2l-refusal-bin";
 /// Trailers have a size limit of their own: longer messages are cut.
 const MAX_MESSAGE_CHARS: usize = 1000;
-/// What a peer means that is full and does not say for how long.
+/// The retry delay for a `RESOURCE_EXHAUSTED` status that names none.
 const BUSY_RETRY: Duration = Duration::from_millis(200);
 
-/// A refusal without a wait and without an expected sequence.
+/// Creates a refusal with no retry delay and no expected sequence number.
 pub fn refusal(reason: Reason, message: impl Into<String>) -> wire::Refusal {
     wire::Refusal {
         reason: reason.into(),
@@ -50,8 +50,8 @@ pub(crate) fn shorten_message(headers: &mut HeaderMap) {
     }
 }
 
-/// The status with which a server refuses a whole call. The refusal travels with it whole, and
-/// [`status_refusal`] gives it back; messages over 1000 characters are cut.
+/// Builds the status with which a server refuses a whole call. [`status_refusal`] extracts the refusal again.
+/// Messages are cut to 1000 characters.
 pub fn refusal_status(refusal: &wire::Refusal) -> Status {
     let carried = shortened(refusal.clone());
     let mut status = Status::new(code(refusal.reason()), carried.message.clone());
@@ -60,7 +60,7 @@ pub fn refusal_status(refusal: &wire::Refusal) -> Status {
     status
 }
 
-/// The refusal that a status carries.
+/// Extracts the refusal from a status, if it carries one.
 pub fn status_refusal(status: &Status) -> Option<wire::Refusal> {
     let bytes = status.metadata().get_bin(REFUSAL_KEY)?.to_bytes().ok()?;
     wire::Refusal::decode(bytes).ok()
@@ -80,8 +80,8 @@ fn code(reason: Reason) -> Code {
     }
 }
 
-/// What a status means to the caller. `trouble` is what the connection itself noticed last: with TLS 1.3 a
-/// refused certificate shows only there, as an alert after the client's handshake is over.
+/// Converts a status into a client's error. `last_failure` is the connection's own last error: with TLS 1.3,
+/// a refused certificate shows only there, as an alert after the handshake.
 pub(crate) fn status_error(address: &str, status: &Status, trouble: Option<String>) -> ClientError {
     if let Some(refusal) = status_refusal(status) {
         return ClientError::refused(&refusal);
@@ -121,7 +121,7 @@ pub(crate) fn status_error(address: &str, status: &Status, trouble: Option<Strin
     }
 }
 
-/// The innermost cause says what happened; the outer ones say "transport error".
+/// Formats a status's innermost cause. The outer ones only say "transport error".
 fn transport_reason(status: &Status) -> String {
     let mut innermost = status.message().to_owned();
     let mut source = status.source();

@@ -1,11 +1,11 @@
-//! What prost and tonic generate from `proto/event2ledger.proto`. Fields of type `bytes` are
-//! [`bytes::Bytes`], so that an envelope is not copied on its way.
+//! The messages and services generated from `proto/event2ledger.proto`. Fields of type `bytes` are
+//! [`bytes::Bytes`], so that envelopes are not copied.
 
 include!("../generated/event2ledger.v1.rs");
 
 impl Final {
-    /// Whether a transaction of the envelope came to nothing, as this answer says. A code that this release does not know is taken
-    /// for a failure.
+    /// Returns whether any transaction of the envelope has failed. An unknown validation code counts as a
+    /// failure.
     pub fn has_failures(&self) -> bool {
         use e2l_ledger::ValidationCode;
         let harmless = [ValidationCode::Valid as u8, ValidationCode::Witness as u8];

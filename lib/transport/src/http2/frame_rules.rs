@@ -22,7 +22,7 @@ const STATUS_200: u8 = 0x88;
 /// The error names the rule that the other side has broken.
 type Verdict = Result<(), &'static str>;
 
-/// Checks what the other side of one connection sends.
+/// Checks the HTTP/2 frames that the other side of one connection sends.
 #[derive(Debug)]
 pub(crate) struct FrameRules {
     frames: Frames,
@@ -30,10 +30,10 @@ pub(crate) struct FrameRules {
     is_callee: bool,
 }
 
-/// How far the other side is with turning its table off.
+/// The other side's progress in turning HPACK's dynamic table off.
 #[derive(Debug, PartialEq, Eq)]
 enum Table {
-    /// The settings are not acknowledged, and so many bytes have come.
+    /// Bytes received before the SETTINGS acknowledgement.
     Early(usize),
     /// The next headers must turn the table off.
     Acknowledged,
@@ -41,7 +41,7 @@ enum Table {
 }
 
 impl FrameRules {
-    /// For a connection that the other side has opened.
+    /// Creates the rules for frames from a client.
     pub(crate) fn for_caller() -> Self {
         Self {
             frames: Frames::after_preface(),
@@ -50,7 +50,7 @@ impl FrameRules {
         }
     }
 
-    /// For a connection that this side has opened.
+    /// Creates the rules for frames from a server.
     pub(crate) fn for_callee() -> Self {
         Self {
             frames: Frames::default(),
@@ -72,7 +72,7 @@ impl FrameRules {
 
     fn pass(&mut self, bytes: &[u8]) -> Verdict {
         self.frames.pass(bytes, |frame| match frame.kind {
-            // Neither side may send it, but `h2` fills the table from it before it says so.
+            // Neither side may send PUSH_PROMISE, but `h2` fills the HPACK table from it before rejecting it.
             PUSH_PROMISE => Err("the other side sends PUSH_PROMISE"),
             HEADERS if self.is_callee => check_answer(frame, &self.table).and(self.table.follow(frame)),
             _ => self.table.follow(frame),
@@ -124,7 +124,8 @@ fn first_header_byte(frame: &Frame<'_>) -> Option<u8> {
         .filter(|_| offset + usize::from(padding) < frame.length)
 }
 
-/// Allows only headers as a peer sends them: in one plain frame, and with status 200 unless they end their stream.
+/// Checks a response's HEADERS frame. It must be unpadded and complete, and have status 200 unless it ends
+/// the stream.
 fn check_answer(frame: &Frame<'_>, table: &Table) -> Verdict {
     // Our settings precede our first call, so the other side has read them by now.
     if matches!(table, Table::Early(_)) {

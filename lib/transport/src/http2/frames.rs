@@ -1,6 +1,6 @@
 //! Finds the frames in the bytes of a connection before `h2` reads them (RFC 9113, 4.1).
 
-/// Length of the text with which a caller begins, bytes.
+/// Length of the client's connection preface, in bytes.
 const PREFACE: usize = 24;
 /// Length of a frame's head, bytes.
 pub(super) const HEAD: usize = 9;
@@ -22,14 +22,14 @@ pub(super) struct Frame<'a> {
     pub kind: u8,
     pub flags: u8,
     pub stream: u32,
-    /// Bytes of its whole payload.
+    /// Length of the whole payload, in bytes.
     pub length: usize,
     /// The first bytes of the payload, [`SHOWN`] at most.
     pub start: &'a [u8],
 }
 
 impl<'a> Frame<'a> {
-    /// `None` while too few of its bytes are known.
+    /// Parses a frame's beginning. Returns `None` while more bytes are needed.
     fn parse(bytes: &'a [u8]) -> Option<Self> {
         let (&[a, b, c, kind, flags, stream @ ..], start) = bytes.split_first_chunk::<HEAD>()?;
         let length = u32::from_be_bytes([0, a, b, c]) as usize;
@@ -58,12 +58,13 @@ pub(super) fn stream_id(bytes: [u8; 4]) -> u32 {
 pub(super) struct Frames {
     /// Bytes to pass over before the next frame.
     skip: usize,
-    /// What has come of the current frame.
+    /// The bytes received so far of the current frame's beginning.
     begun: Vec<u8>,
 }
 
 impl Frames {
-    /// For what a caller sends. The default is for what the called side sends.
+    /// Creates a parser for a client's frames, which follow the connection preface. Use `default` for a
+    /// server's frames.
     pub fn after_preface() -> Self {
         Self {
             skip: PREFACE,

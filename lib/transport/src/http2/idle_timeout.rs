@@ -1,5 +1,5 @@
-//! Notices a connection over which nothing moves any more. On a slow line the answer to a ping comes long after the data before it. So
-//! every byte that arrives counts as a sign of life.
+//! Read and write timeouts for a stalled connection. Every received byte counts as activity, because on a
+//! slow line a ping's answer waits behind the data sent before it.
 
 use std::io;
 use std::pin::Pin;
@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// When something was last heard. Pure: times are arguments.
+/// The time of the last activity, and the longest silence allowed.
 #[derive(Debug)]
 struct Heard {
     at: Instant,
@@ -15,21 +15,21 @@ struct Heard {
 }
 
 impl Heard {
-    /// How much longer there is to wait; `None` if it was silent for too long.
+    /// Returns the deadline, or `None` if it has passed at `now`.
     fn until(&self, now: Instant) -> Option<Instant> {
         let until = self.at + self.max_wait;
         (until > now).then_some(until)
     }
 }
 
-/// Ends a connection that is silent for too long.
+/// Fails a connection on which nothing has been received for too long.
 pub(crate) struct Hearing {
     heard: Heard,
     wake: Pin<Box<Sleep>>,
 }
 
 impl Hearing {
-    /// Of a connection that was made now.
+    /// Starts the timeout now.
     pub(crate) fn new(max_wait: Duration) -> Self {
         let at = Instant::now();
         Self {
@@ -51,12 +51,12 @@ impl Hearing {
         poll
     }
 
-    /// Something has come.
+    /// Restarts the timeout.
     fn heard(&mut self) {
         self.heard.at = Instant::now();
     }
 
-    /// Ready when nothing has come for too long; wakes whoever waits for it then.
+    /// Polls for the timeout's expiry.
     fn poll_lost(&mut self, cx: &mut Context<'_>) -> Poll<io::Error> {
         loop {
             ready!(self.wake.as_mut().poll(cx));
@@ -71,7 +71,8 @@ impl Hearing {
     }
 }
 
-/// Ends a connection whose other side does not read. `h2` may stop reading while it cannot write, so [`Hearing`] does not notice that.
+/// Fails a connection whose other side has stopped reading. [`ReadTimeout`] misses that case, because `h2`
+/// may stop reading while it cannot write.
 pub(crate) struct Taking {
     progress: Hearing,
     is_blocked: bool,
@@ -92,7 +93,7 @@ impl Taking {
         poll: Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
         if !self.is_blocked {
-            // The time before does not count, because there was nothing to take.
+            // Start the timeout now: no write was pending before.
             self.progress.heard();
         }
         self.is_blocked = poll.is_pending();

@@ -1,4 +1,4 @@
-//! The body that the other side sends.
+//! Receives the body of a request or response.
 
 use super::{Task, broken};
 use crate::grpc::share::Room;
@@ -30,7 +30,7 @@ pub(crate) struct Inbound {
     _copying: Task<()>,
 }
 
-/// What has arrived and has not been read.
+/// The data that has arrived but has not been read.
 #[derive(Debug)]
 struct Queue {
     /// `None` after a failure. `h2` then discards what still comes.
@@ -47,7 +47,7 @@ struct Queue {
 }
 
 impl Inbound {
-    /// Begins to receive. The body fails with `BUSY` if more of it waits than `room` can grow to.
+    /// Starts receiving. The body fails with `BUSY` if its unread data exceeds the quota behind `room`.
     pub(crate) fn new(stream: RecvStream, room: Option<Room>) -> Self {
         let queue = Arc::new(Mutex::new(Queue {
             stream: Some(stream),
@@ -132,7 +132,7 @@ impl Queue {
             room.shrink_to(self.bytes);
         }
         if let Some(stream) = &mut self.stream {
-            // It fails only if the stream is gone, and then nobody needs a window.
+            // Releasing fails only if the stream is gone, and then the window no longer matters.
             let _ = stream.flow_control().release_capacity(piece.len());
         }
         Some(piece.into())

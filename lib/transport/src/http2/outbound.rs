@@ -1,4 +1,4 @@
-//! The body that this side sends.
+//! Sends the body of a request or response.
 
 use crate::grpc::status::shorten_message;
 use bytes::Bytes;
@@ -17,7 +17,8 @@ const QUEUED: usize = 32 << 10;
 /// Bytes that `h2` needs to queue a piece, besides the piece itself.
 const OVERHEAD: usize = 512;
 
-/// Bytes in `h2`'s queue. It drops them when the socket has taken them, or the stream has ended.
+/// Bytes in `h2`'s send queue, with the permits that they hold. `h2` drops both once the bytes are written or
+/// the stream ends.
 struct Queued<P> {
     bytes: Bytes,
     _held: P,
@@ -29,8 +30,8 @@ impl<P> AsRef<[u8]> for Queued<P> {
     }
 }
 
-/// Prepares headers or trailers that may carry a status. An error can repeat megabytes of its question, so its text is cut. The status
-/// keeps `place` until it has left `h2`'s queue.
+/// Prepares headers or trailers that may carry a status. Cuts the status's message, because an error can
+/// quote megabytes of its request. The status holds `place` until it has left `h2`'s queue.
 pub(crate) fn bound_status<P: Send + 'static>(headers: &mut HeaderMap, place: P) {
     shorten_message(headers);
     let Some(code) = headers.get_mut("grpc-status") else {
@@ -63,7 +64,7 @@ pub(crate) async fn send_body<P: Clone + Send + 'static>(
     }
 }
 
-/// `None` if the body or the stream has failed.
+/// Sends the body's data and trailers. Returns `None` if the body or the stream fails.
 async fn send_all<P: Clone + Send + 'static>(
     mut body: Body,
     stream: &mut SendStream<Bytes>,

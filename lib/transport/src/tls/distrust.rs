@@ -1,4 +1,4 @@
-//! Whether the certificate at the other end of an open connection has lost its trust.
+//! Detects that the certificate of an open connection's other side has lost its trust.
 
 use e2l_identity::Trust;
 use e2l_ledger::{Certificate, InForce};
@@ -7,10 +7,11 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-/// Between two looks at a configuration that tells nobody when it changes.
+/// Interval at which a client polls its configuration, which sends no notifications.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// Its key is revoked, or no authority of its actor vouches for it. That it expires is seen at each call.
+/// Returns whether a certificate is revoked, or no longer issued by one of its actor's authorities. Expiry is
+/// checked at each call instead.
 fn is_distrusted(certificate: &Certificate, config: &InForce) -> bool {
     config.revokes(certificate) || certificate.check_issued(config).is_err()
 }
@@ -24,18 +25,18 @@ pub(crate) async fn caller_distrusted(certificate: Certificate, mut config: watc
             return;
         }
         if config.changed().await.is_err() {
-            // The server stops, and closes it.
+            // The server is stopping, and will close the connection itself.
             std::future::pending::<()>().await;
         }
     }
 }
 
-/// Waits until the certificate of whoever was called is not trusted any more.
+/// Waits until a server's certificate is no longer trusted.
 pub(crate) async fn callee_distrusted(certificate: Certificate, trust: Arc<dyn Trust>) {
     let mut known = None;
     loop {
         let now = trust.config();
-        // The same configuration says the same.
+        // Check again only if the configuration has changed.
         if !known.as_ref().is_some_and(|known| Arc::ptr_eq(known, &now)) {
             if is_distrusted(&certificate, &now) {
                 tracing::warn!(peer = %certificate.member(), "a connection is closed: the peer's certificate is not trusted any more");

@@ -1,4 +1,4 @@
-//! TLS failures in words, with the next step.
+//! Explains TLS failures to the user, with advice.
 
 use std::io;
 use tokio_rustls::rustls::{AlertDescription, CertificateError, Error};
@@ -59,7 +59,7 @@ pub(crate) fn certificate_refusal(error: &io::Error) -> Option<&'static str> {
     }
 }
 
-/// What the other side says about us.
+/// Explains a TLS alert received from the other side.
 fn alert_reason(alert: AlertDescription) -> String {
     let why = refusal_reason(alert).unwrap_or(match alert {
         AlertDescription::ProtocolVersion => "it does not speak TLS 1.3: check that the port is a peer's",
@@ -94,7 +94,7 @@ fn refusal_reason(alert: AlertDescription) -> Option<&'static str> {
     })
 }
 
-/// What we say about the other side.
+/// Explains why this side rejects the other side's certificate.
 fn certificate_reason(why: &CertificateError) -> String {
     match why {
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
