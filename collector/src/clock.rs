@@ -1,8 +1,8 @@
 //! The collector's clock, and how others differ from it.
 
-use crate::backoff::Backoff;
 use crate::statement::statement;
 use e2l_ledger::event::Event;
+use e2l_transport::Backoff;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// Differences up to this much are not put on the ledger, nanoseconds.

@@ -1,9 +1,9 @@
 //! What a collector says of itself at intervals, on the ledger: so that every actor can tell a host where nothing happens
 //! from one that nobody watches any more.
 
-use crate::backoff::Backoff;
 use crate::stats::Stats;
 use e2l_ledger::event::report::Heartbeat;
+use e2l_transport::Backoff;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 

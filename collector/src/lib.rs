@@ -7,7 +7,6 @@
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
-mod backoff;
 mod causes;
 mod clock;
 mod collector;

@@ -52,12 +52,12 @@ pub struct EngineEvent {
     pub left_out: u64,
     /// Attributes and facts that the source adds.
     #[serde(skip)]
-    pub said: Said,
+    pub additions: Additions,
 }
 
 /// Attributes and facts that a source adds to the container engine's own fields.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Said {
+pub struct Additions {
     /// The collector's own attributes. Their names get the reserved prefix when the event is normalised.
     pub attributes: BTreeMap<&'static str, String>,
     /// Facts from the container engine's event, which labels cannot forge.
@@ -119,7 +119,7 @@ impl EngineEvent {
             }
         }
         let mut attributes = self.actor.attributes.unwrap_or_default();
-        let said = self.said.attributes.into_iter();
+        let said = self.additions.attributes.into_iter();
         attributes.extend(said.map(|(name, value)| (format!("{RESERVED}{name}"), value)));
         count_left_out(&mut attributes, self.left_out);
         Ok(Some(Event {
@@ -137,7 +137,7 @@ impl EngineEvent {
             received_nano,
             sequence: 0,
             observation: Observation::Observed,
-            facts: self.said.facts,
+            facts: self.additions.facts,
         }))
     }
 }

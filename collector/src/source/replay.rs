@@ -3,10 +3,10 @@
 mod objects;
 mod podman;
 
-use super::docker::Dialect;
-use super::engine_event::{EngineEvent, LineError};
-use super::{Given, Resume, Source, SourceError, Sourced};
 use crate::clock::now_nano;
+use crate::source::docker::Dialect;
+use crate::source::engine_event::{EngineEvent, LineError};
+use crate::source::interface::{Given, Resume, Source, SourceError, Sourced};
 use e2l_ledger::event::Event;
 use futures::future::BoxFuture;
 use objects::Objects;
@@ -122,7 +122,8 @@ async fn replay(
     }
 }
 
-/// The event of a JSON object; `None` if it is about something that the ledger does not record, such as a network.
+/// The event of a JSON object; `None` if it is about something that the ledger does not record, such as a
+/// network.
 fn read(text: &str) -> Result<Option<Event>, LineError> {
     let mut event = EngineEvent::parse(text)?;
     if event.action.is_empty() {

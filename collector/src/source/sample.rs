@@ -5,8 +5,8 @@
 
 mod shop;
 
-use super::{Given, Resume, Source, SourceError, Sourced};
 use crate::clock::now_nano;
+use crate::source::interface::{Given, Resume, Source, SourceError, Sourced};
 use crate::statement::statement;
 use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::event::{Day, Event};

@@ -15,7 +15,8 @@ pub enum SourceSpec {
     Docker,
     /// Docker at this socket.
     Socket(PathBuf),
-    /// Podman's service at a socket, else the one that `CONTAINER_HOST` names, else the user's or the machine's own.
+    /// Podman's service at a socket, else the one that `CONTAINER_HOST` names, else the user's or the
+    /// machine's own.
     Podman(Option<PathBuf>),
     /// containerd at a socket, else the one that `CONTAINERD_ADDRESS` names, else the machine's.
     Containerd(Option<PathBuf>),
@@ -32,7 +33,7 @@ pub enum SourceSpec {
 /// The error for an invalid value of `--source`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{0}` is no source: write docker, podman, containerd or kubernetes, each also with :PATH of a socket, replay:FILE or synthetic"
+    "`{0}` is not a valid source: write docker, podman, containerd or kubernetes, each also with :PATH of a socket, replay:FILE or synthetic"
 )]
 pub struct SourceSpecError(String);
 

@@ -1,12 +1,14 @@
 //! The source of generated events, at a fixed rate or as fast as they become final. It has its own thread, so
 //! that its CPU time can be measured apart from the collector's.
 
-use super::invention::Invention;
-use super::{Given, Resume, Source, SourceError, Sourced};
+mod generator;
+
 use crate::clock::now_nano;
+use crate::source::interface::{Given, Resume, Source, SourceError, Sourced};
 use crate::stats::SharedStats;
 use futures::executor::block_on;
 use futures::future::BoxFuture;
+use generator::Generator;
 use nix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, channel};
@@ -96,7 +98,7 @@ impl Source for SyntheticSource {
             std::thread::Builder::new()
                 .name(THREAD.to_owned())
                 .spawn(move || {
-                    invent(&self.options, &events, &stopped, &self.stats);
+                    generate(&self.options, &events, &stopped, &self.stats);
                     // The receiver is gone if the collector is stopping.
                     let _ = ended.send(());
                 })
@@ -107,13 +109,13 @@ impl Source for SyntheticSource {
     }
 }
 
-fn invent(
+fn generate(
     options: &SyntheticOptions,
     events: &mpsc::Sender<Given>,
     stopped: &Receiver<()>,
     stats: &SharedStats,
 ) {
-    let world = Invention::new(options.seed, options.containers);
+    let world = Generator::new(options.seed, options.containers);
     let (start, start_nano) = (Instant::now(), now_nano());
     let end = options.duration_s.map(Duration::from_secs);
     let rate = options.rate.unwrap_or_default();
@@ -127,8 +129,8 @@ fn invent(
             break;
         };
         let now = now_nano();
-        // The latency counts from when the event was meant to happen, so that a stall shows in every event that
-        // it delays.
+        // The latency counts from when the event was meant to happen, so that a stall shows in every event
+        // that it delays.
         let since_nano = after.map_or(now, |after| {
             start_nano.saturating_add(i64::try_from(after.as_nanos()).unwrap_or(i64::MAX))
         });
@@ -178,7 +180,7 @@ mod tests {
         let (sender, mut receiver) = mpsc::channel(4096);
         let (_running, stopped) = channel();
         let stats = SharedStats::default();
-        invent(options, &sender, &stopped, &stats);
+        generate(options, &sender, &stopped, &stats);
         let mut events = Vec::new();
         while let Ok(Given::Event(sourced)) = receiver.try_recv() {
             events.push(sourced.event);

@@ -2,8 +2,8 @@
 
 use super::SILENCE;
 use super::standing::{Refusal, Standings};
-use crate::backoff::Backoff;
 use e2l_client::{LedgerClient, PeerAddress};
+use e2l_transport::Backoff;
 use e2l_transport::ClientError;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -1,15 +1,14 @@
 //! A client of the `Administration` service. Only the own actor's peer offers it, so there is no failover.
 
 use e2l_ledger::Certificate;
-use e2l_transport::ClientError;
-use e2l_transport::Target;
 use e2l_transport::wire::{self, administration_client};
-use e2l_transport::{Channel, connect_lazy};
+use e2l_transport::{Channel, ClientError, Target, connect_lazy};
 use futures::stream::{self, Stream};
 use std::time::Duration;
 use tonic::{Response, Status};
 
-/// Longest wait for an answer, or for a backup's next piece. A peer flushes its database before the first piece.
+/// Longest wait for an answer, or for a backup's next piece. A peer flushes its database before the first
+/// piece.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client of one peer's `Administration` service: tokens, enrolment and backups. It connects at the first

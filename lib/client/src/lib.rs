@@ -1,11 +1,13 @@
-//! Clients of a network's peers. No single peer is trusted: a call moves to the next peer when one fails, and answers can be verified
-//! against the genesis.
+//! Clients of a network's peers.
+//!
+//! No single peer is trusted: a call moves to the next peer when one fails, and answers can be verified
+//! against the genesis. Each module uses only those below it:
 //!
 //! ```text
-//! Verifier, verified_events    answers with proofs, checked by `e2l-reader`
-//! LedgerClient                 the `Ledger` service, at whichever peer answers
-//!   failover ─► roster ─► link   one call at one peer after another
-//! AdministrationClient         tokens, enrolment and backups, at the own actor's peer
+//! events           filters a block's events; `verified_events` streams them with proofs
+//! ledger           `LedgerClient` calls the `Ledger` service; `Verifier` checks its answers
+//! administration   `AdministrationClient`: tokens, enrolment and backups, at the own actor's peer
+//! peers            the list of peers, and failover between them
 //! ```
 //!
 //! ```no_run
@@ -20,34 +22,24 @@
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
 mod administration;
-mod agreement;
-mod block_events;
-mod client;
-mod config_changes;
-mod event_filter;
+mod error;
 mod events;
-mod failover;
-mod introduction;
-mod link;
-mod options;
-mod roster;
-mod source;
-mod submit;
-mod verified_events;
+mod ledger;
+mod peers;
 
 pub use administration::AdministrationClient;
-pub use agreement::{Agreed, AgreementError, Said};
-pub use block_events::{FoundEvents, block_events, log_events};
-pub use client::LedgerClient;
-pub use config_changes::introduce;
-pub use event_filter::says_gap;
-pub use events::EventStream;
-pub use introduction::Introduction;
-pub use link::PeerAddress;
-pub use options::ClientOptions;
-pub use source::{Verifier, VerifyError};
-pub use submit::{Outcome, SubmitReceiver, SubmitSender, SubmitStream};
-pub use verified_events::{VerifiedEvents, verified_events};
+pub use error::VerifyError;
+pub use events::block::{FoundEvents, block_events, log_events};
+pub use events::filter::says_gap;
+pub use events::verified::{VerifiedEvents, verified_events};
+pub use ledger::agreement::{Agreed, AgreementError, Said};
+pub use ledger::client::LedgerClient;
+pub use ledger::event_stream::EventStream;
+pub use ledger::submit::{Outcome, SubmitReceiver, SubmitSender, SubmitStream};
+pub use ledger::verifier::Verifier;
+pub use peers::introduction::{Introduction, introduce};
+pub use peers::link::PeerAddress;
+pub use peers::options::ClientOptions;
 
 /// How far a leader can date a block before its batches without an alarm, in nanoseconds: five minutes.
 /// Readers that select blocks by time look back this far.

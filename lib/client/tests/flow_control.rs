@@ -20,7 +20,8 @@ use tokio_rustls::server::TlsStream;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Returns when the server has seen all that was sent on this connection before. A stream does not wait for a turn.
+/// Returns when the server has seen all that was sent on this connection before. A stream does not wait for a
+/// turn.
 async fn settle(sender: &mut SendRequest<Bytes>) {
     let events = call(sender, "Events", &wire::EventsRequest::default()).await;
     events.await.unwrap();
@@ -287,7 +288,8 @@ async fn streams_that_h2_refuses_itself_do_not_pile_up_behind_a_full_socket() {
     while unsent(peer.socket.port(), port) == 0 {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    // Each of these heads is too long, so `h2` queues an answer itself. The reset frees the stream's place, and the answer stays.
+    // Each of these heads is too long, so `h2` queues an answer itself. The reset frees the stream's place,
+    // and the answer stays.
     let flood = async {
         for stream in (33..2_000_000).step_by(2) {
             let too_long = frame(HEADERS, END_STREAM | END_HEADERS, stream, &[0x90; 70]);
@@ -329,7 +331,8 @@ impl BareServer {
     }
 }
 
-/// Makes a call with a question of 1 MiB, which is more than the server's window. The task's result keeps the channel open.
+/// Makes a call with a question of 1 MiB, which is more than the server's window. The task's result keeps the
+/// channel open.
 fn ask_much(mut client: LedgerClient<Channel>) -> tokio::task::JoinHandle<LedgerClient<Channel>> {
     tokio::spawn(async move {
         let query = wire::QueryRequest {
@@ -341,7 +344,8 @@ fn ask_much(mut client: LedgerClient<Channel>) -> tokio::task::JoinHandle<Ledger
     })
 }
 
-/// Fails the next call when the beginning of its question has come. Returns the unread question, whose stream stays open.
+/// Fails the next call when the beginning of its question has come. Returns the unread question, whose stream
+/// stays open.
 async fn answer_early(connection: &mut ServerConnection) -> (RecvStream, SendResponse<Bytes>) {
     let (request, mut respond) = connection.accept().await.unwrap().unwrap();
     let mut question = request.into_body();

@@ -125,7 +125,8 @@ async fn a_member_with_too_many_connections_shuts_out_itself_alone() {
         .expect("there is room again");
 }
 
-/// Another peer can pass a member's handshake on to this one. The member then sees that it is wrong here, and says nothing.
+/// Another peer can pass a member's handshake on to this one. The member then sees that it is wrong here, and
+/// says nothing.
 #[tokio::test]
 async fn a_handshake_alone_takes_none_of_a_members_places() {
     let network = Network::new(&["provider"]);
@@ -252,7 +253,8 @@ async fn messages_that_never_end_are_refused_when_they_would_take_too_much() {
     client(&network, &[&peer]).status().await.unwrap();
 }
 
-/// Opens a stream as this member of the provider, and sends one message of 25 MiB. Returns both ends of the stream once that is answered.
+/// Opens a stream as this member of the provider, and sends one message of 25 MiB. Returns both ends of the
+/// stream once that is answered.
 async fn send_long_message(
     (network, peer): (&Network, &TestPeer),
     member: &str,

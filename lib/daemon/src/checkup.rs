@@ -1,4 +1,5 @@
-//! Diagnostic checks that the `doctor` commands share. The report has one finding for each topic, with its next step.
+//! Diagnostic checks that the `doctor` commands share. The report has one finding for each topic, with its
+//! next step.
 
 use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress};
 use e2l_identity::{EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, unix_now};

@@ -27,7 +27,7 @@ struct Rate {
 }
 
 /// The limit for repeats of the same line.
-const ALIKE: Rate = Rate {
+const OF_REPEATS: Rate = Rate {
     burst: 5,
     pause: Duration::from_secs(600),
 };
@@ -47,7 +47,7 @@ const OURS: &str = "e2l_";
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
     /// The filter's syntax is invalid.
-    #[error("`log` is no filter, such as `info` or `info,openraft=warn`: {0}")]
+    #[error("the setting `log` is not a valid filter: {0}; write one like `info` or `info,openraft=warn`")]
     Filter(#[from] tracing_subscriber::filter::ParseError),
     /// The writer thread could not be started.
     #[error("no thread can be started for the log: {0}; raise the limit of processes")]
@@ -71,7 +71,7 @@ pub fn start_log(filter: &str) -> Result<Log, LogError> {
         .with_ansi(false)
         // Internal errors would be printed to standard error, which panics if that cannot be written.
         .log_internal_errors(false)
-        .event_format(Sparing::default())
+        .event_format(RateLimitedFormat::default())
         .init();
     Ok(log)
 }
@@ -105,12 +105,12 @@ pub fn exit_code(result: Result<(), impl AsRef<dyn Error>>) -> ExitCode {
 }
 
 /// A log formatter that suppresses repeated lines. Debug and trace lines are never suppressed.
-struct Sparing {
+struct RateLimitedFormat {
     format: Format<Full, ()>,
     limits: Mutex<Limits>,
 }
 
-impl Default for Sparing {
+impl Default for RateLimitedFormat {
     fn default() -> Self {
         Self {
             format: format().without_time(),
@@ -119,7 +119,7 @@ impl Default for Sparing {
     }
 }
 
-impl<S, N> FormatEvent<S, N> for Sparing
+impl<S, N> FormatEvent<S, N> for RateLimitedFormat
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
@@ -169,7 +169,7 @@ fn kind(target: &str, line: &str) -> u64 {
 
 /// The token bucket of one kind of line.
 #[derive(Debug)]
-struct Seen {
+struct Bucket {
     /// Written lines that still count against the burst.
     written: u32,
     /// When the bucket was last refilled.
@@ -186,7 +186,7 @@ struct Limits {
 impl Limits {
     fn new() -> Self {
         Self {
-            alike: Repeats::new(ALIKE),
+            alike: Repeats::new(OF_REPEATS),
             sites: Repeats::new(OF_CALL_SITE),
         }
     }
@@ -200,7 +200,7 @@ impl Limits {
 #[derive(Debug)]
 struct Repeats {
     rate: Rate,
-    kinds: HashMap<u64, Seen>,
+    kinds: HashMap<u64, Bucket>,
 }
 
 impl Repeats {
@@ -216,29 +216,29 @@ impl Repeats {
     fn admit(&mut self, kind: u64, now: Instant) -> Option<u64> {
         let Rate { burst, pause } = self.rate;
         if self.kinds.len() >= KINDS && !self.kinds.contains_key(&kind) {
-            self.kinds.retain(|_, seen| seen.since + pause > now);
+            self.kinds.retain(|_, bucket| bucket.since + pause > now);
             if self.kinds.len() >= KINDS {
                 self.kinds.clear();
             }
         }
-        let seen = self.kinds.entry(kind).or_insert(Seen {
+        let bucket = self.kinds.entry(kind).or_insert(Bucket {
             written: 0,
             since: now,
             left_out: 0,
         });
-        let pauses = now.saturating_duration_since(seen.since).as_secs() / pause.as_secs();
+        let pauses = now.saturating_duration_since(bucket.since).as_secs() / pause.as_secs();
         if pauses > 0 {
-            seen.written = seen
+            bucket.written = bucket
                 .written
                 .saturating_sub(u32::try_from(pauses).unwrap_or(u32::MAX));
-            seen.since = now;
+            bucket.since = now;
         }
-        if seen.written >= burst {
-            seen.left_out += 1;
+        if bucket.written >= burst {
+            bucket.left_out += 1;
             return None;
         }
-        seen.written += 1;
-        Some(std::mem::take(&mut seen.left_out))
+        bucket.written += 1;
+        Some(std::mem::take(&mut bucket.left_out))
     }
 }
 
@@ -248,7 +248,7 @@ mod tests {
 
     #[test]
     fn what_goes_on_all_day_is_said_when_it_begins_and_then_rarely() {
-        let (mut repeats, start) = (Repeats::new(ALIKE), Instant::now());
+        let (mut repeats, start) = (Repeats::new(OF_REPEATS), Instant::now());
         // A line ten times a second for a day.
         let written: Vec<u64> = (0..864_000)
             .filter_map(|tenth| repeats.admit(1, start + Duration::from_millis(100 * tenth)))
@@ -279,7 +279,7 @@ mod tests {
 
     #[test]
     fn kinds_without_end_fill_no_memory() {
-        let (mut repeats, now) = (Repeats::new(ALIKE), Instant::now());
+        let (mut repeats, now) = (Repeats::new(OF_REPEATS), Instant::now());
         for kind in 0..10 * KINDS as u64 {
             assert_eq!(repeats.admit(kind, now), Some(0));
         }

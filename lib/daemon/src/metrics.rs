@@ -5,7 +5,8 @@ use prometheus::{CounterVec, GaugeVec, Opts, Registry, TextEncoder};
 /// One time series: its label values in the order of the label names, and its value.
 pub type Series<const N: usize> = ([String; N], f64);
 
-/// Metrics whose names share a prefix. Names follow <https://prometheus.io/docs/practices/naming/>: base units, and `_total` for counters.
+/// Metrics whose names share a prefix. Names follow <https://prometheus.io/docs/practices/naming/>: base
+/// units, and `_total` for counters.
 pub struct Metrics {
     prefix: &'static str,
     registry: Registry,

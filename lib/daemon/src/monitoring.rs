@@ -1,6 +1,7 @@
-//! Metrics and health over HTTP, without authentication. They hold no secret, no event and no container's name.
+//! Metrics and health over HTTP, without authentication. They hold no secret, no event and no container's
+//! name.
 
-use crate::local_http::serve_http;
+use crate::http_server::serve_http;
 use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};

@@ -1,7 +1,8 @@
 //! A daemon's settings: its defaults, changed by a TOML file, changed by environment variables.
 //!
-//! A variable is named by the daemon's prefix and the setting, in capitals and with `_` for the dot: `E2L_PEER_METRICS_LISTEN`. Its value
-//! is plain text, or TOML where the setting is a number, a boolean or a list.
+//! A variable is named by the daemon's prefix and the setting, in capitals and with `_` for the dot:
+//! `E2L_PEER_METRICS_LISTEN`. Its value is plain text, or TOML where the setting is a number, a boolean or a
+//! list.
 
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
@@ -30,11 +31,13 @@ pub enum SettingsError {
     },
 }
 
-/// Reads the settings of the daemon `peer` or `collector`. Without a named file it reads `DAEMON.toml` in the current directory, if there
-/// is one. Also returns the directory at which relative paths start. Every field of `T` must have a default.
+/// Reads the settings of the daemon `peer` or `collector`. Without a named file it reads `DAEMON.toml` in the
+/// current directory, if there is one. Also returns the directory at which relative paths start. Every field
+/// of `T` must have a default.
 ///
 /// # Errors
-/// The file cannot be read. It, or a variable with the daemon's prefix, has an unknown setting or a wrong value.
+/// The file cannot be read. It, or a variable with the daemon's prefix, has an unknown setting or a wrong
+/// value.
 pub fn load_settings<T: DeserializeOwned>(
     daemon: &str,
     file: Option<&Path>,
@@ -83,12 +86,14 @@ fn merge<T: DeserializeOwned>(
     Ok(settings)
 }
 
-/// `CONFIG` names the file. Kubernetes sets `E2L_PEER_SERVICE_HOST`, `E2L_PEER_PORT` and the like for a Service named `e2l-peer`.
+/// `CONFIG` names the file. Kubernetes sets `E2L_PEER_SERVICE_HOST`, `E2L_PEER_PORT` and the like for a
+/// Service named `e2l-peer`.
 fn is_setting(key: &str) -> bool {
     key != "CONFIG" && !key.split('_').any(|word| word == "SERVICE" || word == "PORT")
 }
 
-/// Sets one value. Only `T` knows whether `key` begins with a section, and whether the value is text. So each reading is tried.
+/// Sets one value. Only `T` knows whether `key` begins with a section, and whether the value is text. So each
+/// reading is tried.
 fn set<T: DeserializeOwned>(table: &Table, key: &str, text: &str) -> Result<(T, Table), String> {
     let mut why = "there is no such setting".to_owned();
     let places = [

@@ -3,9 +3,8 @@
 pub(crate) mod codec;
 pub(crate) mod error;
 pub(crate) mod framing;
+pub(crate) mod quota;
 pub(crate) mod record;
-pub(crate) mod remedy;
-pub(crate) mod share;
 pub(crate) mod status;
 #[allow(
     missing_docs,

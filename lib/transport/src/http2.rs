@@ -1,8 +1,9 @@
 //! Carries gRPC's bodies over HTTP/2 streams, for both the calling and the serving side.
 //!
-//! tonic's own transport cannot bound what a malicious other side makes it keep. It queues unread frames together with the buffers that
-//! they were read into, and it forgets a message once that is queued for sending. These modules use the `h2` library directly, so that
-//! every byte that waits belongs to a call, and is dropped with it (docs/decisions/0018-grpc-on-h2.md).
+//! tonic's own transport cannot bound what a malicious other side makes it keep. It queues unread frames
+//! together with the buffers that they were read into, and it forgets a message once that is queued for
+//! sending. These modules use the `h2` library directly, so that every byte that waits belongs to a call, and
+//! is dropped with it (docs/decisions/0018-grpc-on-h2.md).
 
 mod frame_rules;
 mod frames;
@@ -21,13 +22,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
-/// Pause between two pings. Each side closes a connection that has been silent for too long, so an idle one needs them.
+/// Pause between two pings. Each side closes a connection that has been silent for too long, so an idle one
+/// needs them.
 pub(crate) const PING_PAUSE: Duration = Duration::from_secs(5);
 /// Most calls that one connection has open.
 pub(crate) const MAX_STREAMS: u32 = 128;
-/// Most streams of one connection that `h2` may keep in memory. With more, the connection is closed or replaced.
+/// Most streams of one connection that `h2` may keep in memory. With more, the connection is closed or
+/// replaced.
 ///
-/// `h2` never frees a stream that was reset while it waited for the connection's window. An attacker could pile up such streams.
+/// `h2` never frees a stream that was reset while it waited for the connection's window. An attacker could
+/// pile up such streams.
 pub(crate) const MAX_KEPT_STREAMS: usize = 512;
 /// The flow-control window for streams that carry whole blocks over high-latency links, in bytes.
 pub(crate) const LARGE_WINDOW: u32 = 4 << 20;

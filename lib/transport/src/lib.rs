@@ -1,11 +1,13 @@
-//! gRPC over mutual TLS between peers, collectors and clients. Either side may be hostile, so both bound the memory and time that the
-//! other can cost them.
+//! gRPC over mutual TLS between peers, collectors and clients.
+//!
+//! Either side may be hostile, so each bounds the memory and time that the other can cost it. A client names
+//! a peer with a [`Target`] and calls it over a [`Channel`]. A server passes a [`TlsIncoming`] to [`serve`].
+//! Each module uses only those below it:
 //!
 //! ```text
-//!   dial            accept      one channel to one peer; a listener and its limits
-//!     └──► http2 ◄──┘           bodies over h2, with checks of each frame
-//!     └──►  tls  ◄──┘           failures in words; revocation of open connections
-//!          grpc                 messages, statuses, and each caller's share of memory
+//! dial, accept   the client side; the server side and its limits
+//! http2, tls     bodies over h2, with frame checks; TLS errors and revocation
+//! grpc           messages, statuses, errors, and each caller's quota
 //! ```
 //!
 //! ```no_run
@@ -33,16 +35,16 @@ mod tls;
 
 pub use accept::caller::caller;
 pub use accept::connection::TlsConnection;
-pub use accept::incoming::{IncomingLimits, OpenConnections, TlsIncoming};
-pub use accept::open_files::raise_open_file_limit;
-pub use accept::serve::{MAX_MESSAGE_BYTES, ledger_server, peering_server, serve};
+pub use accept::incoming::{OpenConnections, TlsIncoming};
+pub use accept::limits::{IncomingLimits, raise_open_file_limit};
+pub use accept::serve::{ledger_server, peering_server, serve};
 pub use backoff::Backoff;
 pub use dial::channel::{Channel, connect, connect_lazy};
 pub use dial::target::Target;
-pub use grpc::error::ClientError;
+pub use grpc::error::{ClientError, refusal_remedy};
+pub use grpc::framing::MAX_MESSAGE_BYTES;
+pub use grpc::quota::{Reserved, Thread, make_room_for, outside_call, reserve, spawn_for_call};
 pub use grpc::record::RecordError;
-pub use grpc::remedy::refusal_remedy;
-pub use grpc::share::{Reserved, Thread, make_room_for, outside_call, reserve, spawn_for_call};
 pub use grpc::status::{refusal, refusal_status, shortened, status_refusal};
 pub use grpc::wire;
 pub use threads::Threads;

@@ -29,7 +29,7 @@ use tonic::transport::{Channel, Endpoint, Uri};
 use tonic::{Code, Request, Response, Status, Streaming};
 
 /// Timeout for connecting and for each request.
-const ANSWER: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// The gRPC metadata key that selects a request's namespace.
 const NAMESPACE: &str = "containerd-namespace";
 /// Largest accepted message, in bytes. containerd sends up to 16 MiB.
@@ -84,7 +84,7 @@ impl Client {
             async move { Ok::<_, io::Error>(TokioIo::new(UnixStream::connect(socket).await?)) }
         });
         // HTTP requires a host name. The connector ignores it.
-        let endpoint = Endpoint::from_static("http://containerd").connect_timeout(ANSWER);
+        let endpoint = Endpoint::from_static("http://containerd").connect_timeout(TIMEOUT);
         let channel = endpoint.connect_with_connector(connector).await;
         Ok(Self {
             channel: channel.map_err(|error| ContainerdError::Connect(whole(&error)))?,
@@ -298,7 +298,7 @@ fn is_gone(status: &Status) -> bool {
 
 fn within<T>(message: T) -> Request<T> {
     let mut request = Request::new(message);
-    request.set_timeout(ANSWER);
+    request.set_timeout(TIMEOUT);
     request
 }
 

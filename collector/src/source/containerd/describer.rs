@@ -86,10 +86,10 @@ impl Describer {
             match timeout(TIMEOUT, self.ask(&name, event)).await {
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => {
-                    tracing::debug!(container = %name, %error, "not described");
+                    tracing::debug!(container = %name, %error, "cannot look up the container");
                     self.client = None;
                 }
-                Err(_) => tracing::debug!(container = %name, "not described: containerd is slow"),
+                Err(_) => tracing::debug!(container = %name, "looking up the container timed out"),
             }
         }
         if let Some(known) = self.known.get(&name) {

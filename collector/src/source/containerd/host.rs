@@ -1,7 +1,7 @@
 //! Describes containerd's host from `/proc`. containerd does not report its host, but always runs on the
 //! collector's.
 
-use crate::source::identity::EngineHost;
+use crate::source::common::identity::EngineHost;
 
 /// Returns the name, CPU count and memory of the collector's own host.
 pub fn own_host() -> EngineHost {

@@ -4,14 +4,14 @@
 //! until such events have arrived. A container that gets an event meanwhile is inspected again.
 
 use super::client::{Client, ContainerdError};
-use super::roster::Roster;
 use super::state::{ReadState, State};
-use crate::backoff::Backoff;
+use super::task_table::TaskTable;
 use crate::clock::{Ahead, now_nano};
 use crate::reconcile::{Inspected, Inventory};
-use crate::source::Asked;
-use crate::source::intake::{Intake, PUBLISHED_WITHIN};
-use crate::source::unknown::{Failures, Part, Unknown};
+use crate::source::common::health::{EngineHealth, Failures, RequestKind};
+use crate::source::common::intake::{Intake, PUBLISHED_WITHIN};
+use crate::source::interface::Asked;
+use e2l_transport::Backoff;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -21,9 +21,9 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 /// Longest delay between a task's change of state and its event, if its shim is healthy.
-const TOLD_LATER: Duration = Duration::from_millis(500);
+const EVENT_DELAY: Duration = Duration::from_millis(500);
 /// Shortest and longest backoff before containers are inspected again.
-const AGAIN: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(60));
+const BACKOFF: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(60));
 /// Pause after a round that failed.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 
@@ -38,15 +38,15 @@ pub struct Inspector<S> {
     /// The queue that receives the snapshots.
     pub intake: Arc<Intake>,
     /// The table of tasks, which is updated with the tasks found.
-    pub roster: Arc<Mutex<Roster>>,
+    pub task_table: Arc<Mutex<TaskTable>>,
     /// Interval between rounds. With `None`, a round runs only when a subscription begins.
     pub every: Option<Duration>,
     /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Receiver<u64>,
     /// Limits how many snapshots wait in the queue.
-    pub places: Arc<Semaphore>,
+    pub slots: Arc<Semaphore>,
     /// Receives the failures that raise an alarm.
-    pub unknown: Unknown,
+    pub health: EngineHealth,
 }
 
 impl<S: ReadState> Inspector<S> {
@@ -60,15 +60,15 @@ impl<S: ReadState> Inspector<S> {
         let mut names = Names::new();
         let mut failures = Failures::default();
         while self.connected().await {
-            let mut pauses = Backoff::new(AGAIN.0, AGAIN.1);
+            let mut pauses = Backoff::new(BACKOFF.0, BACKOFF.1);
             loop {
                 let asked = std::mem::take(&mut names);
                 let done = self.round(&asked, &again).await;
-                failures.note(&self.unknown, &done, false);
+                failures.note(&self.health, &done, false);
                 let pause = match done {
                     Ok(()) => self.every,
                     Err(error) => {
-                        tracing::warn!(socket = %self.socket.display(), %error, "containerd does not tell its state");
+                        tracing::warn!(socket = %self.socket.display(), %error, "cannot read containerd's state: trying again");
                         // Keep the requested containers for the next round.
                         names = asked;
                         Some(self.every.unwrap_or(AFTER_FAILURE).min(AFTER_FAILURE))
@@ -99,7 +99,7 @@ impl<S: ReadState> Inspector<S> {
     async fn connected(&mut self) -> bool {
         if self.epoch.borrow().is_multiple_of(2) {
             // While disconnected, the reader raises its own alarm.
-            self.unknown.is_known(Part::State);
+            self.health.mark_working(RequestKind::State);
         }
         let found = self
             .epoch
@@ -118,7 +118,7 @@ impl<S: ReadState> Inspector<S> {
         again: &mpsc::UnboundedSender<Vec<String>>,
     ) -> Result<(), ContainerdError> {
         // The semaphore is never closed.
-        let Ok(place) = Arc::clone(&self.places).acquire_owned().await else {
+        let Ok(place) = Arc::clone(&self.slots).acquire_owned().await else {
             return Ok(());
         };
         let epoch = *self.epoch.borrow();
@@ -130,14 +130,14 @@ impl<S: ReadState> Inspector<S> {
             is_partial,
         } = self.state.read(&client, names).await?;
         match &unlisted {
-            Some(namespace) => self.unknown.is_missing(
-                Part::Container,
+            Some(namespace) => self.health.mark_failing(
+                RequestKind::Container,
                 format!("a container in the namespace {namespace} is too large to be listed: delete it"),
             ),
-            None => self.unknown.is_known(Part::Container),
+            None => self.health.mark_working(RequestKind::Container),
         }
         let inspected_nano = now_nano();
-        sleep(TOLD_LATER).await;
+        sleep(EVENT_DELAY).await;
         if *self.epoch.borrow() != epoch {
             // The subscription has ended. The next one starts a new round.
             return Ok(());
@@ -152,7 +152,7 @@ impl<S: ReadState> Inspector<S> {
             Some((seen.name, Some(there)))
         }));
         let now = now_nano();
-        self.intake.answer(Asked {
+        self.intake.push_snapshot(Asked {
             inventory: Inventory {
                 asked_at,
                 read_nano: (!epoch.is_multiple_of(2)).then_some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
@@ -173,10 +173,10 @@ impl<S: ReadState> Inspector<S> {
 
     /// Adds the task's start time, if its start event was read.
     fn with_start(&self, mut there: Inspected, pid: Option<u32>) -> Inspected {
-        let mut roster = self.roster.lock();
+        let mut task_table = self.task_table.lock();
         if let Some(pid) = pid {
-            roster.is_there(&there.id, pid);
-            there.started_nano = roster.started_nano(&there.id, pid);
+            task_table.is_there(&there.id, pid);
+            there.started_nano = task_table.started_nano(&there.id, pid);
         }
         there
     }

@@ -19,23 +19,23 @@ mod images;
 mod inspector;
 mod reader;
 mod resources;
-mod roster;
 mod selection;
 mod state;
-mod wording;
+mod task_table;
+mod translate;
 
 pub(super) use api::cri;
 pub(super) use client::{Client, ContainerdError};
 pub(super) use host::own_host;
 pub use selection::ContainerdOptions;
 pub(super) use selection::{KUBERNETES, name, split};
-pub(super) use state::{ReadState, Seen, State};
+pub(super) use state::{FoundContainer, ReadState, State};
 
-use super::docker::EngineOptions;
-use super::image_labels::{ImageLabels, QUEUE};
-use super::intake::{Intake, Outlet};
-use super::unknown::{Unknown, feel_pulse};
-use super::{Given, Resume, Source, SourceError};
+use crate::source::common::health::{EngineHealth, monitor_liveness};
+use crate::source::common::image_labels::{ImageLabels, QUEUE};
+use crate::source::common::intake::{Intake, Outlet};
+use crate::source::interface::{Given, Resume, Source, SourceError};
+use crate::source::options::EngineOptions;
 use crate::stats::SharedStats;
 use describer::Describer;
 use e2l_ledger::event::Observation;
@@ -44,9 +44,9 @@ use images::ContainerdImages;
 use inspector::Inspector;
 use parking_lot::Mutex;
 use reader::Reader;
-use roster::Roster;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use task_table::TaskTable;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 
@@ -56,7 +56,7 @@ const DEFAULT_SOCKET: &str = "/run/containerd/containerd.sock";
 /// labels of that event.
 const DESCRIBED_BACKLOG: usize = 4096;
 /// Most state snapshots that may wait in the queue.
-const ANSWERS: usize = 2;
+const MAX_SNAPSHOTS: usize = 2;
 
 /// The source that records containerd.
 pub struct ContainerdSource {
@@ -90,7 +90,8 @@ impl ContainerdSource {
         &self.socket
     }
 
-    /// Starts the tasks that read the events and the state. `node` is the name of the Kubernetes node, if containerd is read as one.
+    /// Starts the tasks that read the events and the state. `node` is the name of the Kubernetes node, if
+    /// containerd is read as one.
     pub(super) fn subscribe(
         &self,
         resume: &Resume,
@@ -99,29 +100,29 @@ impl ContainerdSource {
     ) -> Subscription {
         let (intake, outlet) = Intake::new(resume, self.options.memory_max_bytes);
         let (epoch, epochs) = watch::channel(0);
-        let roster = Arc::new(Mutex::new(Roster::new(&resume.alive)));
-        let unknown = Unknown::new(self.stats.clone());
+        let task_table = Arc::new(Mutex::new(TaskTable::new(&resume.alive)));
+        let health = EngineHealth::new(self.stats.clone());
         let pulse = {
             let (socket, every) = (self.socket.clone(), self.options.pulse);
             let ask = move || client::is_there(socket.clone(), every);
-            feel_pulse(unknown.clone(), every, epochs.clone(), ask)
+            monitor_liveness(health.clone(), every, epochs.clone(), ask)
         };
         let inspector = Inspector {
             socket: self.socket.clone(),
             state,
             intake: Arc::clone(&intake),
-            roster: Arc::clone(&roster),
+            task_table: Arc::clone(&task_table),
             every: self.options.reconcile_every,
             epoch: epochs,
-            places: Arc::new(Semaphore::new(ANSWERS)),
-            unknown,
+            slots: Arc::new(Semaphore::new(MAX_SNAPSHOTS)),
+            health,
         };
         let reader = Reader {
             socket: self.socket.clone(),
             selection: self.selection.clone(),
             node,
             intake: Arc::clone(&intake),
-            roster,
+            task_table,
             read_nano: resume.read_nano.unwrap_or(resume.floor_nano),
             identity: None,
             epoch,

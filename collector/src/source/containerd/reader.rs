@@ -6,17 +6,17 @@
 use super::api::events::Envelope;
 use super::client::{Client, ContainerdError};
 use super::host::own_host;
-use super::roster::Roster;
 use super::selection::ContainerdOptions;
-use super::wording;
-use crate::backoff::Backoff;
+use super::task_table::TaskTable;
+use super::translate;
 use crate::clock::now_nano;
 use crate::gap;
-use crate::source::EngineIdentity;
-use crate::source::NOT_READ;
-use crate::source::intake::{Intake, Origin, PUBLISHED_WITHIN};
+use crate::source::common::identity::EngineIdentity;
+use crate::source::common::intake::{Intake, Origin, PUBLISHED_WITHIN};
+use crate::source::interface::NOT_READ;
 use crate::stats::SharedStats;
 use e2l_ledger::event::report::EngineReport;
+use e2l_transport::Backoff;
 use parking_lot::Mutex;
 use std::path::PathBuf;
 use std::pin::pin;
@@ -27,7 +27,7 @@ use tokio::time::sleep;
 use tonic::Streaming;
 
 /// The reason recorded in the gap that begins each subscription.
-const FORGETS: &str = "containerd remembers no events, and the collector was not connected";
+const GAP_REASON: &str = "containerd remembers no events, and the collector was not connected";
 /// containerd confirms a subscription only with its first event. After this time it is assumed to be active.
 const BEGUN: Duration = Duration::from_millis(500);
 /// Name and version of the event API, as recorded in the engine report.
@@ -44,7 +44,7 @@ pub struct Reader {
     /// The queue that receives the events.
     pub intake: Arc<Intake>,
     /// The table of tasks, which the events update.
-    pub roster: Arc<Mutex<Roster>>,
+    pub task_table: Arc<Mutex<TaskTable>>,
     /// Events up to this time were read or predate the spool. Nanoseconds since the Unix epoch.
     pub read_nano: i64,
     /// The container engine's identity as last recorded.
@@ -100,7 +100,7 @@ impl Reader {
         // Check that containerd has not gone away during the wait.
         client.version().await?;
         let begun_nano = now_nano();
-        self.say_gap(begun_nano);
+        self.record_gap(begun_nano);
         self.epoch.send_modify(|epoch| *epoch += 1);
         self.stats.trouble(NOT_READ, false);
         pauses.reset();
@@ -129,14 +129,14 @@ impl Reader {
         if self.identity.as_ref() != Some(&identity) {
             let address = format!("unix://{}", self.socket.display());
             self.intake
-                .say(identity.statement(self.intake.collector(), &address, now_nano()));
+                .push(identity.statement(self.intake.collector(), &address, now_nano()));
             self.identity = Some(identity);
         }
         Ok(())
     }
 
     /// Records a gap from the last event read up to `to_nano`.
-    fn say_gap(&mut self, to_nano: i64) {
+    fn record_gap(&mut self, to_nano: i64) {
         tracing::warn!(
             alarm = true, socket = %self.socket.display(),
             "containerd remembers no events: a gap is recorded, and what its state shows is inferred"
@@ -144,7 +144,7 @@ impl Reader {
         let from_nano = self.read_nano.saturating_sub(PUBLISHED_WITHIN);
         let bounds = (from_nano.min(to_nano), to_nano);
         self.intake
-            .say(gap::unproven(self.intake.collector(), FORGETS, bounds));
+            .push(gap::unproven(self.intake.collector(), GAP_REASON, bounds));
         self.read_nano = to_nano;
     }
 
@@ -157,7 +157,7 @@ impl Reader {
             if !self.selection.selects(&envelope.namespace) {
                 continue;
             }
-            let event = wording::event(&envelope, &mut self.roster.lock());
+            let event = translate::event(&envelope, &mut self.task_table.lock());
             match event {
                 Ok(Some(event)) => {
                     self.read_nano = event.time_nano;

@@ -53,7 +53,7 @@ pub fn take(container: &mut Container) -> Option<Resources> {
         cpu_quota: asked_for(cpu.quota),
         cpu_period: asked_for(cpu.period),
         cpu_shares: asked_for(cpu.shares),
-        cpuset_cpus: cpu.cpus.and_then(crate::source::cpuset::recorded),
+        cpuset_cpus: cpu.cpus.and_then(crate::source::common::cpuset::recorded),
         memory: asked_for(memory.limit),
         memory_reservation: asked_for(memory.reservation),
         ..Resources::default()

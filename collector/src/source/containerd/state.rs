@@ -12,7 +12,7 @@ use std::collections::{BTreeSet, HashMap};
 
 /// A container in a state snapshot.
 #[derive(Debug)]
-pub struct Seen {
+pub struct FoundContainer {
     /// The container's id on the ledger.
     pub name: String,
     /// The container's state, or `None` if it could not be read.
@@ -25,8 +25,9 @@ pub struct Seen {
 #[derive(Debug, Default)]
 pub struct State {
     /// The containers that were found.
-    pub seen: Vec<Seen>,
-    /// A namespace that could not be listed. Of such a namespace, only wanted containers and those with a task are found.
+    pub seen: Vec<FoundContainer>,
+    /// A namespace that could not be listed. Of such a namespace, only wanted containers and those with a
+    /// task are found.
     pub unlisted: Option<String>,
     /// Whether requested containers may exist although they are missing from `seen`.
     pub is_partial: bool,
@@ -88,7 +89,7 @@ async fn one_by_one(
     client: &Client,
     namespace: &str,
     wanted: &BTreeSet<String>,
-) -> Result<Vec<Seen>, ContainerdError> {
+) -> Result<Vec<FoundContainer>, ContainerdError> {
     let (tasks, prefix) = (tasks_by_id(client, namespace).await?, name(namespace, ""));
     let wanted = wanted.iter().filter_map(|name| name.strip_prefix(&prefix));
     let ids = BTreeSet::from_iter(wanted.chain(tasks.keys().map(String::as_str)));
@@ -99,7 +100,7 @@ async fn one_by_one(
                 seen.push(one(client, namespace, &container, tasks.get(id).cloned()).await)
             }
             Ok(None) => {}
-            Err(error) if error.is_too_large() => seen.push(untold(name(namespace, id), &error)),
+            Err(error) if error.is_too_large() => seen.push(unreadable(name(namespace, id), &error)),
             Err(error) => return Err(error),
         }
     }
@@ -111,7 +112,7 @@ async fn one(
     namespace: &str,
     (container, resources): &(Container, Option<Resources>),
     listed: Option<Process>,
-) -> Seen {
+) -> FoundContainer {
     // The list omits a task whose shim does not respond, so a missing task may still be running.
     let task = match listed {
         Some(task) => Ok(Some(task)),
@@ -119,7 +120,7 @@ async fn one(
     };
     let name = name(namespace, &container.id);
     match task {
-        Ok(task) => Seen {
+        Ok(task) => FoundContainer {
             there: inspected(namespace, container, task.as_ref()).map(|there| Inspected {
                 resources: resources.clone(),
                 ..there
@@ -127,14 +128,14 @@ async fn one(
             pid: task.map(|task| task.pid),
             name,
         },
-        Err(error) => untold(name, &error),
+        Err(error) => unreadable(name, &error),
     }
 }
 
 /// Logs the error, and returns an entry for a container that exists but whose state could not be read.
-fn untold(name: String, error: &ContainerdError) -> Seen {
-    tracing::warn!(container = %name, %error, "containerd does not tell a container's state");
-    Seen {
+fn unreadable(name: String, error: &ContainerdError) -> FoundContainer {
+    tracing::warn!(container = %name, %error, "cannot read a container's state from containerd");
+    FoundContainer {
         there: None,
         pid: None,
         name,

@@ -1,99 +1,47 @@
-//! Events of an engine with Docker's interface, Docker itself or [Podman](dialect), as they happen, and its state, to find
-//! out what did not come as an event.
+//! The source for Docker and Podman: their live events, and snapshots of their state that reveal missed
+//! events.
 //!
-//! A thread that does nothing but read into memory ([`following`]), because the engine skips a subscriber that does not, and five
-//! tasks: one subscribes and sees to that thread ([`reader`]); one asks for the engine's state ([`inspector`]), one for a Swarm's tasks ([`tasks`]); one adds facts to
-//! the events and counts health probes ([`enrichment`]); the last drops the labels of images ([`ImageLabels`]).
+//! ```text
+//!        ┌─► events ─┐
+//!  api ──┤           ├─► Intake ─► enrichment ─► ImageLabels ─► collector
+//!        └─► state ──┘
+//! ```
+//!
+//! [`api`] makes the requests. [`events`] reads the event stream and [`state`] takes snapshots; both feed one
+//! queue, the [`Intake`]. [`enrichment`] adds facts from inspections and counts health probes, and
+//! [`ImageLabels`] drops inherited labels. Each of these modules uses only those named before it.
 
-mod behind;
-mod conflict;
-mod dialect;
-mod doubt;
-mod endpoint;
-mod engine;
+mod api;
 mod enrichment;
-mod facts;
-mod fault;
-mod following;
-mod gathered;
-mod history;
-mod images;
-mod inspection_queue;
-mod inspector;
-mod lines;
-mod list;
-mod log;
-mod memory;
-mod overlap;
-mod probes;
-mod pulse;
-mod raw;
-mod reader;
-mod tail;
-mod tasks;
-mod tls;
-mod told;
-mod trimmed;
+mod events;
+mod state;
 
-use super::image_labels::{ImageLabels, QUEUE};
-use super::intake::Intake;
-use super::unknown::{Unknown, feel_pulse};
-use super::{Given, Resume, Source, SourceError, SourceSpec};
+use crate::source::common::health::{EngineHealth, monitor_liveness};
+use crate::source::common::image_labels::{ImageLabels, QUEUE};
+use crate::source::common::intake::Intake;
+use crate::source::interface::{Given, Resume, Source, SourceError};
+use crate::source::options::EngineOptions;
+use crate::source::spec::SourceSpec;
 use crate::stats::SharedStats;
-use endpoint::{Address, Endpoint};
+use api::endpoint::{Address, Endpoint};
+use api::images::DockerImages;
+use api::ping;
+use enrichment::probes::Probes;
+use events::history::History;
+use events::reader::Reader;
 use futures::future::BoxFuture;
-use history::History;
-use images::DockerImages;
-use inspector::Inspector;
-use probes::Probes;
-use reader::Reader;
+use state::inspector::Inspector;
+use state::swarm_tasks::TaskWatch;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 
-pub(super) use dialect::Dialect;
-pub(super) use engine::nano;
-pub use tasks::TaskOptions;
-use tasks::TaskWatch;
+pub(super) use api::dialect::Dialect;
+pub(super) use api::engine::nano;
 
 /// Most state snapshots that may wait in the queue. Each covers one chunk of containers.
-const ANSWERS: usize = 4;
-
-/// Settings for reading a container engine.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct EngineOptions {
-    /// Interval between comparisons of the container engine's state with the record. With `None`, they happen
-    /// only when a subscription begins.
-    pub reconcile_every: Option<Duration>,
-    /// Bytes of memory for events that wait for the spool.
-    pub memory_max_bytes: usize,
-    /// How often a Swarm manager's tasks are polled. With `None`, they are not recorded.
-    pub tasks: Option<TaskOptions>,
-    /// How long events that need no inspection may be delayed to form a batch.
-    pub gather: Duration,
-    /// An event stream that is silent for this long is replaced, because the container engine may be gone.
-    pub quiet: Duration,
-    /// Interval and timeout of the pings that check that the container engine responds.
-    pub pulse: Duration,
-    /// Whether the events of health probes are recorded. Otherwise they are counted.
-    pub record_probes: bool,
-}
-
-impl Default for EngineOptions {
-    fn default() -> Self {
-        Self {
-            reconcile_every: Some(Duration::from_secs(60)),
-            memory_max_bytes: 32 << 20,
-            tasks: None,
-            gather: Duration::ZERO,
-            quiet: Duration::from_secs(300),
-            pulse: Duration::from_secs(10),
-            record_probes: false,
-        }
-    }
-}
+const MAX_SNAPSHOTS: usize = 4;
 
 /// The source that records Docker or Podman.
 pub struct DockerSource {
@@ -164,7 +112,7 @@ impl Source for DockerSource {
             let (intake, outlet) = Intake::new(&resume, self.options.memory_max_bytes);
             let (epoch, epochs) = watch::channel(0);
             let skips = Arc::new(Notify::new());
-            let unknown = Unknown::new(self.stats.clone());
+            let health = EngineHealth::new(self.stats.clone());
             let history = History {
                 floor_nano: resume.floor_nano,
                 newest_nano: resume.newest_nano,
@@ -174,12 +122,12 @@ impl Source for DockerSource {
                 intake: intake.clone(),
                 options: self.options.tasks,
                 epoch: epochs.clone(),
-                unknown: unknown.clone(),
+                health: health.clone(),
             };
             let pulse = {
                 let (engine, skips, every) = (engine.clone(), Arc::clone(&skips), self.options.pulse);
-                let ask = move || pulse::ask(engine.clone(), every, Arc::clone(&skips));
-                feel_pulse(unknown.clone(), every, epochs.clone(), ask)
+                let ask = move || ping::ask(engine.clone(), every, Arc::clone(&skips));
+                monitor_liveness(health.clone(), every, epochs.clone(), ask)
             };
             let inspector = Inspector {
                 address: engine.clone(),
@@ -187,10 +135,10 @@ impl Source for DockerSource {
                 every: self.options.reconcile_every,
                 checked: Default::default(),
                 epoch: epochs,
-                places: Arc::new(Semaphore::new(ANSWERS)),
+                slots: Arc::new(Semaphore::new(MAX_SNAPSHOTS)),
                 history,
                 skips: Arc::clone(&skips),
-                unknown: unknown.clone(),
+                health: health.clone(),
             };
             let reader = Reader {
                 address: engine.clone(),
@@ -211,11 +159,11 @@ impl Source for DockerSource {
             let (enriched, to_clean) = mpsc::channel(QUEUE);
             let images = DockerImages {
                 engine: engine.clone(),
-                unknown: unknown.clone(),
+                health: health.clone(),
             };
             let probes = (!self.options.record_probes).then(|| Probes::new(self.stats.clone()));
             tasks.spawn(ImageLabels::new(images, self.stats.clone()).run(to_clean, events));
-            tasks.spawn(enrichment::run(engine, unknown, probes, outlet, enriched));
+            tasks.spawn(enrichment::run(engine, health, probes, outlet, enriched));
             tasks.spawn(reader.run());
             tasks.spawn(inspector.run());
             tasks.spawn(pulse);

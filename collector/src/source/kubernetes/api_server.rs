@@ -1,8 +1,8 @@
 //! Watches the pods of one node. It needs `list` and `watch` on pods, and `get` on ReplicaSets and Jobs.
 
 use super::pod::PodObject;
-use crate::backoff::Backoff;
 use crate::causes::whole;
+use e2l_transport::Backoff;
 use futures::TryStreamExt;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{
@@ -13,7 +13,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The server ends a watch after so many seconds, and it is renewed. So a connection that stays silent for longer is dead.
+/// The server ends a watch after so many seconds, and it is renewed. So a connection that stays silent for
+/// longer is dead.
 const WATCH_SECONDS: u32 = 30;
 const READ_TIMEOUT: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 10);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -6,8 +6,9 @@
 //! API server, this node ─► requests, limits, owner, labels ┘
 //! ```
 //!
-//! The ledger has one container for each container of a pod, and each restart is a run of it. containerd has a new container for
-//! each run, and a sandbox for each pod. [`node::Node`] translates between the two, and knows no clock or network.
+//! The ledger has one container for each container of a pod, and each restart is a run of it. containerd has
+//! a new container for each run, and a sandbox for each pod. [`node::Node`] translates between the two, and
+//! knows no clock or network.
 
 mod api_server;
 mod node;
@@ -16,15 +17,16 @@ mod runtime;
 #[cfg(test)]
 mod tests;
 
-use super::containerd::{
+use crate::clock::now_nano;
+use crate::gap;
+use crate::source::common::intake::{Intake, Origin, Outlet};
+use crate::source::containerd::{
     Client, ContainerdError, ContainerdOptions, ContainerdSource, KUBERNETES, ReadState, State, Subscription,
     name, own_host, split,
 };
-use super::engine_event::EngineActor;
-use super::intake::{Intake, Origin, Outlet};
-use super::{EngineEvent, EngineOptions, Given, LeftOut, Resume, Source, SourceError, Sourced};
-use crate::clock::now_nano;
-use crate::gap;
+use crate::source::engine_event::{EngineActor, EngineEvent};
+use crate::source::interface::{Given, LeftOut, Resume, Source, SourceError, Sourced};
+use crate::source::options::EngineOptions;
 use crate::stats::SharedStats;
 use api_server::{Change, PodWatch};
 use e2l_ledger::event::{Event, EventKind};
@@ -233,7 +235,7 @@ impl Translator {
         if self.node.lock().needs_status(&id, &sourced.event.action) {
             let is_start = sourced.event.action == "start";
             match self.learn(&id, is_start).await {
-                Err(why) if is_start => self.say_gap(&sourced.event, &why),
+                Err(why) if is_start => self.record_gap(&sourced.event, &why),
                 _ => {}
             }
         }
@@ -270,10 +272,10 @@ impl Translator {
 
     /// Records a gap for a run whose pod is unknown. A later comparison finds the run if Kubernetes still
     /// knows it.
-    fn say_gap(&self, start: &Event, why: &str) {
-        tracing::warn!(container = %start.actor_id, %why, "containerd does not tell a container's pod");
+    fn record_gap(&self, start: &Event, why: &str) {
+        tracing::warn!(container = %start.actor_id, %why, "cannot read a container's pod from containerd: a gap is recorded");
         let reason = "a container has started whose pod could not be read";
-        self.intake.say(gap::unproven(
+        self.intake.push(gap::unproven(
             self.intake.collector(),
             reason,
             (start.time_nano, now_nano()),

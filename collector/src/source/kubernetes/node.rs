@@ -1,14 +1,15 @@
 //! Joins containerd's containers with the API server's pods. Pure: no clock or network.
 //!
-//! A pod's container exists while containerd has one of its runs, or while the API server has the pod and is not deleting it.
+//! A pod's container exists while containerd has one of its runs, or while the API server has the pod and is
+//! not deleting it.
 
 use super::api_server::{Change, Scope};
 use super::pod::{Container, Pod};
 use super::runtime::{PodContainer, RuntimeContainer};
 use crate::labels::{Labels, count_left_out, is_wanted};
 use crate::reconcile::{Attempt, Inspected, Phase, RunMark};
-use crate::source::Sourced;
-use crate::source::containerd::{Seen, State};
+use crate::source::containerd::{FoundContainer, State};
+use crate::source::interface::Sourced;
 use e2l_ledger::attributes::{MISSING, PROBES, RESTART_COUNT};
 use e2l_ledger::event::labels::{NAMESPACE, POD, POD_CONTAINER, POD_UID, WORKLOAD};
 use e2l_ledger::event::{Facts, Resources, is_probe};
@@ -17,7 +18,8 @@ use std::sync::Arc;
 
 /// The action by which the API server's watch announces other requests or limits. It is recorded as `update`.
 pub const RESIZE: &str = "resize";
-/// The API server shows a resize at most so long after containerd has applied it, nanoseconds. It usually takes a second.
+/// The API server shows a resize at most so long after containerd has applied it, nanoseconds. It usually
+/// takes a second.
 const RESIZE_SHOWN_WITHIN: i64 = 10_000_000_000;
 /// The attributes of containerd's events that are kept.
 const KEPT: [&str; 3] = ["event2ledger.action", "execID", "exitCode"];
@@ -219,7 +221,7 @@ impl Node {
             runs.sort_by_key(|run| run.container.created_nano);
             let pod = self.pod_of(&owner).or_else(|| runs.last()?.pod.as_ref());
             let runs = Vec::from_iter(runs.iter().map(|run| &run.container));
-            Seen {
+            FoundContainer {
                 name: owner.id(),
                 there: inspected(&owner, &runs, pod.map(Arc::as_ref)),
                 pid: None,
@@ -341,7 +343,8 @@ fn resources(spec: Option<&Container>) -> Option<Resources> {
     spec.map(|spec| spec.resources.clone())
 }
 
-/// The attributes that describe a pod's container. `image` is containerd's name for it, which serves if the pod is not known.
+/// The attributes that describe a pod's container. `image` is containerd's name for it, which serves if the
+/// pod is not known.
 fn attributes(owner: &PodContainer, pod: Option<&Pod>, image: &str) -> Labels {
     let own = [
         ("name", &*owner.qualified_name()),

@@ -1,4 +1,5 @@
-//! What the collector keeps of a pod. Only the declared fields are parsed, so it never holds an environment or a command line.
+//! What the collector keeps of a pod. Only the declared fields are parsed, so it never holds an environment
+//! or a command line.
 
 use super::runtime::exit;
 use crate::labels::Labels;
@@ -231,12 +232,14 @@ impl ContainerStatus {
     }
 }
 
-/// Nanoseconds since the Unix epoch. A container that failed to start has the epoch itself as its start, which gives `None`.
+/// Nanoseconds since the Unix epoch. A container that failed to start has the epoch itself as its start,
+/// which gives `None`.
 fn nano(time: Option<&Time>) -> Option<i64> {
     time?.0.as_second().checked_mul(BILLION).filter(|nano| *nano > 0)
 }
 
-/// A Kubernetes quantity such as `250m`, `1.5Gi` or `1e3`, times `scale`, rounded up. `None` if it is malformed or too large.
+/// A Kubernetes quantity such as `250m`, `1.5Gi` or `1e3`, times `scale`, rounded up. `None` if it is
+/// malformed or too large.
 ///
 /// Source: <https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/>
 fn quantity(text: &str, scale: i64) -> Option<i64> {

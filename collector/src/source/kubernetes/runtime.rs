@@ -1,4 +1,5 @@
-//! Reads containers from containerd's Container Runtime Interface (CRI). Its times are the ones that the kubelet reports.
+//! Reads containers from containerd's Container Runtime Interface (CRI). Its times are the ones that the
+//! kubelet reports.
 
 use crate::reconcile::{Attempt, Exit};
 use crate::source::containerd::cri::{ContainerState, ContainerStatus};

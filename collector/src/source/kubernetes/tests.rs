@@ -1,4 +1,5 @@
-//! Replays what a real node has said about the pods of `tests/harness/kubernetes/workloads.yaml`, a resize and a rolling update.
+//! Replays what a real node has said about the pods of `tests/harness/kubernetes/workloads.yaml`, a resize
+//! and a rolling update.
 
 use super::runtime::RuntimeContainer;
 use super::*;
@@ -55,7 +56,8 @@ impl Replay {
         }
     }
 
-    /// Replays the recording. The collector is down during `outage`, and cannot reach the API server during `api_outage`.
+    /// Replays the recording. The collector is down during `outage`, and cannot reach the API server during
+    /// `api_outage`.
     fn of(outage: Range<i64>, api_outage: Range<i64>) -> Self {
         let inputs = recording();
         crate::labels::want(["customer".to_owned()]);
@@ -115,7 +117,7 @@ impl Replay {
                     action,
                     ..resize(&id, now)
                 };
-                event.said.facts = Some(Facts {
+                event.additions.facts = Some(Facts {
                     finished_nano: exit.0,
                     exit_code: exit.1,
                     ..Facts::default()

@@ -1,7 +1,8 @@
-//! Splits a recording into its JSON objects, however a shell or an editor has saved it: UTF-8 or UTF-16, with any line ends, one object
-//! on a line or indented, in a list, or in the single quotes that `cmd.exe` passes on.
+//! Splits a recording into its JSON objects, however a shell or an editor has saved it: UTF-8 or UTF-16, with
+//! any line ends, one object on a line or indented, in a list, or in the single quotes that `cmd.exe` passes
+//! on.
 
-use crate::source::LineError;
+use crate::source::engine_event::LineError;
 use encoding_rs::{Decoder, UTF_8, UTF_16BE, UTF_16LE};
 use std::collections::VecDeque;
 

@@ -2,8 +2,7 @@
 
 use crate::labels::{Labels, bound};
 use crate::source::docker::nano;
-use crate::source::engine_event::EngineActor;
-use crate::source::{EngineEvent, LineError};
+use crate::source::engine_event::{EngineActor, EngineEvent, LineError};
 use serde::Deserialize;
 
 #[derive(Deserialize)]

@@ -1,7 +1,8 @@
 //! The schedule of the sample shop, a Compose project with six services. It knows no clock.
 //!
-//! `db`, `cache` and `proxy` always run. `web` and `worker` scale up by day, and get a rolling update every week. `reports` runs every
-//! night. On the 9th day the collector is down for some hours, and on the 17th the worker is in a crash loop.
+//! `db`, `cache` and `proxy` always run. `web` and `worker` scale up by day, and get a rolling update every
+//! week. `reports` runs every night. On the 9th day the collector is down for some hours, and on the 17th the
+//! worker is in a crash loop.
 
 use crate::gap;
 use crate::statement::statement;
@@ -123,7 +124,8 @@ pub struct Shop {
     opened_nano: i64,
     /// Days that are scheduled so far.
     days: i64,
-    /// Scheduled events by time, and then in the order of scheduling. An inventory gets its content when it is due.
+    /// Scheduled events by time, and then in the order of scheduling. An inventory gets its content when it
+    /// is due.
     agenda: BTreeMap<(i64, usize), Event>,
     scheduled: usize,
     /// Start times of the running containers, by id.
@@ -280,7 +282,8 @@ impl Shop {
         }
     }
 
-    /// The containers of one release. They start one after another, and each stops half a minute after its successor has started.
+    /// The containers of one release. They start one after another, and each stops half a minute after its
+    /// successor has started.
     fn schedule_replicas(&mut self, from: i64, next_release: i64) {
         for (turn, (service, number)) in (0..).zip([(WEB, 1), (WEB, 2), (WORKER, 1)]) {
             let (replica, mut started) = self.create(service, number, from + turn * 2 * MINUTE);

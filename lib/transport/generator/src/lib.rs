@@ -1,5 +1,5 @@
-//! The Rust code of the gRPC interfaces is generated from `.proto` files and committed, so that building the programs needs
-//! no protobuf compiler. The test here generates it again and compares.
+//! The Rust code of the gRPC interfaces is generated from `.proto` files and committed, so that building the
+//! programs needs no protobuf compiler. The test here generates it again and compares.
 //!
 //! After a change of a `.proto` file, `make interfaces` writes the code anew.
 #![cfg(test)]

@@ -1,7 +1,7 @@
 //! Limits on established connections: in total, for each member, and for each group of an actor's members.
 
-use crate::accept::incoming::IncomingLimits;
-use crate::grpc::share::{Group, Kind, Quota, Share};
+use crate::accept::limits::IncomingLimits;
+use crate::grpc::quota::{CallerQuotas, Group, Kind, Quota};
 use e2l_ledger::Member;
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -12,7 +12,7 @@ const KEPT: usize = 4;
 
 /// The connection count and quota of one member or group. It is kept while their calls still use the quota.
 #[derive(Debug)]
-struct Taking {
+struct Usage {
     connections: usize,
     quota: Weak<Quota>,
 }
@@ -20,8 +20,8 @@ struct Taking {
 #[derive(Debug, Default)]
 struct Counts {
     all: usize,
-    members: HashMap<Option<Member>, Taking>,
-    groups: HashMap<Group, Taking>,
+    members: HashMap<Option<Member>, Usage>,
+    groups: HashMap<Group, Usage>,
 }
 
 /// Counts and limits established connections.
@@ -40,12 +40,12 @@ pub(crate) struct Admitted {
     admission: Admission,
     member: Option<Member>,
     group: Group,
-    share: Share,
+    share: CallerQuotas,
 }
 
 impl Admitted {
     /// Returns the quotas for calls on this connection.
-    pub(crate) fn share(&self) -> Share {
+    pub(crate) fn share(&self) -> CallerQuotas {
         self.share.clone()
     }
 }
@@ -83,7 +83,7 @@ impl Admission {
             ));
         }
         self.find_place(&counts, &group, actors)?;
-        let share = Share::new(
+        let share = CallerQuotas::new(
             count_one(&mut counts.members, &member, Quota::of_member),
             count_one(&mut counts.groups, &group, || Quota::of_group(group.kind)),
         );
@@ -124,39 +124,39 @@ impl Admission {
             return Ok(());
         }
         Err(format!(
-            "there are {} connections already, {own} of such members of its actor, and the other {kept_free} places are kept for \
+            "there are {} connections already, {own} from the caller's actor in this role, and the other {kept_free} are reserved for \
              others: see `connections.total`",
             counts.all
         ))
     }
 }
 
-fn connections<K: Hash + Eq>(taking: &HashMap<K, Taking>, who: &K) -> usize {
-    taking.get(who).map_or(0, |taking| taking.connections)
+fn connections<K: Hash + Eq>(usage: &HashMap<K, Usage>, who: &K) -> usize {
+    usage.get(who).map_or(0, |usage| usage.connections)
 }
 
 /// Counts a connection, and returns its quota. A caller that reconnects gets the quota that its earlier calls
 /// still use.
 fn count_one<K: Hash + Eq + Clone>(
-    taking: &mut HashMap<K, Taking>,
+    usage: &mut HashMap<K, Usage>,
     who: &K,
     quota: impl FnOnce() -> Arc<Quota>,
 ) -> Arc<Quota> {
-    taking.retain(|_, taking| taking.connections > 0 || taking.quota.strong_count() > 0);
-    let known = taking.get(who).and_then(|taking| taking.quota.upgrade());
+    usage.retain(|_, usage| usage.connections > 0 || usage.quota.strong_count() > 0);
+    let known = usage.get(who).and_then(|usage| usage.quota.upgrade());
     let quota = known.unwrap_or_else(quota);
-    let taking = taking.entry(who.clone()).or_insert(Taking {
+    let usage = usage.entry(who.clone()).or_insert(Usage {
         connections: 0,
         quota: Weak::new(),
     });
-    taking.connections += 1;
-    taking.quota = Arc::downgrade(&quota);
+    usage.connections += 1;
+    usage.quota = Arc::downgrade(&quota);
     quota
 }
 
-fn forget_one<K: Hash + Eq>(taking: &mut HashMap<K, Taking>, who: &K) {
-    if let Some(taking) = taking.get_mut(who) {
-        taking.connections = taking.connections.saturating_sub(1);
+fn forget_one<K: Hash + Eq>(usage: &mut HashMap<K, Usage>, who: &K) {
+    if let Some(usage) = usage.get_mut(who) {
+        usage.connections = usage.connections.saturating_sub(1);
     }
 }
 

@@ -1,6 +1,6 @@
 //! The identity of a connection's client.
 
-use crate::grpc::share::Share;
+use crate::grpc::quota::CallerQuotas;
 use crate::grpc::status::{refusal, refusal_status};
 use crate::wire::refusal::Reason;
 use e2l_ledger::{Certificate, Role};
@@ -12,7 +12,7 @@ pub(crate) struct Caller {
     /// The certificate that TLS verified in the handshake, or `None` if the server does not require one.
     pub certificate: Option<Certificate>,
     /// The quotas for this client's calls.
-    pub(crate) share: Share,
+    pub(crate) share: CallerQuotas,
 }
 
 impl Caller {

@@ -3,7 +3,7 @@
 use crate::accept::admission::Admitted;
 use crate::accept::caller::Caller;
 use crate::http2::FrameRules;
-use crate::http2::idle_timeout::{Hearing, Taking};
+use crate::http2::idle_timeout::{ReadTimeout, WriteTimeout};
 use futures::future::BoxFuture;
 use std::io;
 use std::os::fd::AsFd;
@@ -15,8 +15,8 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::server::TlsStream;
 
-/// A connection is closed when its caller has sent nothing, or read nothing, for this long. On a slow line the answer to a ping can take
-/// a minute.
+/// A connection is closed when its caller has sent nothing, or read nothing, for this long. On a slow line
+/// the answer to a ping can take a minute.
 const SILENCE: Duration = Duration::from_secs(70);
 
 /// A TLS connection whose handshake is done; requests on it carry its [`Caller`].
@@ -26,8 +26,8 @@ pub struct TlsConnection {
     _admitted: Admitted,
     /// Whether the server is stopping. Set once the server serves this connection.
     stopping: Option<watch::Receiver<bool>>,
-    hearing: Hearing,
-    taking: Taking,
+    read_timeout: ReadTimeout,
+    write_timeout: WriteTimeout,
     rules: FrameRules,
     /// Ends when the caller is no longer trusted.
     distrust: BoxFuture<'static, ()>,
@@ -45,8 +45,8 @@ impl TlsConnection {
             caller,
             _admitted: admitted,
             stopping: None,
-            hearing: Hearing::new(SILENCE),
-            taking: Taking::new(SILENCE),
+            read_timeout: ReadTimeout::new(SILENCE),
+            write_timeout: WriteTimeout::new(SILENCE),
             rules: FrameRules::for_caller(),
             distrust,
         }
@@ -57,7 +57,8 @@ impl TlsConnection {
         &self.caller
     }
 
-    /// Returns a future that completes when the caller is no longer trusted. The server must then close this connection.
+    /// Returns a future that completes when the caller is no longer trusted. The server must then close this
+    /// connection.
     pub(crate) fn take_distrust(&mut self) -> BoxFuture<'static, ()> {
         std::mem::replace(&mut self.distrust, Box::pin(std::future::pending()))
     }
@@ -84,7 +85,8 @@ impl TlsConnection {
 }
 
 impl Drop for TlsConnection {
-    /// Discards unsent bytes. The system would keep them for as long as the caller does not read, and they would count against nothing.
+    /// Discards unsent bytes. The system would keep them for as long as the caller does not read, and they
+    /// would count against nothing.
     fn drop(&mut self) {
         if !self.stopping.as_ref().is_some_and(|stopping| *stopping.borrow()) {
             // It fails only if the socket is gone already.
@@ -110,14 +112,14 @@ impl AsyncRead for TlsConnection {
         let before = buffer.filled().len();
         let read = Pin::new(&mut self.inner).poll_read(cx, buffer);
         self.rules.check(buffer, before)?;
-        self.hearing.watch(cx, read)
+        self.read_timeout.watch(cx, read)
     }
 }
 
 impl AsyncWrite for TlsConnection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.inner).poll_write(cx, bytes);
-        self.taking.watch(cx, written)
+        self.write_timeout.watch(cx, written)
     }
 
     fn poll_write_vectored(
@@ -126,7 +128,7 @@ impl AsyncWrite for TlsConnection {
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.inner).poll_write_vectored(cx, slices);
-        self.taking.watch(cx, written)
+        self.write_timeout.watch(cx, written)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -135,11 +137,11 @@ impl AsyncWrite for TlsConnection {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.inner).poll_flush(cx);
-        self.taking.watch(cx, flushed)
+        self.write_timeout.watch(cx, flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let closed = Pin::new(&mut self.inner).poll_shutdown(cx);
-        self.taking.watch(cx, closed)
+        self.write_timeout.watch(cx, closed)
     }
 }

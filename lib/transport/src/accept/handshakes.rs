@@ -23,7 +23,8 @@ impl From<IpAddr> for Source {
 }
 
 impl Source {
-    /// The /48 of an IPv6 source. One customer usually gets a whole /48, which has 65,536 sources. An IPv4 source is its own site.
+    /// The /48 of an IPv6 source. One customer usually gets a whole /48, which has 65,536 sources. An IPv4
+    /// source is its own site.
     pub(crate) fn site(self) -> Self {
         match self.0 {
             IpAddr::V6(address) => Self(Ipv6Addr::from(address.to_bits() & (u128::MAX << 80)).into()),
@@ -65,7 +66,8 @@ impl Handshakes {
         }
     }
 
-    /// Waits until few dropped handshakes still hold their descriptors. An aborted task closes its socket only when it next runs.
+    /// Waits until few dropped handshakes still hold their descriptors. An aborted task closes its socket
+    /// only when it next runs.
     pub(crate) async fn room(&mut self) {
         // Waiting for each single task would slow down accepting during a flood.
         while self.tasks.len() > self.most + self.most / 8 {

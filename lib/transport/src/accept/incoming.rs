@@ -3,11 +3,12 @@
 use crate::accept::admission::{Admission, Admitted};
 use crate::accept::caller::Caller;
 use crate::accept::connection::TlsConnection;
-use crate::accept::fair_turns::{FairTurns, Queue};
+use crate::accept::fair_queue::{FairQueues, Queue};
 use crate::accept::handshakes::Handshakes;
+use crate::accept::limits::IncomingLimits;
 use crate::backoff::Backoff;
-use crate::tls::distrust::caller_distrusted;
 use crate::tls::reason::{tls_kind, tls_reason};
+use crate::tls::revocation::caller_distrusted;
 use e2l_identity::{LogLimit, Trust};
 use e2l_ledger::{Certificate, InForce, Member};
 use futures::{FutureExt, Stream};
@@ -24,35 +25,6 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
-
-/// A server's limits on handshakes and connections.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct IncomingLimits {
-    /// Most concurrent handshakes. Beyond that, the busiest source's oldest handshake is dropped.
-    pub handshakes: usize,
-    /// Most concurrent handshakes from one IPv4 address or IPv6 /64. Beyond that, its oldest handshake is
-    /// dropped.
-    pub handshakes_per_source: usize,
-    /// Longest time for a handshake and the first byte after it.
-    pub handshake_timeout: Duration,
-    /// Most established connections.
-    pub connections: usize,
-    /// Most established connections of one member.
-    pub connections_per_member: usize,
-}
-
-impl Default for IncomingLimits {
-    fn default() -> Self {
-        Self {
-            handshakes: 1024,
-            // Clients behind a proxy share one address.
-            handshakes_per_source: 256,
-            handshake_timeout: Duration::from_secs(10),
-            connections: 1024,
-            connections_per_member: 128,
-        }
-    }
-}
 
 /// A stream of accepted TLS connections, for [`serve`](crate::serve). Dropping it closes the port.
 ///
@@ -110,8 +82,8 @@ impl TlsIncoming {
         Self::trusting(listener, tls, limits, None)
     }
 
-    /// Like [`new`](Self::new), but closes a connection when its caller's certificate is no longer trusted. `config` reports each change
-    /// of the configuration of `trust`.
+    /// Like [`new`](Self::new), but closes a connection when its caller's certificate is no longer trusted.
+    /// `config` reports each change of the configuration of `trust`.
     ///
     /// # Errors
     /// As [`TlsIncoming::new`].
@@ -134,7 +106,7 @@ impl TlsIncoming {
         let address = listener.local_addr()?;
         let (sender, accepted) = mpsc::channel(64);
         let admission = Admission::new(limits.clone());
-        let door = Arc::new(Door {
+        let handshaker = Arc::new(Handshaker {
             acceptor: TlsAcceptor::from(tls),
             admission: admission.clone(),
             handshake_timeout: limits.handshake_timeout,
@@ -143,7 +115,7 @@ impl TlsIncoming {
             log: LogLimit::default(),
         });
         let handshakes = Handshakes::new(limits.handshakes, limits.handshakes_per_source);
-        let accepting = tokio::spawn(accept(listener, door, handshakes));
+        let accepting = tokio::spawn(accept(listener, handshaker, handshakes));
         Ok(Self {
             accepted,
             address,
@@ -178,7 +150,7 @@ impl Stream for TlsIncoming {
 }
 
 /// Runs a listener's TLS handshakes, and admits the connections.
-struct Door {
+struct Handshaker {
     acceptor: TlsAcceptor,
     admission: Admission,
     handshake_timeout: Duration,
@@ -203,17 +175,19 @@ impl Refused {
     }
 }
 
-async fn accept(listener: TcpListener, door: Arc<Door>, mut handshakes: Handshakes) {
+async fn accept(listener: TcpListener, handshaker: Arc<Handshaker>, mut handshakes: Handshakes) {
     let mut pauses = Backoff::new(Duration::from_millis(10), Duration::from_secs(1));
-    let mut turns = FairTurns::default();
+    let mut turns = FairQueues::default();
     loop {
         handshakes.room().await;
         match listener.accept().await {
             Ok((tcp, address)) => {
                 pauses.reset();
                 let source = address.ip().into();
-                if handshakes.start(source, Arc::clone(&door).enter(tcp, address, turns.queue(source)))
-                    && let Some(suppressed) = door.log.admit("handshakes")
+                if handshakes.start(
+                    source,
+                    Arc::clone(&handshaker).enter(tcp, address, turns.queue(source)),
+                ) && let Some(suppressed) = handshaker.log.admit("handshakes")
                 {
                     tracing::warn!(
                         suppressed,
@@ -242,7 +216,7 @@ fn is_the_callers(error: &io::Error) -> bool {
     )
 }
 
-impl Door {
+impl Handshaker {
     async fn enter(self: Arc<Self>, tcp: TcpStream, address: SocketAddr, queue: Queue) {
         let shaken = timeout(self.handshake_timeout, self.handshake(tcp, queue)).await;
         let connection = shaken.unwrap_or_else(|_| {

@@ -1,8 +1,9 @@
 //! The gRPC server: its HTTP/2 settings, and one runtime for each calling actor.
 
-use crate::accept::bounded::serve_call;
+use crate::accept::call::serve_call;
 use crate::accept::connection::TlsConnection;
 use crate::accept::incoming::TlsIncoming;
+use crate::grpc::framing::MAX_MESSAGE_BYTES;
 use crate::http2::{LARGE_WINDOW, MAX_KEPT_STREAMS, MAX_STREAMS, keep_alive};
 use crate::threads::Threads;
 use crate::wire::ledger_server::{Ledger, LedgerServer};
@@ -22,9 +23,6 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tonic::service::Routes;
-
-/// Largest message in bytes, in both directions.
-pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
 
 /// Largest request header list, in bytes. It stays in memory while a call waits. Normal calls need about 200.
 const MAX_HEAD: u32 = 4 << 10;
@@ -134,7 +132,8 @@ async fn serve_connection(
     };
     let handshake = h2::server::Builder::new()
         .initial_window_size(window)
-        // Calls that wait must not take the window of those that are served. The caller's quota bounds what they hold.
+        // Calls that wait must not take the window of those that are served. The caller's quota bounds what
+        // they hold.
         .initial_connection_window_size(window * MAX_STREAMS)
         // By default this grows with the window. It bounds how many tiny frames `h2` queues at once.
         .data_frame_budget(SMALL_WINDOW as usize)

@@ -2,7 +2,7 @@
 
 use crate::dial::target::Target;
 use crate::grpc::error::ClientError;
-use crate::grpc::framing::{Framing, has_streamed_answer};
+use crate::grpc::framing::{Framing, has_streamed_response};
 use crate::http2::{
     Inbound, LARGE_WINDOW, MAX_KEPT_STREAMS, MAX_STREAMS, Task, broken, keep_alive, send_body,
 };
@@ -33,8 +33,8 @@ const STOPPING: &str = "this process is stopping";
 /// Connects at once. The channel connects again by itself when the connection is lost.
 ///
 /// # Errors
-/// [`ClientError::Unreachable`] with the reason, TLS refusals included. With TLS 1.3 a peer's refusal of the *caller's* certificate
-/// shows at the first call.
+/// [`ClientError::Unreachable`] with the reason, TLS refusals included. With TLS 1.3 a peer's refusal of the
+/// *caller's* certificate shows at the first call.
 pub async fn connect(target: &Target) -> Result<Channel, ClientError> {
     let channel = connect_lazy(target);
     let connected = channel.0.connection().await;
@@ -55,7 +55,8 @@ pub fn connect_lazy(target: &Target) -> Channel {
     }))
 }
 
-/// A gRPC channel to one peer. Clones share one connection. A call that is dropped leaves nothing behind, whatever the peer does.
+/// A gRPC channel to one peer. Clones share one connection. A call that is dropped leaves nothing behind,
+/// whatever the peer does.
 #[derive(Clone)]
 pub struct Channel(Arc<Dialer>);
 
@@ -66,9 +67,9 @@ impl std::fmt::Debug for Channel {
 }
 
 impl Service<Request<Body>> for Channel {
-    type Response = Response<Answer>;
+    type Response = Response<ResponseBody>;
     type Error = Status;
-    type Future = BoxFuture<'static, Result<Response<Answer>, Status>>;
+    type Future = BoxFuture<'static, Result<Response<ResponseBody>, Status>>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Status>> {
         Poll::Ready(Ok(()))
@@ -108,23 +109,24 @@ impl Dialer {
         latest.insert(attempt.boxed().shared()).clone()
     }
 
-    async fn call(self: Arc<Self>, request: Request<Body>) -> Result<Response<Answer>, Status> {
+    async fn call(self: Arc<Self>, request: Request<Body>) -> Result<Response<ResponseBody>, Status> {
         let (mut head, body) = request.into_parts();
-        let framing = Framing::new(has_streamed_answer(head.uri.path()));
+        let framing = Framing::new(has_streamed_response(head.uri.path()));
         head.uri = self.target.uri(head.uri.path())?;
         let connection = self.connection().await.map_err(unreachable)?;
-        let (response, mut question) = connection.begin(Request::from_parts(head, ())).await?;
+        let (response, mut request_stream) = connection.begin(Request::from_parts(head, ())).await?;
         let sending = Task::begin(&self.runtime, async move {
-            send_body(body, &mut question.stream, question.place.clone()).await;
-            question
+            send_body(body, &mut request_stream.stream, request_stream.place.clone()).await;
+            request_stream
         });
-        // A task receives the answer, so that nothing piles up in `h2` while the caller is busy with other things.
+        // A task receives the answer, so that nothing piles up in `h2` while the caller is busy with other
+        // things.
         let (answered, answer) = oneshot::channel();
         let _receiving = Task::spawn(&self.runtime, async move {
             answered.send(receive(response).await).is_ok()
         });
         let response = answer.await.map_err(|_| unreachable(STOPPING.to_owned()))??;
-        Ok(response.map(|body| Answer {
+        Ok(response.map(|body| ResponseBody {
             body,
             framing,
             _call: Box::new((sending, connection)),
@@ -163,7 +165,7 @@ impl Connection {
             .enable_push(false)
             .handshake(target.open().await?);
         let (sender, mut connection) = handshake.await.map_err(|error| {
-            let noticed = target.trouble().get();
+            let noticed = target.diagnosis().get();
             noticed.unwrap_or_else(|| error.to_string())
         })?;
         let pings = keep_alive(connection.ping_pong());
@@ -191,21 +193,22 @@ impl Connection {
             && sender.num_wired_streams() <= MAX_KEPT_STREAMS
     }
 
-    async fn begin(&self, head: Request<()>) -> Result<(ResponseFuture, Question), Status> {
+    async fn begin(&self, head: Request<()>) -> Result<(ResponseFuture, RequestStream), Status> {
         let place = Arc::new(self.places.clone().acquire_owned().await.ok());
         let (response, stream) = self.sender.clone().send_request(head, false).map_err(broken)?;
-        Ok((response, Question { stream, place }))
+        Ok((response, RequestStream { stream, place }))
     }
 }
 
-/// The sending half of a call. Dropping it discards what is unsent: a peer may answer early, and never read the rest.
-struct Question {
+/// The sending half of a call. Dropping it discards what is unsent: a peer may answer early, and never read
+/// the rest.
+struct RequestStream {
     stream: SendStream<Bytes>,
     /// The call's permit, which queued bytes share. It is never `None`, because nothing closes the semaphore.
     place: Arc<Option<OwnedSemaphorePermit>>,
 }
 
-impl Drop for Question {
+impl Drop for RequestStream {
     fn drop(&mut self) {
         // `h2` cancels a dropped stream by itself, unless the response has ended and the whole request is
         // queued.
@@ -216,14 +219,14 @@ impl Drop for Question {
 }
 
 /// The body of a response. Dropping it cancels the call.
-pub struct Answer {
+pub struct ResponseBody {
     body: Inbound,
     framing: Framing,
     /// Keeps alive the connection and the task that sends the request.
     _call: Box<dyn Send>,
 }
 
-impl hyper::body::Body for Answer {
+impl hyper::body::Body for ResponseBody {
     type Data = Bytes;
     type Error = Status;
 

@@ -1,13 +1,12 @@
 //! A peer to connect to, and the TLS connection to it.
 
-use crate::dial::watched_stream::{Trouble, WatchedStream};
-use crate::grpc::error::ClientError;
-use crate::grpc::remedy::tcp_reason;
+use crate::dial::watched_stream::{Diagnosis, WatchedStream};
+use crate::grpc::error::{ClientError, tcp_reason};
 use crate::grpc::status::status_error;
 use crate::http2::PING_PAUSE;
 use crate::threads::Threads;
-use crate::tls::distrust::callee_distrusted;
 use crate::tls::reason::{certificate_refusal, tls_kind, tls_reason};
+use crate::tls::revocation::callee_distrusted;
 use e2l_identity::Trust;
 use e2l_ledger::{Certificate, Member};
 use futures::FutureExt;
@@ -30,7 +29,8 @@ use tonic::Status;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a peer may stay silent after a ping before its connection is closed.
 const FROZEN: Duration = Duration::from_secs(5);
-/// Replaces [`FROZEN`] on connections for large messages. On a slow line the ping waits behind those messages.
+/// Replaces [`FROZEN`] on connections for large messages. On a slow line the ping waits behind those
+/// messages.
 const FROZEN_OR_BUSY: Duration = Duration::from_secs(60);
 
 /// A peer's address with the TLS configuration for connecting to it. Clones share the record of the last
@@ -43,7 +43,7 @@ pub struct Target {
     tls: Arc<ClientConfig>,
     expected: Option<Member>,
     trust: Option<Arc<dyn Trust>>,
-    trouble: Trouble,
+    diagnosis: Diagnosis,
     received: Arc<AtomicU64>,
     /// See [`Target::share_line`].
     sharers: Arc<()>,
@@ -79,7 +79,7 @@ impl Target {
             tls,
             expected: None,
             trust: None,
-            trouble: Trouble::default(),
+            diagnosis: Diagnosis::default(),
             received: Arc::default(),
             sharers: Arc::default(),
             silence: PING_PAUSE + FROZEN,
@@ -108,7 +108,8 @@ impl Target {
         self
     }
 
-    /// Runs the connections on `threads`, so that a flood from the peer occupies no other thread. Calls fail once `threads` is dropped.
+    /// Runs the connections on `threads`, so that a flood from the peer occupies no other thread. Calls fail
+    /// once `threads` is dropped.
     pub fn running_on(mut self, threads: &Threads) -> Self {
         self.runtime = Some(threads.handle().clone());
         self
@@ -137,36 +138,36 @@ impl Target {
             tls,
             expected: None,
             trust: None,
-            trouble: Trouble::default(),
+            diagnosis: Diagnosis::default(),
             ..self.clone()
         }
     }
 
     /// Returns whether the peer's certificate was refused in the last handshake.
     pub fn is_untrusted(&self) -> bool {
-        self.trouble.is_untrusted()
+        self.diagnosis.is_untrusted()
     }
 
-    /// Whether the last attempt to connect has failed, for whatever reason. A peer that refuses this side's certificate counts as
-    /// reachable, because TLS 1.3 sends that refusal after the handshake.
+    /// Whether the last attempt to connect has failed, for whatever reason. A peer that refuses this side's
+    /// certificate counts as reachable, because TLS 1.3 sends that refusal after the handshake.
     pub fn is_unreachable(&self) -> bool {
-        self.trouble.is_unreachable()
+        self.diagnosis.is_unreachable()
     }
 
     /// Returns the reason that the peer gave for refusing the caller's certificate. It is cleared when the
     /// peer accepts a certificate or becomes unreachable.
     pub fn refusal(&self) -> Option<&'static str> {
-        self.trouble.refusal()
+        self.diagnosis.refusal()
     }
 
     /// Converts a failed call's status into an error, using the connection's last failure as the explanation.
     pub fn error(&self, status: &Status) -> ClientError {
-        status_error(&self.address, status, self.trouble.get())
+        status_error(&self.address, status, self.diagnosis.get())
     }
 
     /// Returns the record of the last connection failure.
-    pub(crate) fn trouble(&self) -> Trouble {
-        self.trouble.clone()
+    pub(crate) fn diagnosis(&self) -> Diagnosis {
+        self.diagnosis.clone()
     }
 
     /// Returns the runtime for this target's connections.
@@ -186,8 +187,8 @@ impl Target {
     pub(crate) async fn open(&self) -> Result<WatchedStream, String> {
         let opened = self.handshake().await;
         match &opened {
-            Ok(_) => self.trouble.clear(),
-            Err(why) => self.trouble.set_unreachable(why.clone()),
+            Ok(_) => self.diagnosis.clear(),
+            Err(why) => self.diagnosis.set_unreachable(why.clone()),
         }
         opened
     }
@@ -216,7 +217,7 @@ impl Target {
             })?
             .map_err(|error| {
                 if tls_kind(&error) == "certificate" {
-                    self.trouble.set_untrusted();
+                    self.diagnosis.set_untrusted();
                 }
                 // This side has not shown its certificate yet, and anybody can send such an alert.
                 match certificate_refusal(&error) {
@@ -234,7 +235,8 @@ impl Target {
 
     async fn handshake(&self) -> Result<WatchedStream, String> {
         let (tls, certificate) = self.connect_tls().await?;
-        // Otherwise the system would keep unsent bytes after the connection is closed, for as long as the peer does not read them.
+        // Otherwise the system would keep unsent bytes after the connection is closed, for as long as the
+        // peer does not read them.
         let reset_on_close = tls.get_ref().0.set_zero_linger();
         reset_on_close.map_err(|error| tcp_reason(&error))?;
         let distrust = match (certificate, &self.trust) {
@@ -243,7 +245,7 @@ impl Target {
         };
         Ok(WatchedStream::new(
             tls,
-            self.trouble.clone(),
+            self.diagnosis.clone(),
             self.received.clone(),
             self.silence,
             distrust,
@@ -261,7 +263,7 @@ impl Target {
         // It may be a replacement peer that is not known yet. Marking it untrusted makes the client fetch
         // configuration changes.
         if certificate.member().actor == expected.actor {
-            self.trouble.set_untrusted();
+            self.diagnosis.set_untrusted();
         }
         Err(format!(
             "{} answers there, {expected} was expected: correct the address, or find out who took it",

@@ -1,7 +1,7 @@
 //! A client's TLS connection that remembers why it broke.
 
 use crate::http2::FrameRules;
-use crate::http2::idle_timeout::{Hearing, Taking};
+use crate::http2::idle_timeout::{ReadTimeout, WriteTimeout};
 use crate::tls::reason::{certificate_refusal, tls_reason};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -17,60 +17,61 @@ use tokio_rustls::client::TlsStream;
 
 /// The last failure of a connection to one peer, with a message for the user. Clones share it.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Trouble(Arc<Mutex<Noted>>);
+pub(crate) struct Diagnosis(Arc<Mutex<Findings>>);
 
 #[derive(Debug, Default)]
-struct Noted {
+struct Findings {
     why: Option<String>,
     untrusted: bool,
     is_unreachable: bool,
     refusal: Option<&'static str>,
 }
 
-impl Trouble {
-    fn noted(&self) -> MutexGuard<'_, Noted> {
+impl Diagnosis {
+    fn findings(&self) -> MutexGuard<'_, Findings> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn set(&self, why: String) {
-        self.noted().why = Some(why);
+        self.findings().why = Some(why);
     }
 
     /// Records that the peer's certificate was refused.
     pub(crate) fn set_untrusted(&self) {
-        self.noted().untrusted = true;
+        self.findings().untrusted = true;
     }
 
     /// Returns whether the peer's certificate was refused in the last handshake.
     pub(crate) fn is_untrusted(&self) -> bool {
-        self.noted().untrusted
+        self.findings().untrusted
     }
 
     /// Notes why an attempt to connect has failed.
     pub(crate) fn set_unreachable(&self, why: String) {
-        let mut noted = self.noted();
-        (noted.why, noted.is_unreachable, noted.refusal) = (Some(why), true, None);
+        let mut findings = self.findings();
+        (findings.why, findings.is_unreachable, findings.refusal) = (Some(why), true, None);
     }
 
     pub(crate) fn is_unreachable(&self) -> bool {
-        self.noted().is_unreachable
+        self.findings().is_unreachable
     }
 
     pub(crate) fn refusal(&self) -> Option<&'static str> {
-        self.noted().refusal
+        self.findings().refusal
     }
 
-    /// Notes a successful handshake. A refusal stays until data arrives, because TLS 1.3 sends refusals after the handshake.
+    /// Notes a successful handshake. A refusal stays until data arrives, because TLS 1.3 sends refusals after
+    /// the handshake.
     pub(crate) fn clear(&self) {
-        let mut noted = self.noted();
-        *noted = Noted {
-            refusal: noted.refusal,
-            ..Noted::default()
+        let mut findings = self.findings();
+        *findings = Findings {
+            refusal: findings.refusal,
+            ..Findings::default()
         };
     }
 
     pub(crate) fn get(&self) -> Option<String> {
-        self.noted().why.clone()
+        self.findings().why.clone()
     }
 }
 
@@ -78,11 +79,11 @@ impl Trouble {
 /// loses the TLS alert.
 pub(crate) struct WatchedStream {
     inner: TlsStream<TcpStream>,
-    trouble: Trouble,
+    diagnosis: Diagnosis,
     /// Counts the bytes that were read.
     received: Arc<AtomicU64>,
-    hearing: Hearing,
-    taking: Taking,
+    read_timeout: ReadTimeout,
+    write_timeout: WriteTimeout,
     rules: FrameRules,
     /// Ends when the peer is no longer trusted.
     distrust: BoxFuture<'static, ()>,
@@ -96,17 +97,17 @@ pub(crate) struct WatchedStream {
 impl WatchedStream {
     pub(crate) fn new(
         inner: TlsStream<TcpStream>,
-        trouble: Trouble,
+        diagnosis: Diagnosis,
         received: Arc<AtomicU64>,
         silence: Duration,
         distrust: BoxFuture<'static, ()>,
     ) -> Self {
         Self {
             inner,
-            trouble,
+            diagnosis,
             received,
-            hearing: Hearing::new(silence),
-            taking: Taking::new(silence),
+            read_timeout: ReadTimeout::new(silence),
+            write_timeout: WriteTimeout::new(silence),
             rules: FrameRules::for_callee(),
             distrust,
             lost_trust: false,
@@ -117,9 +118,9 @@ impl WatchedStream {
 
     fn note<T>(&self, poll: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if let Poll::Ready(Err(error)) = &poll {
-            let mut noted = self.trouble.noted();
-            noted.why.get_or_insert_with(|| tls_reason(error));
-            noted.refusal = certificate_refusal(error).or(noted.refusal);
+            let mut findings = self.diagnosis.findings();
+            findings.why.get_or_insert_with(|| tls_reason(error));
+            findings.refusal = certificate_refusal(error).or(findings.refusal);
         }
         poll
     }
@@ -127,7 +128,7 @@ impl WatchedStream {
     /// Handles a write's result. If the peer has hung up, first reads the remaining input, which may hold a
     /// TLS alert with the reason. That is quick, because the connection is dead.
     fn settle<T>(&mut self, cx: &mut Context<'_>, poll: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        match self.taking.watch(cx, poll) {
+        match self.write_timeout.watch(cx, poll) {
             Poll::Ready(Err(error)) if hung_up(&error) => {
                 self.cut = Some(error);
                 self.read_alert(cx)
@@ -171,18 +172,18 @@ impl AsyncRead for WatchedStream {
         }
         if self.lost_trust {
             let why = "the peer's certificate is not trusted any more: it needs a new one";
-            self.trouble.set(why.to_owned());
+            self.diagnosis.set(why.to_owned());
             return Poll::Ready(Err(io::Error::new(io::ErrorKind::PermissionDenied, why)));
         }
         let before = buffer.filled().len();
         let poll = Pin::new(&mut self.inner).poll_read(cx, buffer);
         let read = buffer.filled().len().saturating_sub(before);
         if read > 0 && !std::mem::replace(&mut self.is_accepted, true) {
-            self.trouble.noted().refusal = None;
+            self.diagnosis.findings().refusal = None;
         }
         self.received.fetch_add(read as u64, Ordering::Relaxed);
         let poll = match self.rules.check(buffer, before) {
-            Ok(()) => self.hearing.watch(cx, poll),
+            Ok(()) => self.read_timeout.watch(cx, poll),
             broken => Poll::Ready(broken),
         };
         self.note(poll)

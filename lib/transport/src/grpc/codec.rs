@@ -1,7 +1,7 @@
-//! Protobuf with a bound on the number of fields. An empty element of a list takes two bytes on the wire and up to some hundred in memory,
-//! so a limit on a message's length does not bound what decoding it costs.
+//! Protobuf with a bound on the number of fields. An empty element of a list takes two bytes on the wire and
+//! up to some hundred in memory, so a limit on a message's length does not bound what decoding it costs.
 
-use crate::grpc::share::make_room;
+use crate::grpc::quota::make_room;
 use bytes::{Buf, Bytes};
 use prost::Message;
 use std::marker::PhantomData;

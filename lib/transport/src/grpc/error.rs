@@ -1,7 +1,7 @@
 //! Errors of calls to a peer, and advice on how to fix them.
 
-use crate::grpc::remedy::refusal_remedy;
 use crate::wire::refusal::Reason;
+use std::io;
 use std::time::Duration;
 
 /// Longest pause that a peer can ask for. An honest one asks for no more.
@@ -34,7 +34,8 @@ pub enum ClientError {
         /// The last failure of each peer.
         attempts: String,
     },
-    /// No peer answered, and most refuse the caller's certificate for the same reason. An earlier attempt may have been accepted.
+    /// No peer answered, and most refuse the caller's certificate for the same reason. An earlier attempt may
+    /// have been accepted.
     #[error("the peers of {actors} refuse this certificate: {why}")]
     CertificateRefused {
         /// Their actors, separated by commas.
@@ -108,7 +109,9 @@ pub enum ClientError {
         why: String,
     },
     /// An answer that this release does not understand, or a defect of the peer.
-    #[error("{address} answers against the protocol: {why}; compare the releases of both sides, see its log")]
+    #[error(
+        "{address} violates the protocol: {why}; compare the releases of both sides, and see the peer's log"
+    )]
     Protocol {
         /// `host:port`.
         address: String,
@@ -149,4 +152,41 @@ impl ClientError {
             expected_sequence: refusal.expected_sequence,
         }
     }
+}
+
+/// Returns one sentence of advice for a reason of refusal.
+pub fn refusal_remedy(reason: Reason) -> &'static str {
+    match reason {
+        Reason::Unspecified => "see the peer's log",
+        Reason::Malformed => "send the canonical encoding, within the network's limits",
+        Reason::Unauthentic => {
+            "sign with the key of a certificate that the actor's authority issued and that is valid now"
+        }
+        Reason::Forbidden => "use an identity whose role may do it",
+        Reason::SequenceGap => "send the batch that follows the last one on the ledger",
+        Reason::Conflict => {
+            "another batch of this number is known: open a new incarnation, and find out who else signs with \
+             this key"
+        }
+        Reason::Busy => "send the same bytes again a little later",
+        Reason::Unavailable => "repeat the same call, here or at another peer",
+        Reason::Duplicate => "nothing to do: the first one counts",
+        Reason::WrongNetwork => "use the configuration of this network",
+        Reason::OtherCode => {
+            "use the approved collector component and an approved executable: see `e2l chaincode list`, \
+             `e2l status collectors`"
+        }
+    }
+}
+
+/// Explains why a TCP connection failed, with advice.
+pub(crate) fn tcp_reason(error: &io::Error) -> String {
+    let remedy = match error.kind() {
+        io::ErrorKind::ConnectionRefused => "nothing listens there: start the peer, or correct the address",
+        io::ErrorKind::TimedOut => "check host and port, and the firewalls between",
+        io::ErrorKind::HostUnreachable | io::ErrorKind::NetworkUnreachable => "check the network between",
+        _ if error.raw_os_error().is_none() => "check the host's name and the resolver",
+        _ => "check the network between",
+    };
+    format!("{error}: {remedy}")
 }

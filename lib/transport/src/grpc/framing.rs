@@ -2,15 +2,17 @@
 
 use tonic::Status;
 
+/// Largest message in bytes, in both directions.
+pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
+
 /// Returns whether the call with this path has a streaming request.
-pub(crate) fn has_streamed_question(path: &str) -> bool {
+pub(crate) fn has_streamed_request(path: &str) -> bool {
     matches!(path.rsplit('/').next(), Some("Submit" | "Announce"))
 }
 
 /// Returns whether the call with this path has a streaming response.
-pub(crate) fn has_streamed_answer(path: &str) -> bool {
-    has_streamed_question(path)
-        || matches!(path.rsplit('/').next(), Some("Events" | "FetchBlocks" | "Backup"))
+pub(crate) fn has_streamed_response(path: &str) -> bool {
+    has_streamed_request(path) || matches!(path.rsplit('/').next(), Some("Events" | "FetchBlocks" | "Backup"))
 }
 
 /// The parser's position in a gRPC body. Each message has a flag byte, a four-byte length, and the payload.
@@ -100,7 +102,7 @@ mod tests {
         for call in interface.filter_map(|line| line.trim().strip_prefix("rpc ")) {
             let parts: Vec<&str> = call.split('(').collect();
             let path = format!("/event2ledger.v1.Service/{}", parts[0]);
-            let streams = [has_streamed_question(&path), has_streamed_answer(&path)];
+            let streams = [has_streamed_request(&path), has_streamed_response(&path)];
             assert_eq!(
                 streams,
                 [1, 2].map(|part| parts[part].starts_with("stream ")),

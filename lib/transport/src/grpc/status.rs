@@ -27,7 +27,8 @@ pub fn refusal(reason: Reason, message: impl Into<String>) -> wire::Refusal {
     }
 }
 
-/// Cuts a refusal's message to 1000 characters. Do that with every refusal that arrives: its message is copied and logged.
+/// Cuts a refusal's message to 1000 characters. Do that with every refusal that arrives: its message is
+/// copied and logged.
 pub fn shortened(mut refusal: wire::Refusal) -> wire::Refusal {
     refusal.message = refusal.message.chars().take(MAX_MESSAGE_CHARS).collect();
     refusal
@@ -82,14 +83,14 @@ fn code(reason: Reason) -> Code {
 
 /// Converts a status into a client's error. `last_failure` is the connection's own last error: with TLS 1.3,
 /// a refused certificate shows only there, as an alert after the handshake.
-pub(crate) fn status_error(address: &str, status: &Status, trouble: Option<String>) -> ClientError {
+pub(crate) fn status_error(address: &str, status: &Status, last_failure: Option<String>) -> ClientError {
     if let Some(refusal) = status_refusal(status) {
         return ClientError::refused(&refusal);
     }
     let address = address.to_owned();
     // Only a status made on this side, from a broken connection, has a source.
     if status.code() == Code::Unavailable || status.source().is_some() {
-        let why = trouble.unwrap_or_else(|| transport_reason(status));
+        let why = last_failure.unwrap_or_else(|| transport_reason(status));
         return ClientError::Unreachable { address, why };
     }
     let message = status.message().to_owned();

@@ -1,9 +1,11 @@
 //! Refuses frames that `h2` would accept, and that would cost far more memory or time than they have bytes.
 //!
-//! Both sides must turn HPACK's dynamic table off, as our settings demand (RFC 7541, 4.2). An entry of that table keeps the whole buffer
-//! that it was read into, and one byte on the wire can stand for a long header. `h2` does not check that the other side turns it off.
+//! Both sides must turn HPACK's dynamic table off, as our settings demand (RFC 7541, 4.2). An entry of that
+//! table keeps the whole buffer that it was read into, and one byte on the wire can stand for a long header.
+//! `h2` does not check that the other side turns it off.
 //!
-//! A server must not send informational (1xx) responses either. gRPC never uses them, and `h2` would queue them without limit.
+//! A server must not send informational (1xx) responses either. gRPC never uses them, and `h2` would queue
+//! them without limit.
 
 use super::frames::{
     ACK, END_HEADERS, END_STREAM, Frame, Frames, HEAD, HEADERS, PADDED, PRIORITY, PUSH_PROMISE, SETTINGS,

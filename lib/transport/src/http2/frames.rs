@@ -4,7 +4,8 @@
 const PREFACE: usize = 24;
 /// Length of a frame's head, bytes.
 pub(super) const HEAD: usize = 9;
-/// Bytes of a frame's payload that are looked at: a padding length, a priority, and the first byte of the headers.
+/// Bytes of a frame's payload that are looked at: a padding length, a priority, and the first byte of the
+/// headers.
 const SHOWN: usize = 7;
 
 pub(super) const HEADERS: u8 = 0x1;

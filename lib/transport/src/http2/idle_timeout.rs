@@ -9,12 +9,12 @@ use tokio::time::{Instant, Sleep, sleep_until};
 
 /// The time of the last activity, and the longest silence allowed.
 #[derive(Debug)]
-struct Heard {
+struct LastActivity {
     at: Instant,
     max_wait: Duration,
 }
 
-impl Heard {
+impl LastActivity {
     /// Returns the deadline, or `None` if it has passed at `now`.
     fn until(&self, now: Instant) -> Option<Instant> {
         let until = self.at + self.max_wait;
@@ -23,17 +23,17 @@ impl Heard {
 }
 
 /// Fails a connection on which nothing has been received for too long.
-pub(crate) struct Hearing {
-    heard: Heard,
+pub(crate) struct ReadTimeout {
+    heard: LastActivity,
     wake: Pin<Box<Sleep>>,
 }
 
-impl Hearing {
+impl ReadTimeout {
     /// Starts the timeout now.
     pub(crate) fn new(max_wait: Duration) -> Self {
         let at = Instant::now();
         Self {
-            heard: Heard { at, max_wait },
+            heard: LastActivity { at, max_wait },
             wake: Box::pin(sleep_until(at + max_wait)),
         }
     }
@@ -63,7 +63,10 @@ impl Hearing {
             match self.heard.until(Instant::now()) {
                 Some(until) => self.wake.as_mut().reset(until),
                 None => {
-                    let why = format!("nothing has gone through for {} s", self.heard.max_wait.as_secs());
+                    let why = format!(
+                        "the connection has been stalled for {} s",
+                        self.heard.max_wait.as_secs()
+                    );
                     return Poll::Ready(io::Error::new(io::ErrorKind::TimedOut, why));
                 }
             }
@@ -73,15 +76,15 @@ impl Hearing {
 
 /// Fails a connection whose other side has stopped reading. [`ReadTimeout`] misses that case, because `h2`
 /// may stop reading while it cannot write.
-pub(crate) struct Taking {
-    progress: Hearing,
+pub(crate) struct WriteTimeout {
+    progress: ReadTimeout,
     is_blocked: bool,
 }
 
-impl Taking {
+impl WriteTimeout {
     pub(crate) fn new(max_wait: Duration) -> Self {
         Self {
-            progress: Hearing::new(max_wait),
+            progress: ReadTimeout::new(max_wait),
             is_blocked: false,
         }
     }
@@ -109,7 +112,7 @@ mod tests {
     fn whoever_sends_a_large_answer_slowly_is_alive_and_who_is_silent_is_not() {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
-        let mut heard = Heard {
+        let mut heard = LastActivity {
             at: start,
             max_wait: Duration::from_secs(65),
         };
@@ -124,11 +127,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_connection_that_is_silent_is_lost() {
-        let mut hearing = Hearing::new(Duration::from_millis(50));
+        let mut read_timeout = ReadTimeout::new(Duration::from_millis(50));
         tokio::time::sleep(Duration::from_millis(40)).await;
-        hearing.heard();
+        read_timeout.heard();
         let heard = Instant::now();
-        let error = std::future::poll_fn(|cx| hearing.poll_lost(cx)).await;
+        let error = std::future::poll_fn(|cx| read_timeout.poll_lost(cx)).await;
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
         assert!(heard.elapsed() >= Duration::from_millis(50));
     }

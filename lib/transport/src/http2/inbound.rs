@@ -1,7 +1,7 @@
 //! Receives the body of a request or response.
 
 use super::{Task, broken};
-use crate::grpc::share::Room;
+use crate::grpc::quota::BufferReservation;
 use bytes::Bytes;
 use h2::{Reason, RecvStream};
 use http::HeaderMap;
@@ -22,8 +22,9 @@ const STATUS_DETAILS: &str = "grpc-status-details-bin";
 
 /// A body that arrives on a stream.
 ///
-/// A frame in `h2`'s queue keeps the whole buffer that it was read into, which can be hundreds of times its size. So a task copies each
-/// frame as soon as it arrives. The sender gets its window back only when the copy has been read.
+/// A frame in `h2`'s queue keeps the whole buffer that it was read into, which can be hundreds of times its
+/// size. So a task copies each frame as soon as it arrives. The sender gets its window back only when the
+/// copy has been read.
 #[derive(Debug)]
 pub(crate) struct Inbound {
     queue: Arc<Mutex<Queue>>,
@@ -39,7 +40,7 @@ struct Queue {
     /// Length of all pieces.
     bytes: usize,
     /// The quota that the pieces count against, if any.
-    room: Option<Room>,
+    room: Option<BufferReservation>,
     /// Trailers or an error. It follows the pieces.
     last: Option<Result<HeaderMap, Status>>,
     has_ended: bool,
@@ -48,7 +49,7 @@ struct Queue {
 
 impl Inbound {
     /// Starts receiving. The body fails with `BUSY` if its unread data exceeds the quota behind `room`.
-    pub(crate) fn new(stream: RecvStream, room: Option<Room>) -> Self {
+    pub(crate) fn new(stream: RecvStream, room: Option<BufferReservation>) -> Self {
         let queue = Arc::new(Mutex::new(Queue {
             stream: Some(stream),
             pieces: VecDeque::new(),
@@ -144,7 +145,8 @@ impl Body for Inbound {
     type Error = Status;
 
     fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        // Another thread can refill the queue without end. The reader must yield all the same, or its thread runs nothing else.
+        // Another thread can refill the queue without end. The reader must yield all the same, or its thread
+        // runs nothing else.
         let budget = ready!(coop::poll_proceed(cx));
         let mut queue = lock(&self.queue);
         if let Some(piece) = queue.pop() {

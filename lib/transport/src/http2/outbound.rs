@@ -51,8 +51,8 @@ pub(crate) fn bound_status<P: Send + 'static>(headers: &mut HeaderMap, place: P)
 
 /// Sends a body as fast as the other side takes it, until the body ends or the stream is reset.
 ///
-/// The next message is made only when there is room for it. Queued bytes keep a clone of `place`, so a call counts against its limit
-/// for as long as any of them is in memory.
+/// The next message is made only when there is room for it. Queued bytes keep a clone of `place`, so a call
+/// counts against its limit for as long as any of them is in memory.
 pub(crate) async fn send_body<P: Clone + Send + 'static>(
     body: Body,
     stream: &mut SendStream<Bytes>,
@@ -100,7 +100,8 @@ async fn send_all<P: Clone + Send + 'static>(
     }
 }
 
-/// Waits until the stream can send. `h2` keeps what was queued on a stream that is not open yet, even after a reset.
+/// Waits until the stream can send. `h2` keeps what was queued on a stream that is not open yet, even after a
+/// reset.
 async fn wait_for_window(stream: &mut SendStream<Bytes>) -> Option<()> {
     stream.reserve_capacity(1);
     while stream.capacity() == 0 {

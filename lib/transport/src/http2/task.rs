@@ -20,7 +20,8 @@ impl<T: Send + 'static> Task<T> {
         }
     }
 
-    /// Runs `work` here until it has to wait, and the rest on `runtime`. Most short messages need no second task that way.
+    /// Runs `work` here until it has to wait, and the rest on `runtime`. Most short messages need no second
+    /// task that way.
     pub(crate) fn begin(runtime: &Handle, work: impl Future<Output = T> + Send + 'static) -> Self {
         let mut work = Box::pin(work);
         match work.as_mut().now_or_never() {

@@ -104,12 +104,13 @@ fn certificate_reason(why: &CertificateError) -> String {
             "its certificate is not valid yet: compare the clocks of both machines".to_owned()
         }
         CertificateError::Revoked => "its key is revoked: it needs a certificate with a new key".to_owned(),
-        // A bad signature: an authority of that name exists, with another key, as after a network was made anew.
+        // A bad signature: an authority of that name exists, with another key, as after a network was made
+        // anew.
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
             "no authority of this network issued its certificate: check that both sides are of the same network"
                 .to_owned()
         }
         CertificateError::Other(inner) => format!("its certificate is refused: {inner}"),
-        other => format!("its certificate is refused ({other}): it needs one for its place in this network"),
+        other => format!("its certificate is refused ({other}): it needs a valid certificate for its role in this network"),
     }
 }
