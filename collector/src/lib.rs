@@ -41,7 +41,6 @@
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
-mod backoff;
 mod base;
 mod daemon;
 mod events;

@@ -1,6 +1,6 @@
 //! The host's clock, its steps, and the offsets of other clocks from it.
 
-use crate::backoff::Backoff;
+use e2l_transport::Backoff;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// Largest clock offset or step that is not recorded on the ledger, in nanoseconds.

@@ -1,8 +1,8 @@
 //! Heartbeats: periodic events that let every actor tell an idle host from one that is no longer watched.
 
-use crate::backoff::Backoff;
 use crate::base::stats::Stats;
 use e2l_ledger::event::report::Heartbeat;
+use e2l_transport::Backoff;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 

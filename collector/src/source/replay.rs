@@ -1,12 +1,12 @@
-//! A recording of `docker events` or `podman events`, in JSON.
+//! The source that replays a JSON recording of `docker events` or `podman events`.
 
 mod objects;
 mod podman;
 
-use super::docker::Dialect;
-use super::engine_event::{EngineEvent, LineError};
-use super::{Given, Resume, Source, SourceError, Sourced};
 use crate::clock::now_nano;
+use crate::source::docker::Dialect;
+use crate::source::engine_event::{EngineEvent, LineError};
+use crate::source::interface::{Given, Resume, Source, SourceError, Sourced};
 use e2l_ledger::event::Event;
 use futures::future::BoxFuture;
 use objects::Objects;
@@ -28,14 +28,14 @@ pub enum ReplayPace {
     Recorded,
 }
 
-/// See the module.
+/// The source that replays a recording from a file.
 pub struct ReplaySource {
     path: PathBuf,
     pace: ReplayPace,
 }
 
 impl ReplaySource {
-    /// Of a file.
+    /// Creates a source for the recording at `path`.
     pub fn new(path: &Path, pace: ReplayPace) -> Self {
         Self {
             path: path.to_owned(),
@@ -44,7 +44,7 @@ impl ReplaySource {
     }
 }
 
-/// When the first event was recorded and when it was replayed.
+/// Paces a replay, relative to when its first event was recorded and when it was replayed.
 struct Pace {
     pace: ReplayPace,
     first: Option<(i64, Instant)>,
@@ -122,13 +122,14 @@ async fn replay(
     }
 }
 
-/// The event of a JSON object; `None` if it is about something that the ledger does not record, such as a network.
+/// The event of a JSON object; `None` if it is about something that the ledger does not record, such as a
+/// network.
 fn read(text: &str) -> Result<Option<Event>, LineError> {
     let mut event = EngineEvent::parse(text)?;
     if event.action.is_empty() {
         event = podman::parse(text).unwrap_or(event);
     }
-    // Docker has none of the words that this translates.
+    // Translating is safe for both dialects: Docker uses none of the Podman actions that are renamed.
     Dialect::Podman.translate(event).normalise(now_nano())
 }
 

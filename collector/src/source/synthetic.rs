@@ -1,12 +1,14 @@
-//! Invents events, at a rate or as fast as they become final. On a thread of its own, so that what inventing costs can be
-//! told from what collecting costs.
+//! The source of generated events, at a fixed rate or as fast as they become final. It has its own thread, so
+//! that its CPU time can be measured apart from the collector's.
 
-use super::invention::Invention;
-use super::{Given, Resume, Source, SourceError, Sourced};
+mod generator;
+
 use crate::clock::now_nano;
+use crate::source::interface::{Given, Resume, Source, SourceError, Sourced};
 use crate::stats::SharedStats;
 use futures::executor::block_on;
 use futures::future::BoxFuture;
+use generator::Generator;
 use nix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, channel};
@@ -17,26 +19,26 @@ use tokio::sync::{mpsc, oneshot};
 const THREAD: &str = "generator";
 /// Shortest sleep: events that are due within one are sent together, and a little late.
 const GRAIN: Duration = Duration::from_micros(500);
-/// Events between two looks at the thread's CPU time.
+/// Number of events between two measurements of the thread's CPU time.
 const LOOK: u64 = 512;
 
-/// What is invented.
+/// Settings of the synthetic source.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SyntheticOptions {
     /// Events a second; without it, or with 0, as fast as they become final.
     #[serde(default)]
     pub rate: Option<f64>,
-    /// Containers that they are about.
+    /// Number of simulated containers.
     #[serde(default = "default_containers")]
     pub containers: u32,
-    /// How many events, if that is the end.
+    /// Stop after this many events.
     #[serde(default)]
     pub events: Option<u64>,
-    /// For how many seconds, if that is the end.
+    /// Stop after this many seconds.
     #[serde(default)]
     pub duration_s: Option<u64>,
-    /// Makes the same ids again.
+    /// A seed that makes the ids reproducible.
     #[serde(default)]
     pub seed: Option<u64>,
 }
@@ -45,7 +47,7 @@ fn default_containers() -> u32 {
     10
 }
 
-/// Where nothing is configured: slow enough to watch.
+/// The default rate is slow enough for a person to watch.
 impl Default for SyntheticOptions {
     fn default() -> Self {
         Self {
@@ -58,14 +60,14 @@ impl Default for SyntheticOptions {
     }
 }
 
-/// See the module.
+/// The source that emits generated events.
 pub struct SyntheticSource {
     options: SyntheticOptions,
     stats: SharedStats,
 }
 
 impl SyntheticSource {
-    /// With these options. What inventing costs is written to `stats`.
+    /// Creates the source. The generator's CPU time is written to `stats`.
     pub fn new(options: SyntheticOptions, stats: SharedStats) -> Self {
         Self { options, stats }
     }
@@ -96,8 +98,8 @@ impl Source for SyntheticSource {
             std::thread::Builder::new()
                 .name(THREAD.to_owned())
                 .spawn(move || {
-                    invent(&self.options, &events, &stopped, &self.stats);
-                    // Nobody listens when the collector stops.
+                    generate(&self.options, &events, &stopped, &self.stats);
+                    // The receiver is gone if the collector is stopping.
                     let _ = ended.send(());
                 })
                 .map_err(|error| SourceError::Generator(error.to_string()))?;
@@ -107,13 +109,13 @@ impl Source for SyntheticSource {
     }
 }
 
-fn invent(
+fn generate(
     options: &SyntheticOptions,
     events: &mpsc::Sender<Given>,
     stopped: &Receiver<()>,
     stats: &SharedStats,
 ) {
-    let world = Invention::new(options.seed, options.containers);
+    let world = Generator::new(options.seed, options.containers);
     let (start, start_nano) = (Instant::now(), now_nano());
     let end = options.duration_s.map(Duration::from_secs);
     let rate = options.rate.unwrap_or_default();
@@ -127,8 +129,8 @@ fn invent(
             break;
         };
         let now = now_nano();
-        // The latency counts from when the event was meant to happen, so that a stall shows in every event that
-        // it delays.
+        // The latency counts from when the event was meant to happen, so that a stall shows in every event
+        // that it delays.
         let since_nano = after.map_or(now, |after| {
             start_nano.saturating_add(i64::try_from(after.as_nanos()).unwrap_or(i64::MAX))
         });
@@ -141,12 +143,12 @@ fn invent(
     note_cpu(stats);
 }
 
-/// When an event is meant to happen, from the start on; `None`: at once.
+/// Returns an event's scheduled time relative to the start, or `None` if the rate is unlimited.
 fn due(rate: f64, number: u64) -> Option<Duration> {
     (rate > 0.0).then(|| Duration::try_from_secs_f64(number as f64 / rate).unwrap_or(Duration::MAX))
 }
 
-/// Waits until then; false when it is time to stop.
+/// Sleeps until the deadline, if any. Returns `false` if the source must stop.
 fn wait(until: Option<Instant>, stopped: &Receiver<()>) -> bool {
     loop {
         let left = until.map_or(Duration::ZERO, |until| {
@@ -162,7 +164,7 @@ fn wait(until: Option<Instant>, stopped: &Receiver<()>) -> bool {
 }
 
 fn note_cpu(stats: &SharedStats) {
-    // Where the kernel does not tell, nothing is told apart.
+    // If the kernel does not report the thread's CPU time, it counts as the collector's.
     if let Ok(cpu) = clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID) {
         let micros = u64::try_from(Duration::from(cpu).as_micros()).unwrap_or(u64::MAX);
         stats.change(|stats| stats.generator_cpu_us = micros);
@@ -178,7 +180,7 @@ mod tests {
         let (sender, mut receiver) = mpsc::channel(4096);
         let (_running, stopped) = channel();
         let stats = SharedStats::default();
-        invent(options, &sender, &stopped, &stats);
+        generate(options, &sender, &stopped, &stats);
         let mut events = Vec::new();
         while let Ok(Given::Event(sourced)) = receiver.try_recv() {
             events.push(sourced.event);

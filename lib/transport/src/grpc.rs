@@ -1,11 +1,10 @@
-//! What callers and servers share: the messages, their codec and statuses, and the memory that a call may take.
+//! The gRPC layer that clients and servers share: messages, codec, statuses, errors and callers' quotas.
 
 pub(crate) mod codec;
 pub(crate) mod error;
 pub(crate) mod framing;
+pub(crate) mod quota;
 pub(crate) mod record;
-pub(crate) mod remedy;
-pub(crate) mod share;
 pub(crate) mod status;
 #[allow(
     missing_docs,

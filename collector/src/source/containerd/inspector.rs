@@ -1,17 +1,17 @@
-//! The task that asks containerd for its state and puts the answers behind the events that were read before them.
+//! The task that lists containerd's state and queues each snapshot behind the events read so far.
 //!
-//! A shim changes a task's state first and tells of it a little later, so that an answer waits for events that it may be
-//! ahead of. Of whom one comes meanwhile, it is asked again.
+//! A shim changes a task's state first and publishes the event a little later. So a snapshot is held back
+//! until such events have arrived. A container that gets an event meanwhile is inspected again.
 
 use super::client::{Client, ContainerdError};
-use super::roster::Roster;
 use super::state::{ReadState, State};
-use crate::backoff::Backoff;
+use super::task_table::TaskTable;
 use crate::clock::{Ahead, now_nano};
 use crate::reconcile::{Inspected, Inventory};
-use crate::source::Asked;
-use crate::source::intake::{Intake, PUBLISHED_WITHIN};
-use crate::source::unknown::{Failures, Part, Unknown};
+use crate::source::common::health::{EngineHealth, Failures, RequestKind};
+use crate::source::common::intake::{Intake, PUBLISHED_WITHIN};
+use crate::source::interface::Asked;
+use e2l_transport::Backoff;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -20,37 +20,38 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// How much later than its state a task's event is read, at most, unless its shim is in trouble.
-const TOLD_LATER: Duration = Duration::from_millis(500);
-/// First and longest pause before it is asked again.
-const AGAIN: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(60));
+/// Longest delay between a task's change of state and its event, if its shim is healthy.
+const EVENT_DELAY: Duration = Duration::from_millis(500);
+/// Shortest and longest backoff before containers are inspected again.
+const BACKOFF: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(60));
 /// Pause after a round that failed.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 
 type Names = BTreeSet<String>;
 
-/// See the module.
+/// Periodically reads containerd's state, for the comparison with the record.
 pub struct Inspector<S> {
-    /// Where containerd is.
+    /// containerd's socket.
     pub socket: PathBuf,
     /// Reads the state.
     pub state: S,
-    /// Takes the answers.
+    /// The queue that receives the snapshots.
     pub intake: Arc<Intake>,
-    /// Learns which tasks there are.
-    pub roster: Arc<Mutex<Roster>>,
-    /// Between two rounds; `None`: only when a subscription begins.
+    /// The table of tasks, which is updated with the tasks found.
+    pub task_table: Arc<Mutex<TaskTable>>,
+    /// Interval between rounds. With `None`, a round runs only when a subscription begins.
     pub every: Option<Duration>,
-    /// Counts the subscriptions; even: there is none.
+    /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Receiver<u64>,
-    /// Room for answers.
-    pub places: Arc<Semaphore>,
-    /// Takes what is not known.
-    pub unknown: Unknown,
+    /// Limits how many snapshots wait in the queue.
+    pub slots: Arc<Semaphore>,
+    /// Receives the failures that raise an alarm.
+    pub health: EngineHealth,
 }
 
 impl<S: ReadState> Inspector<S> {
-    /// Asks at the beginning of each subscription, after each period, and again for the ids that are sent to `again`.
+    /// Runs a round when a subscription begins, after each interval, and when container ids are sent to
+    /// `again`.
     pub async fn run(
         mut self,
         again: mpsc::UnboundedSender<Vec<String>>,
@@ -59,16 +60,16 @@ impl<S: ReadState> Inspector<S> {
         let mut names = Names::new();
         let mut failures = Failures::default();
         while self.connected().await {
-            let mut pauses = Backoff::new(AGAIN.0, AGAIN.1);
+            let mut pauses = Backoff::new(BACKOFF.0, BACKOFF.1);
             loop {
                 let asked = std::mem::take(&mut names);
                 let done = self.round(&asked, &again).await;
-                failures.note(&self.unknown, &done, false);
+                failures.note(&self.health, &done, false);
                 let pause = match done {
                     Ok(()) => self.every,
                     Err(error) => {
-                        tracing::warn!(socket = %self.socket.display(), %error, "containerd does not tell its state");
-                        // They are still wanted.
+                        tracing::warn!(socket = %self.socket.display(), %error, "cannot read containerd's state: trying again");
+                        // Keep the requested containers for the next round.
                         names = asked;
                         Some(self.every.unwrap_or(AFTER_FAILURE).min(AFTER_FAILURE))
                     }
@@ -97,8 +98,8 @@ impl<S: ReadState> Inspector<S> {
 
     async fn connected(&mut self) -> bool {
         if self.epoch.borrow().is_multiple_of(2) {
-            // The reader says that nothing is known.
-            self.unknown.is_known(Part::State);
+            // While disconnected, the reader raises its own alarm.
+            self.health.mark_working(RequestKind::State);
         }
         let found = self
             .epoch
@@ -109,14 +110,15 @@ impl<S: ReadState> Inspector<S> {
         found
     }
 
-    /// Asks for all, and says of those that were asked for by name and are not there that they are gone.
+    /// Lists all containers and queues the snapshot. Containers in `names` that are not found are reported as
+    /// gone.
     async fn round(
         &self,
         names: &Names,
         again: &mpsc::UnboundedSender<Vec<String>>,
     ) -> Result<(), ContainerdError> {
-        // It is closed never.
-        let Ok(place) = Arc::clone(&self.places).acquire_owned().await else {
+        // The semaphore is never closed.
+        let Ok(place) = Arc::clone(&self.slots).acquire_owned().await else {
             return Ok(());
         };
         let epoch = *self.epoch.borrow();
@@ -128,16 +130,16 @@ impl<S: ReadState> Inspector<S> {
             is_partial,
         } = self.state.read(&client, names).await?;
         match &unlisted {
-            Some(namespace) => self.unknown.is_missing(
-                Part::Container,
+            Some(namespace) => self.health.mark_failing(
+                RequestKind::Container,
                 format!("a container in the namespace {namespace} is too large to be listed: delete it"),
             ),
-            None => self.unknown.is_known(Part::Container),
+            None => self.health.mark_working(RequestKind::Container),
         }
         let inspected_nano = now_nano();
-        sleep(TOLD_LATER).await;
+        sleep(EVENT_DELAY).await;
         if *self.epoch.borrow() != epoch {
-            // Another subscription, or none: its beginning asks again.
+            // The subscription has ended. The next one starts a new round.
             return Ok(());
         }
         let listed: Names = seen.iter().map(|seen| seen.name.clone()).collect();
@@ -150,7 +152,7 @@ impl<S: ReadState> Inspector<S> {
             Some((seen.name, Some(there)))
         }));
         let now = now_nano();
-        self.intake.answer(Asked {
+        self.intake.push_snapshot(Asked {
             inventory: Inventory {
                 asked_at,
                 read_nano: (!epoch.is_multiple_of(2)).then_some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),
@@ -161,7 +163,7 @@ impl<S: ReadState> Inspector<S> {
                 services: None,
             },
             inspected_nano,
-            // It runs on this host, and does not tell what its clock shows.
+            // containerd runs on this host, so it has the collector's clock.
             ahead: Ahead::shown_between(now, now, now),
             again: again.clone(),
             place,
@@ -169,12 +171,12 @@ impl<S: ReadState> Inspector<S> {
         Ok(())
     }
 
-    /// When its task was started, if that was read.
+    /// Adds the task's start time, if its start event was read.
     fn with_start(&self, mut there: Inspected, pid: Option<u32>) -> Inspected {
-        let mut roster = self.roster.lock();
+        let mut task_table = self.task_table.lock();
         if let Some(pid) = pid {
-            roster.is_there(&there.id, pid);
-            there.started_nano = roster.started_nano(&there.id, pid);
+            task_table.is_there(&there.id, pid);
+            there.started_nano = task_table.started_nano(&there.id, pid);
         }
         there
     }

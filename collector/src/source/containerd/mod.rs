@@ -1,7 +1,7 @@
-//! Events of a containerd, as they happen, and its state, to find out what did not come as an event.
+//! The source for containerd: its live events, and snapshots of its state that reveal missed events.
 //!
-//! Four tasks: one does nothing but read into memory ([`reader`]); one asks for the state ([`inspector`]); one adds to
-//! each event what its container is; the last drops the labels of images ([`ImageLabels`]).
+//! [`reader`] only reads events into memory, and [`inspector`] lists the state. Both feed one queue. From
+//! there [`describer`] adds each container's image and labels, and [`ImageLabels`] drops inherited labels.
 
 #[allow(
     dead_code,
@@ -19,23 +19,23 @@ mod images;
 mod inspector;
 mod reader;
 mod resources;
-mod roster;
 mod selection;
 mod state;
-mod wording;
+mod task_table;
+mod translate;
 
 pub(super) use api::cri;
 pub(super) use client::{Client, ContainerdError};
 pub(super) use host::own_host;
 pub use selection::ContainerdOptions;
 pub(super) use selection::{KUBERNETES, name, split};
-pub(super) use state::{ReadState, Seen, State};
+pub(super) use state::{FoundContainer, ReadState, State};
 
-use super::docker::EngineOptions;
-use super::image_labels::{ImageLabels, QUEUE};
-use super::intake::{Intake, Outlet};
-use super::unknown::{Unknown, feel_pulse};
-use super::{Given, Resume, Source, SourceError};
+use crate::source::common::health::{EngineHealth, monitor_liveness};
+use crate::source::common::image_labels::{ImageLabels, QUEUE};
+use crate::source::common::intake::{Intake, Outlet};
+use crate::source::interface::{Given, Resume, Source, SourceError};
+use crate::source::options::EngineOptions;
 use crate::stats::SharedStats;
 use describer::Describer;
 use e2l_ledger::event::Observation;
@@ -44,20 +44,21 @@ use images::ContainerdImages;
 use inspector::Inspector;
 use parking_lot::Mutex;
 use reader::Reader;
-use roster::Roster;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use task_table::TaskTable;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 
-/// Where it is, unless `CONTAINERD_ADDRESS` says.
+/// containerd's socket, unless `CONTAINERD_ADDRESS` is set.
 const DEFAULT_SOCKET: &str = "/run/containerd/containerd.sock";
-/// With more events waiting, a container is described only at its creation. Tariffs need the labels of that event.
+/// Above this many queued events, only `create` events trigger a lookup of their container. Tariffs need the
+/// labels of that event.
 const DESCRIBED_BACKLOG: usize = 4096;
-/// Answers that may wait.
-const ANSWERS: usize = 2;
+/// Most state snapshots that may wait in the queue.
+const MAX_SNAPSHOTS: usize = 2;
 
-/// See the module.
+/// The source that records containerd.
 pub struct ContainerdSource {
     socket: PathBuf,
     selection: ContainerdOptions,
@@ -66,8 +67,8 @@ pub struct ContainerdSource {
 }
 
 impl ContainerdSource {
-    /// The containerd at a socket, else at the one that containerd's own client would use. Whether it answers is written to
-    /// `stats`.
+    /// Creates a source for the containerd at `socket`, by default at the socket that containerd's own client
+    /// uses. Alarms go to `stats`.
     pub fn new(
         socket: Option<&Path>,
         selection: ContainerdOptions,
@@ -84,12 +85,13 @@ impl ContainerdSource {
         }
     }
 
-    /// Where containerd is.
+    /// Returns containerd's socket.
     pub(super) fn socket(&self) -> &Path {
         &self.socket
     }
 
-    /// Starts the tasks that read the events and the state. `node` is the name of the Kubernetes node, if containerd is read as one.
+    /// Starts the tasks that read the events and the state. `node` is the name of the Kubernetes node, if
+    /// containerd is read as one.
     pub(super) fn subscribe(
         &self,
         resume: &Resume,
@@ -98,29 +100,29 @@ impl ContainerdSource {
     ) -> Subscription {
         let (intake, outlet) = Intake::new(resume, self.options.memory_max_bytes);
         let (epoch, epochs) = watch::channel(0);
-        let roster = Arc::new(Mutex::new(Roster::new(&resume.alive)));
-        let unknown = Unknown::new(self.stats.clone());
+        let task_table = Arc::new(Mutex::new(TaskTable::new(&resume.alive)));
+        let health = EngineHealth::new(self.stats.clone());
         let pulse = {
             let (socket, every) = (self.socket.clone(), self.options.pulse);
             let ask = move || client::is_there(socket.clone(), every);
-            feel_pulse(unknown.clone(), every, epochs.clone(), ask)
+            monitor_liveness(health.clone(), every, epochs.clone(), ask)
         };
         let inspector = Inspector {
             socket: self.socket.clone(),
             state,
             intake: Arc::clone(&intake),
-            roster: Arc::clone(&roster),
+            task_table: Arc::clone(&task_table),
             every: self.options.reconcile_every,
             epoch: epochs,
-            places: Arc::new(Semaphore::new(ANSWERS)),
-            unknown,
+            slots: Arc::new(Semaphore::new(MAX_SNAPSHOTS)),
+            health,
         };
         let reader = Reader {
             socket: self.socket.clone(),
             selection: self.selection.clone(),
             node,
             intake: Arc::clone(&intake),
-            roster,
+            task_table,
             read_nano: resume.read_nano.unwrap_or(resume.floor_nano),
             identity: None,
             epoch,
@@ -140,14 +142,14 @@ impl ContainerdSource {
     }
 }
 
-/// The tasks that read a containerd. They end when `outlet` is dropped.
+/// The running tasks that read containerd, with their queue. The tasks end when `outlet` is dropped.
 pub(super) struct Subscription {
     pub tasks: JoinSet<()>,
-    /// Takes further events, in order with containerd's.
+    /// The queue's input, for further events that must be ordered with containerd's.
     pub intake: Arc<Intake>,
-    /// Gives the events and the state.
+    /// The queue's output: events and state snapshots.
     pub outlet: Outlet,
-    /// Requests a comparison, with these containers in it.
+    /// Requests a state snapshot that includes the given containers.
     pub inspect: mpsc::UnboundedSender<Vec<String>>,
 }
 
@@ -169,7 +171,7 @@ impl Source for ContainerdSource {
     }
 
     fn repeats(&self) -> bool {
-        // A shim may tell again what containerd did not confirm.
+        // A shim may publish an event again if containerd did not acknowledge it.
         true
     }
 
@@ -191,7 +193,7 @@ impl Source for ContainerdSource {
                 ImageLabels::new(ContainerdImages(self.socket.clone()), self.stats).run(to_clean, events),
             );
             tasks.spawn(pass_on(Describer::new(self.socket), outlet, described));
-            // Its end ends the others.
+            // When `pass_on` ends it drops the outlet, which ends the other tasks.
             while tasks.join_next().await.is_some() {}
             Ok(())
         })

@@ -1,20 +1,22 @@
-//! The task that does nothing but read. containerd keeps what a subscriber has not read, and nothing for one that is not
-//! there: what happened meanwhile is known from its state only, so that each subscription begins with a gap.
+//! The task that reads containerd's events into memory.
+//!
+//! containerd buffers events for a connected subscriber, but keeps no history. So each subscription begins
+//! with a gap, and earlier changes are inferred from the state.
 
 use super::api::events::Envelope;
 use super::client::{Client, ContainerdError};
 use super::host::own_host;
-use super::roster::Roster;
 use super::selection::ContainerdOptions;
-use super::wording;
-use crate::backoff::Backoff;
+use super::task_table::TaskTable;
+use super::translate;
 use crate::clock::now_nano;
 use crate::gap;
-use crate::source::EngineIdentity;
-use crate::source::NOT_READ;
-use crate::source::intake::{Intake, Origin, PUBLISHED_WITHIN};
+use crate::source::common::identity::EngineIdentity;
+use crate::source::common::intake::{Intake, Origin, PUBLISHED_WITHIN};
+use crate::source::interface::NOT_READ;
 use crate::stats::SharedStats;
 use e2l_ledger::event::report::EngineReport;
+use e2l_transport::Backoff;
 use parking_lot::Mutex;
 use std::path::PathBuf;
 use std::pin::pin;
@@ -24,37 +26,37 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tonic::Streaming;
 
-/// Why each subscription begins with a gap.
-const FORGETS: &str = "containerd remembers no events, and the collector was not connected";
-/// containerd answers a subscription with the first event only. After so long it surely has begun.
+/// The reason recorded in the gap that begins each subscription.
+const GAP_REASON: &str = "containerd remembers no events, and the collector was not connected";
+/// containerd confirms a subscription only with its first event. After this time it is assumed to be active.
 const BEGUN: Duration = Duration::from_millis(500);
-/// Name and version of the interface.
+/// Name and version of the event API, as recorded in the engine report.
 const API: &str = "containerd.services.events.v1";
 
-/// See the module.
+/// Subscribes to containerd's events, and reconnects when the stream ends.
 pub struct Reader {
-    /// Where containerd is.
+    /// containerd's socket.
     pub socket: PathBuf,
-    /// What of it is read.
+    /// The namespaces to record.
     pub selection: ContainerdOptions,
-    /// The Kubernetes node that it runs on, if it is read as one.
+    /// The Kubernetes node's name, if this reader serves the Kubernetes source.
     pub node: Option<String>,
-    /// Takes what is read.
+    /// The queue that receives the events.
     pub intake: Arc<Intake>,
-    /// Knows which tasks there are.
-    pub roster: Arc<Mutex<Roster>>,
-    /// Up to when everything was read, or is not this spool's, nanoseconds since the Unix epoch.
+    /// The table of tasks, which the events update.
+    pub task_table: Arc<Mutex<TaskTable>>,
+    /// Events up to this time were read or predate the spool. Nanoseconds since the Unix epoch.
     pub read_nano: i64,
-    /// What containerd was when it was last recorded.
+    /// The container engine's identity as last recorded.
     pub identity: Option<EngineIdentity>,
-    /// Counts the subscriptions; even: there is none.
+    /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Sender<u64>,
-    /// Takes whether it answers.
+    /// Receives the alarm while containerd is unreachable.
     pub stats: SharedStats,
 }
 
 impl Reader {
-    /// Reads until nobody listens; connects again whenever the stream ends.
+    /// Reads until the queue is closed. Reconnects with backoff whenever the stream ends.
     pub async fn run(mut self) {
         let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
         let intake = Arc::clone(&self.intake);
@@ -86,7 +88,7 @@ impl Reader {
         }
     }
 
-    /// One subscription.
+    /// Subscribes, and reads until the stream ends.
     async fn subscribe(&mut self, pauses: &mut Backoff) -> Result<(), ContainerdError> {
         let client = Client::connect(&self.socket).await?;
         self.greet(&client).await?;
@@ -95,10 +97,10 @@ impl Reader {
             stream = &mut begin => Some(stream?),
             () = sleep(BEGUN) => None,
         };
-        // It is still the same.
+        // Check that containerd has not gone away during the wait.
         client.version().await?;
         let begun_nano = now_nano();
-        self.say_gap(begun_nano);
+        self.record_gap(begun_nano);
         self.epoch.send_modify(|epoch| *epoch += 1);
         self.stats.trouble(NOT_READ, false);
         pauses.reset();
@@ -127,14 +129,14 @@ impl Reader {
         if self.identity.as_ref() != Some(&identity) {
             let address = format!("unix://{}", self.socket.display());
             self.intake
-                .say(identity.statement(self.intake.collector(), &address, now_nano()));
+                .push(identity.statement(self.intake.collector(), &address, now_nano()));
             self.identity = Some(identity);
         }
         Ok(())
     }
 
-    /// What was before is known from its state only.
-    fn say_gap(&mut self, to_nano: i64) {
+    /// Records a gap from the last event read up to `to_nano`.
+    fn record_gap(&mut self, to_nano: i64) {
         tracing::warn!(
             alarm = true, socket = %self.socket.display(),
             "containerd remembers no events: a gap is recorded, and what its state shows is inferred"
@@ -142,7 +144,7 @@ impl Reader {
         let from_nano = self.read_nano.saturating_sub(PUBLISHED_WITHIN);
         let bounds = (from_nano.min(to_nano), to_nano);
         self.intake
-            .say(gap::unproven(self.intake.collector(), FORGETS, bounds));
+            .push(gap::unproven(self.intake.collector(), GAP_REASON, bounds));
         self.read_nano = to_nano;
     }
 
@@ -155,7 +157,7 @@ impl Reader {
             if !self.selection.selects(&envelope.namespace) {
                 continue;
             }
-            let event = wording::event(&envelope, &mut self.roster.lock());
+            let event = translate::event(&envelope, &mut self.task_table.lock());
             match event {
                 Ok(Some(event)) => {
                     self.read_nano = event.time_nano;

@@ -6,8 +6,9 @@
 //! API server, this node ─► requests, limits, owner, labels ┘
 //! ```
 //!
-//! The ledger has one container for each container of a pod, and each restart is a run of it. containerd has a new container for
-//! each run, and a sandbox for each pod. [`node::Node`] translates between the two, and knows no clock or network.
+//! The ledger has one container for each container of a pod, and each restart is a run of it. containerd has
+//! a new container for each run, and a sandbox for each pod. [`node::Node`] translates between the two, and
+//! knows no clock or network.
 
 mod api_server;
 mod node;
@@ -16,15 +17,16 @@ mod runtime;
 #[cfg(test)]
 mod tests;
 
-use super::containerd::{
+use crate::clock::now_nano;
+use crate::gap;
+use crate::source::common::intake::{Intake, Origin, Outlet};
+use crate::source::containerd::{
     Client, ContainerdError, ContainerdOptions, ContainerdSource, KUBERNETES, ReadState, State, Subscription,
     name, own_host, split,
 };
-use super::engine_event::EngineActor;
-use super::intake::{Intake, Origin, Outlet};
-use super::{EngineEvent, EngineOptions, Given, LeftOut, Resume, Source, SourceError, Sourced};
-use crate::clock::now_nano;
-use crate::gap;
+use crate::source::engine_event::{EngineActor, EngineEvent};
+use crate::source::interface::{Given, LeftOut, Resume, Source, SourceError, Sourced};
+use crate::source::options::EngineOptions;
 use crate::stats::SharedStats;
 use api_server::{Change, PodWatch};
 use e2l_ledger::event::{Event, EventKind};
@@ -44,13 +46,13 @@ const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(10);
 const POD_TIMEOUT: Duration = Duration::from_secs(2);
 /// Between two checks while waiting.
 const POLL: Duration = Duration::from_millis(10);
-/// The trouble while pods are not watched.
+/// The alarm that is raised while pods are not watched.
 const API_AWAY: &str =
     "the Kubernetes API server is not read, so new containers lack requests, limits, workload and labels";
 
 type SharedNode = Arc<Mutex<Node>>;
 
-/// See the module.
+/// The source that records a Kubernetes node.
 pub struct KubernetesSource {
     containerd: ContainerdSource,
     watches: Vec<PodWatch>,
@@ -60,8 +62,8 @@ pub struct KubernetesSource {
 }
 
 impl KubernetesSource {
-    /// The node that `NODE_NAME` names, else the one with this host's name. `socket` is as for [`ContainerdSource::new`]. Without
-    /// `namespaces` all are read.
+    /// Creates a source for the node that `NODE_NAME` names, by default this host. `socket` is as for
+    /// [`ContainerdSource::new`]. An empty `namespaces` selects all.
     pub fn new(
         socket: Option<&Path>,
         namespaces: BTreeSet<String>,
@@ -142,7 +144,8 @@ impl Source for KubernetesSource {
                 let (scope, stats) = (watch.namespace.clone(), self.stats.clone());
                 tasks.spawn(watch.run(move |change| {
                     let mut node = node.lock();
-                    // A comparison completes the containers that were recorded without their pods. It fails only when the source ends.
+                    // The API server is back: a comparison completes the containers that were recorded
+                    // without their pods. Sending fails only at shutdown.
                     if matches!(change, Change::Listed(_)) && node.api_error().is_some() {
                         let _ = inspect.send(Vec::new());
                     }
@@ -165,7 +168,8 @@ impl Source for KubernetesSource {
     }
 }
 
-/// The event for a change of a container's requests or limits, which the API server has told. `id` is containerd's.
+/// Builds the event for a change of a container's requests or limits. `id` is containerd's id of the
+/// container.
 fn resize(id: &str, time_nano: i64) -> EngineEvent {
     EngineEvent {
         kind: EventKind::Container.to_string(),
@@ -205,7 +209,7 @@ struct Translator {
 }
 
 impl Translator {
-    /// Passes everything on in order, until nobody listens.
+    /// Translates and forwards all items in order, until `events` is closed.
     async fn run(mut self, mut outlet: Outlet, events: mpsc::Sender<Given>) {
         wait_while(FIRST_LIST_TIMEOUT, || self.node.lock().is_connecting()).await;
         loop {
@@ -231,7 +235,7 @@ impl Translator {
         if self.node.lock().needs_status(&id, &sourced.event.action) {
             let is_start = sourced.event.action == "start";
             match self.learn(&id, is_start).await {
-                Err(why) if is_start => self.say_gap(&sourced.event, &why),
+                Err(why) if is_start => self.record_gap(&sourced.event, &why),
                 _ => {}
             }
         }
@@ -244,7 +248,8 @@ impl Translator {
         Given::LeftOut(LeftOut::of(sourced.print))
     }
 
-    /// Tells the node what a container of containerd is, unless it is a sandbox. The error says why that is not known.
+    /// Fetches a container's CRI status and passes it to the [`Node`]. Sandboxes are ignored. The error says
+    /// why the status is unavailable.
     async fn learn(&mut self, id: &str, is_start: bool) -> Result<(), String> {
         let failed = |error: ContainerdError| error.to_string();
         let client = match self.client.take() {
@@ -265,11 +270,12 @@ impl Translator {
         Ok(())
     }
 
-    /// Records that a run may be missing. A comparison finds it if Kubernetes still knows it.
-    fn say_gap(&self, start: &Event, why: &str) {
-        tracing::warn!(container = %start.actor_id, %why, "containerd does not tell a container's pod");
+    /// Records a gap for a run whose pod is unknown. A later comparison finds the run if Kubernetes still
+    /// knows it.
+    fn record_gap(&self, start: &Event, why: &str) {
+        tracing::warn!(container = %start.actor_id, %why, "cannot read a container's pod from containerd: a gap is recorded");
         let reason = "a container has started whose pod could not be read";
-        self.intake.say(gap::unproven(
+        self.intake.push(gap::unproven(
             self.intake.collector(),
             reason,
             (start.time_nano, now_nano()),

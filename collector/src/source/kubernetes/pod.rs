@@ -1,4 +1,5 @@
-//! What the collector keeps of a pod. Only the declared fields are parsed, so it never holds an environment or a command line.
+//! What the collector keeps of a pod. Only the declared fields are parsed, so it never holds an environment
+//! or a command line.
 
 use super::runtime::exit;
 use crate::labels::Labels;
@@ -102,7 +103,7 @@ pub struct Pod {
     pub is_being_deleted: bool,
     /// `KIND/NAME`.
     pub workload: String,
-    /// Its labels, without those that could say where a container belongs.
+    /// The pod's labels, without those that could forge a container's project or service.
     pub labels: Labels,
     /// By name, with init containers, sidecars and ephemeral containers.
     pub containers: BTreeMap<String, Container>,
@@ -122,7 +123,7 @@ pub struct Container {
 }
 
 impl Pod {
-    /// `workload` is its controller, as `KIND/NAME`.
+    /// Converts the API server's pod. `workload` is its controller, as `KIND/NAME`.
     pub fn of(object: PodObject, workload: String) -> Self {
         let (meta, spec, status) = (object.metadata, object.spec, object.status.unwrap_or_default());
         let statuses = [
@@ -141,7 +142,7 @@ impl Pod {
                 .chain(spec.init_containers)
                 .map(of_spec),
         );
-        // An ephemeral container cannot have resources. Those of its whole pod limit it.
+        // An ephemeral container has no limits of its own. It is limited by the sum for the whole pod.
         let sum = |limit: fn(&Resources) -> Option<i64>| {
             containers.values().try_fold(0_i64, |sum, container| {
                 sum.checked_add(limit(&container.resources)?)
@@ -231,12 +232,14 @@ impl ContainerStatus {
     }
 }
 
-/// Nanoseconds since the Unix epoch. A container that failed to start has the epoch itself as its start, which gives `None`.
+/// Nanoseconds since the Unix epoch. A container that failed to start has the epoch itself as its start,
+/// which gives `None`.
 fn nano(time: Option<&Time>) -> Option<i64> {
     time?.0.as_second().checked_mul(BILLION).filter(|nano| *nano > 0)
 }
 
-/// A Kubernetes quantity such as `250m`, `1.5Gi` or `1e3`, times `scale`, rounded up. `None` if it is malformed or too large.
+/// A Kubernetes quantity such as `250m`, `1.5Gi` or `1e3`, times `scale`, rounded up. `None` if it is
+/// malformed or too large.
 ///
 /// Source: <https://kubernetes.io/docs/reference/kubernetes-api/common-definitions/quantity/>
 fn quantity(text: &str, scale: i64) -> Option<i64> {

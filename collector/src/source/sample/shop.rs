@@ -1,7 +1,8 @@
 //! The schedule of the sample shop, a Compose project with six services. It knows no clock.
 //!
-//! `db`, `cache` and `proxy` always run. `web` and `worker` scale up by day, and get a rolling update every week. `reports` runs every
-//! night. On the 9th day the collector is down for some hours, and on the 17th the worker is in a crash loop.
+//! `db`, `cache` and `proxy` always run. `web` and `worker` scale up by day, and get a rolling update every
+//! week. `reports` runs every night. On the 9th day the collector is down for some hours, and on the 17th the
+//! worker is in a crash loop.
 
 use crate::gap;
 use crate::statement::statement;
@@ -107,7 +108,7 @@ impl Replica {
         self.event("die", to, facts)
     }
 
-    /// A run that ends well, and the removal after it.
+    /// Returns the events of a run that exits with code 0, followed by the container's removal.
     fn last_run(self, (from, to): (i64, i64)) -> [Event; 3] {
         [
             self.start(from),
@@ -117,13 +118,14 @@ impl Replica {
     }
 }
 
-/// Gives the shop's events in the order of their times, without an end.
+/// An endless generator of the shop's events, in order of time.
 pub struct Shop {
     collector: String,
     opened_nano: i64,
     /// Days that are scheduled so far.
     days: i64,
-    /// Scheduled events by time, and then in the order of scheduling. An inventory gets its content when it is due.
+    /// Scheduled events by time, and then in the order of scheduling. An inventory gets its content when it
+    /// is due.
     agenda: BTreeMap<(i64, usize), Event>,
     scheduled: usize,
     /// Start times of the running containers, by id.
@@ -131,7 +133,7 @@ pub struct Shop {
 }
 
 impl Shop {
-    /// `collector` is the id of the collector that records it.
+    /// Creates a shop that opens on `first_day` and is recorded by the collector with the id `collector`.
     pub fn new(first_day: Day, collector: &str) -> Self {
         Self {
             collector: collector.to_owned(),
@@ -143,7 +145,7 @@ impl Shop {
         }
     }
 
-    /// The next event, unless it is after this moment.
+    /// Returns the next event, unless it is later than `moment_nano`.
     pub fn next_until(&mut self, moment_nano: i64) -> Option<Event> {
         while self.opened_nano + self.days * DAY <= moment_nano {
             self.schedule_day(self.days);
@@ -163,7 +165,7 @@ impl Shop {
         Some(event)
     }
 
-    /// The containers that run after the last event given.
+    /// Builds an inventory of the containers that run after the last event returned.
     pub fn inventory(&self, time_nano: i64) -> Event {
         let containers = self.running.iter().map(|(id, started)| RunningContainer {
             id: id.clone(),
@@ -280,7 +282,8 @@ impl Shop {
         }
     }
 
-    /// The containers of one release. They start one after another, and each stops half a minute after its successor has started.
+    /// The containers of one release. They start one after another, and each stops half a minute after its
+    /// successor has started.
     fn schedule_replicas(&mut self, from: i64, next_release: i64) {
         for (turn, (service, number)) in (0..).zip([(WEB, 1), (WEB, 2), (WORKER, 1)]) {
             let (replica, mut started) = self.create(service, number, from + turn * 2 * MINUTE);

@@ -1,18 +1,18 @@
-//! How many connections there may be: in all, of a member, and of all members of one kind of an actor.
+//! Limits on established connections: in total, for each member, and for each group of an actor's members.
 
-use crate::accept::incoming::IncomingLimits;
-use crate::grpc::share::{Group, Kind, Quota, Share};
+use crate::accept::limits::IncomingLimits;
+use crate::grpc::quota::{CallerQuotas, Group, Kind, Quota};
 use e2l_ledger::Member;
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-/// One in so many places is kept for groups that have few connections, the same for each.
+/// One in this many connection slots is reserved, in equal parts for each group.
 const KEPT: usize = 4;
 
-/// Whoever has connections, or has had some and still has work done.
+/// The connection count and quota of one member or group. It is kept while their calls still use the quota.
 #[derive(Debug)]
-struct Taking {
+struct Usage {
     connections: usize,
     quota: Weak<Quota>,
 }
@@ -20,30 +20,32 @@ struct Taking {
 #[derive(Debug, Default)]
 struct Counts {
     all: usize,
-    members: HashMap<Option<Member>, Taking>,
-    groups: HashMap<Group, Taking>,
+    members: HashMap<Option<Member>, Usage>,
+    groups: HashMap<Group, Usage>,
 }
 
-/// Counts established connections. A member that opens too many shuts out itself, nobody else. An actor that issues itself too many
-/// members takes only places that no other actor must find: its peers, its collectors and its readers have some each.
+/// Counts and limits established connections.
+///
+/// A member that opens too many locks out only itself. An actor that issues itself many certificates cannot
+/// take the slots reserved for the other actors' peers, collectors and readers.
 #[derive(Debug, Clone)]
 pub(crate) struct Admission {
     limits: IncomingLimits,
     counts: Arc<Mutex<Counts>>,
 }
 
-/// One counted connection; dropping it makes room.
+/// The slot of one admitted connection. Dropping it frees the slot.
 #[derive(Debug)]
 pub(crate) struct Admitted {
     admission: Admission,
     member: Option<Member>,
     group: Group,
-    share: Share,
+    share: CallerQuotas,
 }
 
 impl Admitted {
-    /// What calls on it may take.
-    pub(crate) fn share(&self) -> Share {
+    /// Returns the quotas for calls on this connection.
+    pub(crate) fn share(&self) -> CallerQuotas {
         self.share.clone()
     }
 }
@@ -60,12 +62,13 @@ impl Admission {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Connections that are counted now.
+    /// Returns the number of established connections.
     pub(crate) fn count(&self) -> usize {
         self.counts().all
     }
 
-    /// Counts a connection, or says why there is no room for it. Places are kept for each of `actors`, those of the configuration.
+    /// Admits a connection, or returns why there is no slot for it. Slots are reserved for each of the
+    /// configuration's `actors`.
     pub(crate) fn admit<'a>(
         &self,
         member: Option<Member>,
@@ -80,7 +83,7 @@ impl Admission {
             ));
         }
         self.find_place(&counts, &group, actors)?;
-        let share = Share::new(
+        let share = CallerQuotas::new(
             count_one(&mut counts.members, &member, Quota::of_member),
             count_one(&mut counts.groups, &group, || Quota::of_group(group.kind)),
         );
@@ -93,7 +96,8 @@ impl Admission {
         })
     }
 
-    /// A quarter of all places is kept for those who have few.
+    /// Checks that a slot is free for `group`. A quarter of all slots is reserved for groups with few
+    /// connections.
     fn find_place<'a>(
         &self,
         counts: &Counts,
@@ -120,38 +124,39 @@ impl Admission {
             return Ok(());
         }
         Err(format!(
-            "there are {} connections already, {own} of such members of its actor, and the other {kept_free} places are kept for \
+            "there are {} connections already, {own} from the caller's actor in this role, and the other {kept_free} are reserved for \
              others: see `connections.total`",
             counts.all
         ))
     }
 }
 
-fn connections<K: Hash + Eq>(taking: &HashMap<K, Taking>, who: &K) -> usize {
-    taking.get(who).map_or(0, |taking| taking.connections)
+fn connections<K: Hash + Eq>(usage: &HashMap<K, Usage>, who: &K) -> usize {
+    usage.get(who).map_or(0, |usage| usage.connections)
 }
 
-/// Counts a connection. Whoever comes back finds the quota that his calls of before still take from.
+/// Counts a connection, and returns its quota. A caller that reconnects gets the quota that its earlier calls
+/// still use.
 fn count_one<K: Hash + Eq + Clone>(
-    taking: &mut HashMap<K, Taking>,
+    usage: &mut HashMap<K, Usage>,
     who: &K,
     quota: impl FnOnce() -> Arc<Quota>,
 ) -> Arc<Quota> {
-    taking.retain(|_, taking| taking.connections > 0 || taking.quota.strong_count() > 0);
-    let known = taking.get(who).and_then(|taking| taking.quota.upgrade());
+    usage.retain(|_, usage| usage.connections > 0 || usage.quota.strong_count() > 0);
+    let known = usage.get(who).and_then(|usage| usage.quota.upgrade());
     let quota = known.unwrap_or_else(quota);
-    let taking = taking.entry(who.clone()).or_insert(Taking {
+    let usage = usage.entry(who.clone()).or_insert(Usage {
         connections: 0,
         quota: Weak::new(),
     });
-    taking.connections += 1;
-    taking.quota = Arc::downgrade(&quota);
+    usage.connections += 1;
+    usage.quota = Arc::downgrade(&quota);
     quota
 }
 
-fn forget_one<K: Hash + Eq>(taking: &mut HashMap<K, Taking>, who: &K) {
-    if let Some(taking) = taking.get_mut(who) {
-        taking.connections = taking.connections.saturating_sub(1);
+fn forget_one<K: Hash + Eq>(usage: &mut HashMap<K, Usage>, who: &K) {
+    if let Some(usage) = usage.get_mut(who) {
+        usage.connections = usage.connections.saturating_sub(1);
     }
 }
 

@@ -1,9 +1,11 @@
 //! Refuses frames that `h2` would accept, and that would cost far more memory or time than they have bytes.
 //!
-//! Both sides must turn HPACK's dynamic table off, as our settings demand (RFC 7541, 4.2). An entry of that table keeps the whole buffer
-//! that it was read into, and one byte on the wire can stand for a long header. `h2` does not check that the other side turns it off.
+//! Both sides must turn HPACK's dynamic table off, as our settings demand (RFC 7541, 4.2). An entry of that
+//! table keeps the whole buffer that it was read into, and one byte on the wire can stand for a long header.
+//! `h2` does not check that the other side turns it off.
 //!
-//! A server must not send informational (1xx) responses either. gRPC never uses them, and `h2` would queue them without limit.
+//! A server must not send informational (1xx) responses either. gRPC never uses them, and `h2` would queue
+//! them without limit.
 
 use super::frames::{
     ACK, END_HEADERS, END_STREAM, Frame, Frames, HEAD, HEADERS, PADDED, PRIORITY, PUSH_PROMISE, SETTINGS,
@@ -22,7 +24,7 @@ const STATUS_200: u8 = 0x88;
 /// The error names the rule that the other side has broken.
 type Verdict = Result<(), &'static str>;
 
-/// Checks what the other side of one connection sends.
+/// Checks the HTTP/2 frames that the other side of one connection sends.
 #[derive(Debug)]
 pub(crate) struct FrameRules {
     frames: Frames,
@@ -30,10 +32,10 @@ pub(crate) struct FrameRules {
     is_callee: bool,
 }
 
-/// How far the other side is with turning its table off.
+/// The other side's progress in turning HPACK's dynamic table off.
 #[derive(Debug, PartialEq, Eq)]
 enum Table {
-    /// The settings are not acknowledged, and so many bytes have come.
+    /// Bytes received before the SETTINGS acknowledgement.
     Early(usize),
     /// The next headers must turn the table off.
     Acknowledged,
@@ -41,7 +43,7 @@ enum Table {
 }
 
 impl FrameRules {
-    /// For a connection that the other side has opened.
+    /// Creates the rules for frames from a client.
     pub(crate) fn for_caller() -> Self {
         Self {
             frames: Frames::after_preface(),
@@ -50,7 +52,7 @@ impl FrameRules {
         }
     }
 
-    /// For a connection that this side has opened.
+    /// Creates the rules for frames from a server.
     pub(crate) fn for_callee() -> Self {
         Self {
             frames: Frames::default(),
@@ -72,7 +74,7 @@ impl FrameRules {
 
     fn pass(&mut self, bytes: &[u8]) -> Verdict {
         self.frames.pass(bytes, |frame| match frame.kind {
-            // Neither side may send it, but `h2` fills the table from it before it says so.
+            // Neither side may send PUSH_PROMISE, but `h2` fills the HPACK table from it before rejecting it.
             PUSH_PROMISE => Err("the other side sends PUSH_PROMISE"),
             HEADERS if self.is_callee => check_answer(frame, &self.table).and(self.table.follow(frame)),
             _ => self.table.follow(frame),
@@ -124,7 +126,8 @@ fn first_header_byte(frame: &Frame<'_>) -> Option<u8> {
         .filter(|_| offset + usize::from(padding) < frame.length)
 }
 
-/// Allows only headers as a peer sends them: in one plain frame, and with status 200 unless they end their stream.
+/// Checks a response's HEADERS frame. It must be unpadded and complete, and have status 200 unless it ends
+/// the stream.
 fn check_answer(frame: &Frame<'_>, table: &Table) -> Verdict {
     // Our settings precede our first call, so the other side has read them by now.
     if matches!(table, Table::Early(_)) {

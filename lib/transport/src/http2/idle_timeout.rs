@@ -1,5 +1,5 @@
-//! Notices a connection over which nothing moves any more. On a slow line the answer to a ping comes long after the data before it. So
-//! every byte that arrives counts as a sign of life.
+//! Read and write timeouts for a stalled connection. Every received byte counts as activity, because on a
+//! slow line a ping's answer waits behind the data sent before it.
 
 use std::io;
 use std::pin::Pin;
@@ -7,33 +7,33 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// When something was last heard. Pure: times are arguments.
+/// The time of the last activity, and the longest silence allowed.
 #[derive(Debug)]
-struct Heard {
+struct LastActivity {
     at: Instant,
     max_wait: Duration,
 }
 
-impl Heard {
-    /// How much longer there is to wait; `None` if it was silent for too long.
+impl LastActivity {
+    /// Returns the deadline, or `None` if it has passed at `now`.
     fn until(&self, now: Instant) -> Option<Instant> {
         let until = self.at + self.max_wait;
         (until > now).then_some(until)
     }
 }
 
-/// Ends a connection that is silent for too long.
-pub(crate) struct Hearing {
-    heard: Heard,
+/// Fails a connection on which nothing has been received for too long.
+pub(crate) struct ReadTimeout {
+    heard: LastActivity,
     wake: Pin<Box<Sleep>>,
 }
 
-impl Hearing {
-    /// Of a connection that was made now.
+impl ReadTimeout {
+    /// Starts the timeout now.
     pub(crate) fn new(max_wait: Duration) -> Self {
         let at = Instant::now();
         Self {
-            heard: Heard { at, max_wait },
+            heard: LastActivity { at, max_wait },
             wake: Box::pin(sleep_until(at + max_wait)),
         }
     }
@@ -51,19 +51,22 @@ impl Hearing {
         poll
     }
 
-    /// Something has come.
+    /// Restarts the timeout.
     fn heard(&mut self) {
         self.heard.at = Instant::now();
     }
 
-    /// Ready when nothing has come for too long; wakes whoever waits for it then.
+    /// Polls for the timeout's expiry.
     fn poll_lost(&mut self, cx: &mut Context<'_>) -> Poll<io::Error> {
         loop {
             ready!(self.wake.as_mut().poll(cx));
             match self.heard.until(Instant::now()) {
                 Some(until) => self.wake.as_mut().reset(until),
                 None => {
-                    let why = format!("nothing has gone through for {} s", self.heard.max_wait.as_secs());
+                    let why = format!(
+                        "the connection has been stalled for {} s",
+                        self.heard.max_wait.as_secs()
+                    );
                     return Poll::Ready(io::Error::new(io::ErrorKind::TimedOut, why));
                 }
             }
@@ -71,16 +74,17 @@ impl Hearing {
     }
 }
 
-/// Ends a connection whose other side does not read. `h2` may stop reading while it cannot write, so [`Hearing`] does not notice that.
-pub(crate) struct Taking {
-    progress: Hearing,
+/// Fails a connection whose other side has stopped reading. [`ReadTimeout`] misses that case, because `h2`
+/// may stop reading while it cannot write.
+pub(crate) struct WriteTimeout {
+    progress: ReadTimeout,
     is_blocked: bool,
 }
 
-impl Taking {
+impl WriteTimeout {
     pub(crate) fn new(max_wait: Duration) -> Self {
         Self {
-            progress: Hearing::new(max_wait),
+            progress: ReadTimeout::new(max_wait),
             is_blocked: false,
         }
     }
@@ -92,7 +96,7 @@ impl Taking {
         poll: Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
         if !self.is_blocked {
-            // The time before does not count, because there was nothing to take.
+            // Start the timeout now: no write was pending before.
             self.progress.heard();
         }
         self.is_blocked = poll.is_pending();
@@ -108,7 +112,7 @@ mod tests {
     fn whoever_sends_a_large_answer_slowly_is_alive_and_who_is_silent_is_not() {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
-        let mut heard = Heard {
+        let mut heard = LastActivity {
             at: start,
             max_wait: Duration::from_secs(65),
         };
@@ -123,11 +127,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_connection_that_is_silent_is_lost() {
-        let mut hearing = Hearing::new(Duration::from_millis(50));
+        let mut read_timeout = ReadTimeout::new(Duration::from_millis(50));
         tokio::time::sleep(Duration::from_millis(40)).await;
-        hearing.heard();
+        read_timeout.heard();
         let heard = Instant::now();
-        let error = std::future::poll_fn(|cx| hearing.poll_lost(cx)).await;
+        let error = std::future::poll_fn(|cx| read_timeout.poll_lost(cx)).await;
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
         assert!(heard.elapsed() >= Duration::from_millis(50));
     }
