@@ -150,7 +150,7 @@ fn what_an_intruder_edited_is_not_shown_and_is_repaired() {
     });
     let shown = network.e2l("user", &["status", "peer"]);
     let shown = String::from_utf8(shown.stdout).unwrap();
-    assert!(shown.contains("all of it, without a finding, at "), "{shown}");
+    assert!(shown.contains("last full pass found no damage, at "), "{shown}");
     // Nobody else had anything to repair: no false alarm.
     for actor in ["provider", "developer"] {
         assert_eq!(

@@ -121,7 +121,7 @@ fn nobody_writes_into_anothers_history() {
     ];
     let verdict = said(&scene.network.e2l("user", &verify));
     let whose = format!(
-        "of container {id} provider/collector-1 has recorded exactly these 2 events in chaincode eventdb"
+        "of container {id} provider/collector-1 has recorded exactly these 2 events in contract eventdb"
     );
     assert!(verdict.contains(&whose), "{verdict}");
 }
@@ -268,7 +268,7 @@ fn containers_of_containerd_are_told_apart_whatever_they_are_called() {
         &scene.history(&["default/none"]),
         &[
             "no collector has recorded anything of default/none",
-            "(proven: the list",
+            "(proven: its list",
         ],
     );
 }
@@ -350,7 +350,7 @@ fn a_made_up_id_hides_neither_a_collector_nor_a_name() {
     );
     refused(
         &scene.history(&["provider/collector/coll"]),
-        &["has said anything about itself"],
+        &["has sent a report"],
     );
 }
 

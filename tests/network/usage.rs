@@ -336,7 +336,7 @@ fn what_makes_no_sense_gets_a_clear_sentence() {
     let cases: [(&[&str], i32, &str); 9] = [
         (&["--recorded-by", "provider/col"], 1, "has recorded nothing"),
         (&["--month", "2026-13"], 2, "is not a month"),
-        (&["--month", "2199-01"], 2, "still to come"),
+        (&["--month", "2199-01"], 2, "in the future"),
         (&["--since", "1h", "--until", "2h"], 2, "the period is empty"),
         (&["--since", "soon"], 2, "is not a moment"),
         (&["--by", "colour"], 2, "it must be service, image"),

@@ -86,9 +86,9 @@ fn proofs_hold_without_any_peer_and_no_altered_one_does() {
         network.stop_peer(actor);
     }
     let exactly = format!(
-        "of container {web} provider/collector-1 has recorded exactly these 4 events in chaincode eventdb"
+        "of container {web} provider/collector-1 has recorded exactly these 4 events in contract eventdb"
     );
-    let none = format!("of container {nobody} nobody has recorded anything in chaincode eventdb");
+    let none = format!("of container {nobody} nobody has recorded anything in contract eventdb");
     for (file, says) in [
         (&history, exactly.as_str()),
         (&receipt, "is on the ledger at height 3"),

@@ -58,7 +58,7 @@ fn a_bill_is_compared_by_what_its_rows_add_up_to() {
             one_row("720,NULL,7.20,EUR"),
             &[],
             0,
-            "NOT compared, because no column was found that says it: price",
+            "NOT compared, because no column was found for: price",
         ),
         (in_dollars.to_owned(), &columns, 1, "has amounts in `USD`"),
         (

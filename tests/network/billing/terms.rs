@@ -78,7 +78,7 @@ fn november_costs_what_each_price_list_says() {
     office.is_refused(
         "provider",
         &["statement", "draft", "--add", "VAT=19%"],
-        "taxes belong into the tariff",
+        "taxes belong in the tariff",
     );
 
     let day = e2l_event::Day::of(office.0.now + 2 * DAY).to_string();

@@ -150,7 +150,7 @@ fn a_witnesss_contradiction_is_shown_and_stops_the_acceptance() {
     office.agree_on(&TARIFF.replace("late_days", "witnesses = [\"user\"]\nlate_days"));
     let (network, bill) = (&office.0.network, path(&office.0.network, "bill.json"));
     office.does("provider", &["statement", "issue", "--out", &bill]);
-    let contradiction = "the witness user/witness has recorded 34 s of web otherwise";
+    let contradiction = "the witness user/witness has recorded 34 s of web differently";
     expect(
         &mut network.e2l_command("user", &["statement", "show", "provider/shop/1"]),
         0,

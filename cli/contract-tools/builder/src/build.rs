@@ -1,4 +1,4 @@
-//! The build.
+//! Compiles a contract's source reproducibly, and encodes the module as a component.
 
 use crate::built::Built;
 use crate::cargo::{Onlooker, run};
@@ -12,37 +12,41 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use wit_component::ComponentEncoder;
 
-/// The only target: nothing of it imports a system interface.
+/// The compilation target. It has no system interface, so a contract cannot import one.
 const TARGET: &str = "wasm32-unknown-unknown";
 
-/// Where every build happens, on every machine: cargo mixes the absolute paths of crates outside a workspace
-/// into symbol names, and with them into the bytes.
+/// The directory of every build, on every machine. It is fixed because cargo hashes the absolute paths of
+/// crates outside a workspace into symbol names, which would change the component's bytes.
 const BUILD_DIRECTORY: &str = "/tmp/event2ledger-chaincode-build";
 
-/// The toolchain of this repository: the compiler is part of what decides on the bytes.
+/// This repository's `rust-toolchain.toml`. The compiler version affects the component's bytes.
 pub(crate) const TOOLCHAIN_FILE: &str = include_str!("../../../../rust-toolchain.toml");
 
-/// Builds the contract in `source`, from nothing, in a copy of it at a fixed place. One build runs at a time.
+/// Builds the contract crate in `source` without a cache, in a copy at a fixed path.
+///
+/// A file lock lets one build run at a time on a machine.
 ///
 /// # Errors
-/// See [`BuildError`].
+/// The source cannot be read or does not compile, or the Rust toolchain is missing.
 pub fn build(source: &Path) -> Result<Built, BuildError> {
     build_tree(&SourceTree::read(source)?, None)
 }
 
-/// Builds a source that was read before. With `target`, what is compiled on the way stays in that directory: the next
-/// build of this contract takes a second, and believes what is there.
+/// Builds a source tree that is already in memory.
+///
+/// `target` is cargo's target directory. It makes the next build fast, but its cached artefacts are trusted.
+/// With `None` everything is compiled anew.
 ///
 /// # Errors
-/// See [`BuildError`].
+/// As for [`build`].
 pub fn build_tree(source: &SourceTree, target: Option<&Path>) -> Result<Built, BuildError> {
     build_in(source, target, None)
 }
 
-/// The same, for someone who looks on.
+/// Builds like [`build_tree`], but streams cargo's output to the caller and can be cancelled.
 ///
 /// # Errors
-/// See [`BuildError`].
+/// As for [`build`]; [`BuildError::Stopped`] after a cancellation.
 pub fn build_watched(
     source: &SourceTree,
     target: Option<&Path>,
@@ -52,11 +56,13 @@ pub fn build_watched(
 }
 
 impl Package {
-    /// Builds the source anew. This runs what the source brings: build scripts and procedural macros, its own and those
-    /// of the crates it names. Read it first.
+    /// Builds the package's source again, without a cache.
+    ///
+    /// This runs the build scripts and procedural macros of the source and of its dependencies, so read the
+    /// source first.
     ///
     /// # Errors
-    /// See [`BuildError`].
+    /// As for [`build`].
     pub fn rebuild(&self) -> Result<Built, BuildError> {
         build_tree(&self.source, None)
     }
@@ -80,12 +86,12 @@ fn build_in(
     let built = source
         .write_to(&work)
         .and_then(|staged| build_staged(source, &staged, &work, &target, onlooker));
-    // What is left behind is only in the way of the next build, which removes it too.
+    // A failure is harmless: the next build removes this directory too.
     let _ = std::fs::remove_dir_all(&work);
     built
 }
 
-/// The compiler that builds the crate in `directory`.
+/// Returns the toolchain that rustup selects for the crate in `directory`.
 pub(crate) fn toolchain(source: &SourceTree, directory: &Path) -> Result<Toolchain, BuildError> {
     let mut command = Command::new("rustc");
     command.arg("-vV").current_dir(directory);
@@ -95,8 +101,8 @@ pub(crate) fn toolchain(source: &SourceTree, directory: &Path) -> Result<Toolcha
         .ok_or_else(|| BuildError::NoCompiler(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
 }
 
-/// Has rustup take the toolchain that the contract's crate names, else this repository's; whichever the machine or
-/// the caller prefers, even this program's own under `cargo run`, must not reach the bytes.
+/// Makes rustup use the toolchain that the contract's crate pins, or else this repository's. The default of
+/// the machine or the caller (as under `cargo run`) must not affect the component's bytes.
 fn choose_toolchain(command: &mut Command, source: &SourceTree) {
     match channel(TOOLCHAIN_FILE) {
         Some(channel) if !source.names_toolchain() => command.env("RUSTUP_TOOLCHAIN", channel),
@@ -118,7 +124,7 @@ fn build_staged(
 ) -> Result<Built, BuildError> {
     let toolchain = toolchain(source, staged)?;
     let release = target.join(TARGET).join("release");
-    // Another contract's, where the directory is not new.
+    // A reused target directory may hold another contract's module.
     for module in modules(&release) {
         std::fs::remove_file(&module).map_err(fail(&module))?;
     }
@@ -145,7 +151,7 @@ fn compile(
     target: &Path,
     onlooker: Option<&mut Onlooker<'_>>,
 ) -> Result<(), BuildError> {
-    // Not $CARGO: that is one toolchain's own, rustup's chooses.
+    // Not `$CARGO`, which belongs to one toolchain: rustup's proxy must select the toolchain.
     let mut command = Command::new("cargo");
     command
         .current_dir(staged)
@@ -158,7 +164,7 @@ fn compile(
             "--target-dir",
         ])
         .arg(target);
-    // Whatever the caller's environment says about compiling must not reach the bytes.
+    // The caller's compiler settings must not affect the component's bytes.
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
         let steers = [
@@ -188,7 +194,7 @@ fn compile(
     Err(BuildError::Compile(said.text))
 }
 
-/// Paths in panic messages must not name this machine's directories.
+/// Returns rustc flags that keep this machine's directories out of the paths in panic messages.
 fn remap_flags(root: &Path) -> OsString {
     let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
     let cargo_home = std::env::var_os("CARGO_HOME").map_or_else(|| home.join(".cargo"), PathBuf::from);
@@ -205,7 +211,7 @@ fn remap_flags(root: &Path) -> OsString {
     flags
 }
 
-/// The modules in a directory; none where it is not there.
+/// Lists the `.wasm` files in a directory. A missing directory has none.
 fn modules(directory: &Path) -> impl Iterator<Item = PathBuf> {
     let entries = std::fs::read_dir(directory).into_iter().flatten();
     entries

@@ -3,13 +3,13 @@
 use crate::toolchain::Toolchain;
 use e2l_ledger::Digest;
 
-/// A component.
+/// The result of a build: a contract's component.
 #[derive(Debug, Clone)]
 pub struct Built {
-    /// Its bytes.
+    /// The component's WebAssembly bytes.
     pub component: Vec<u8>,
-    /// Digest that names it on the ledger.
+    /// The digest that identifies the component on the ledger.
     pub digest: Digest,
-    /// What built it.
+    /// The toolchain that built the component.
     pub toolchain: Toolchain,
 }

@@ -1,4 +1,4 @@
-//! Builds that are not repeated, for tests.
+//! A cache of built contracts, for tests.
 
 use crate::build::{build_tree, toolchain};
 use crate::built::Built;
@@ -8,12 +8,13 @@ use e2l_ledger::Domain;
 use std::io::Write;
 use std::path::Path;
 
-/// Builds the contract in `source`, or takes the component that an earlier call built from the same files with
-/// the same compiler and left in `directory`; what several contracts depend on is compiled once. For tests: what is
-/// in `directory` is believed.
+/// Builds the contract in `source`, unless `directory` has a component from the same files and compiler.
+///
+/// Dependencies that contracts share are compiled once. Use this only in tests, because the cache in
+/// `directory` is trusted.
 ///
 /// # Errors
-/// See [`BuildError`].
+/// As for [`build`](crate::build), or the cache cannot be written.
 pub fn build_once(source: &Path, directory: &Path) -> Result<Built, BuildError> {
     let tree = SourceTree::read(source)?;
     let toolchain = toolchain(&tree, source)?;
@@ -32,9 +33,9 @@ pub fn build_once(source: &Path, directory: &Path) -> Result<Built, BuildError> 
             toolchain,
         });
     }
-    // `e2l` uses the same place if a test sets XDG_CACHE_HOME to `directory`.
+    // `e2l` shares this target directory if a test sets XDG_CACHE_HOME to `directory`.
     let built = build_tree(&tree, Some(&directory.join("e2l/contracts")))?;
-    // Renamed into place: another test program may read it at any moment.
+    // Write atomically, because another test program may read the file at any moment.
     let mut file = tempfile::NamedTempFile::new_in(directory).map_err(fail(directory))?;
     file.write_all(&built.component).map_err(fail(&path))?;
     file.persist(&path).map_err(|error| fail(&path)(error.error))?;

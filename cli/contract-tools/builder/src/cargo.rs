@@ -1,4 +1,4 @@
-//! Runs cargo, for someone who looks on or for nobody.
+//! Runs cargo, optionally with streamed output and cancellation.
 
 use crate::error::BuildError;
 use nix::sys::signal::{Signal, killpg};
@@ -9,31 +9,31 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
 
-/// How often it is asked whether the build shall stop.
+/// How often a running build checks for cancellation.
 const EVERY: Duration = Duration::from_millis(50);
 
-/// Someone who looks on while a contract is built.
+/// Callbacks and options with which a caller follows a build's output and cancels the build.
 pub struct Onlooker<'a> {
-    /// Whether messages may be coloured.
+    /// Whether cargo's output is coloured.
     pub colour: bool,
-    /// Whether warnings and errors are all that is wanted, without what is compiled in which order.
+    /// Whether cargo prints only warnings and errors, and no progress.
     pub quiet: bool,
-    /// Gets what cargo and the compiler say, as it comes: one line, or the start of one.
+    /// Receives each line of cargo's standard error as it is written, without the line break.
     pub line: &'a mut dyn FnMut(&str),
-    /// Whether the build shall stop.
+    /// Returns true to cancel the build. It is polled every 50 ms.
     pub stopped: &'a (dyn Fn() -> bool + Sync),
 }
 
-/// What cargo came to, and all it said.
+/// Cargo's exit status and standard error.
 pub(crate) struct Said {
     pub status: ExitStatus,
     pub text: String,
 }
 
-/// Runs cargo to its end.
+/// Runs cargo and waits until it exits.
 ///
 /// # Errors
-/// It cannot be started, or the onlooker has it stopped.
+/// Cargo cannot be started, or the caller cancels the build.
 pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> Result<Said, BuildError> {
     let Some(onlooker) = onlooker else {
         let output = command.output().map_err(BuildError::NoCargo)?;
@@ -43,7 +43,7 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
             text,
         });
     };
-    // It writes to a pipe, and would take that for the wish to have no colours.
+    // Cargo would disable colours, because it writes to a pipe.
     command.env(
         "CARGO_TERM_COLOR",
         if onlooker.colour { "always" } else { "never" },
@@ -51,7 +51,7 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
     if onlooker.quiet {
         command.arg("--quiet");
     }
-    // A group of its own: cargo and its compilers are stopped together, and only when the onlooker says so.
+    // In their own process group, cargo and its compilers are stopped together, and only on cancellation.
     command.process_group(0);
     command
         .stdin(Stdio::null())
@@ -71,7 +71,7 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
             .stderr
             .take()
             .map(|output| listen(output, &mut *onlooker.line));
-        // Before the child is reaped: its id must not be another's when the other thread uses it.
+        // End the polling thread before the child is reaped, or it could signal a reused process id.
         drop(read);
         text.unwrap_or_default()
     });
@@ -82,7 +82,7 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
     Ok(Said { status, text })
 }
 
-/// Reads until every process that writes there has ended.
+/// Passes each line to `line` until all writers have closed the pipe. Returns the whole text.
 fn listen(output: impl Read, line: &mut dyn FnMut(&str)) -> String {
     let (mut text, mut bytes) = (String::new(), Vec::new());
     let mut reader = BufReader::new(output);
@@ -98,7 +98,7 @@ fn listen(output: impl Read, line: &mut dyn FnMut(&str)) -> String {
 fn stop_when_told(group: Pid, stopped: &(dyn Fn() -> bool + Sync), ended: &Receiver<()>) {
     while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
         if stopped() {
-            // Fails only if all of it has ended just now, which is what is wanted.
+            // This fails only if the process group has just ended, which is the goal.
             let _ = killpg(group, Signal::SIGTERM);
         }
     }

@@ -1,9 +1,9 @@
-//! What can go wrong with a build.
+//! The errors of a build.
 
 use std::io;
 use std::path::PathBuf;
 
-/// Why there is no component.
+/// Why a contract could not be built.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// The directory holds no crate.
@@ -12,24 +12,24 @@ pub enum BuildError {
     /// A file or directory is not accessible.
     #[error("{path}: {source}")]
     File {
-        /// The file.
+        /// The file or directory.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: io::Error,
     },
-    /// A file's name cannot be written down.
+    /// A source file's name is not UTF-8.
     #[error("{0} is not named in UTF-8: rename it, or move it out of the crate")]
     Name(PathBuf),
-    /// There is far more than a contract's source.
+    /// The source is larger than 64 MiB.
     #[error(
-        "with {0} the source has more than 64 MiB: move what is no source out of the crate, or into its `target`"
+        "with {0} the source has more than 64 MiB: move other files out of the crate, or into its `target`"
     )]
     TooLarge(PathBuf),
     /// Cargo cannot be started.
     #[error("cannot run cargo: {0}; install Rust with rustup")]
     NoCargo(io::Error),
-    /// The compiler does not say what it is.
-    #[error("rustc does not say its version: {0}; run `rustup show` in the contract's directory")]
+    /// `rustc -vV` printed no version. Holds its standard error.
+    #[error("rustc does not report its version: {0}; run `rustup show` in the contract's directory")]
     NoCompiler(String),
     /// The standard library for WebAssembly is not installed.
     #[error(
@@ -37,24 +37,24 @@ pub enum BuildError {
          in this release's repository, or `rustup target add wasm32-unknown-unknown --toolchain VERSION`"
     )]
     NoTarget,
-    /// The source does not compile; all that cargo said.
+    /// The source does not compile. Holds cargo's standard error.
     #[error("the contract does not compile:\n{}", tail(.0))]
     Compile(String),
-    /// Whoever looks on had it stopped.
+    /// The caller cancelled the build.
     #[error("the build was stopped")]
     Stopped,
-    /// The build gave no module.
+    /// The build produced no `.wasm` file.
     #[error("the build gave no WebAssembly module: Cargo.toml needs `[lib] crate-type = [\"cdylib\"]`")]
     NoModule,
-    /// The module is not a contract.
+    /// The module cannot be encoded as a component of the contract interface.
     #[error("the module is not a contract of the package event2ledger:ledger: {0}")]
     NotAContract(String),
 }
 
-/// Lines of compiler output that a message shows.
+/// Most lines of compiler output in an error message.
 const SHOWN_LINES: usize = 60;
 
-/// The last lines of a text.
+/// Returns the last [`SHOWN_LINES`] lines of a text.
 fn tail(text: &str) -> String {
     let lines: Vec<&str> = text.lines().collect();
     lines[lines.len().saturating_sub(SHOWN_LINES)..].join("\n")

@@ -1,16 +1,16 @@
-//! Builds a contract from the command line, for the Makefile; people use `e2l chaincode build`.
+//! Builds a contract for the Makefile. Users run `e2l chaincode build` instead.
 
 use anyhow::{Context, Result};
 use clap::Parser;
 use std::io::Write;
 use std::path::PathBuf;
 
-/// Builds a contract's source into a component.
+/// Build a contract's source into a component
 #[derive(Parser)]
 struct Arguments {
     /// Directory of the contract's crate.
     source: PathBuf,
-    /// Where the component goes.
+    /// File to write the component to.
     #[arg(short, long, value_name = "FILE")]
     output: PathBuf,
 }

@@ -1,4 +1,4 @@
-//! A package: a component with the source that it was built from, in one file.
+//! Packages: tar files that hold a component, its source and a manifest.
 
 use crate::built::Built;
 use crate::source_tree::{MAX_SOURCE_BYTES, SourceTree};
@@ -8,34 +8,34 @@ use e2l_ledger::{Digest, Domain, validate_name};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Files of a package, below its one directory.
+/// Paths within a package's top-level directory.
 const MANIFEST: &str = "manifest.json";
 const COMPONENT: &str = "component.wasm";
 const SOURCE: &str = "source/";
-/// Version of the form.
+/// Version of the package format.
 const FORMAT: u32 = 1;
 /// Longest version of a contract.
 const MAX_VERSION_BYTES: usize = 64;
-/// Most bytes of a package: the source, and as much again for component and headers.
+/// Largest package, in bytes: the largest source, and as much again for the component and tar headers.
 const MAX_BYTES: u64 = 2 * MAX_SOURCE_BYTES;
 
-/// What a package says of itself. All of it can be checked against what is in it.
+/// A package's `manifest.json`. Every field can be checked against the package's content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Manifest {
-    /// Version of this form: 1.
+    /// Version of the package format: 1.
     pub format: u32,
     /// The contract's name.
     pub name: String,
-    /// Its version.
+    /// The contract's version: at most 64 letters, digits and `.+-`.
     pub version: String,
-    /// The component's digest, as the ledger names it.
+    /// The digest that identifies the component on the ledger.
     pub digest: Digest,
-    /// Bytes of the component.
+    /// Size of the component, in bytes.
     pub bytes: u64,
-    /// Functions, as the component describes them.
+    /// The functions that the component declares.
     pub functions: Vec<PackagedFunction>,
-    /// What built it.
+    /// The toolchain that built the component.
     pub toolchain: Toolchain,
     /// Directory of the contract's crate below `source/`.
     pub crate_dir: String,
@@ -45,43 +45,43 @@ pub struct Manifest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PackagedFunction {
-    /// Name.
+    /// The function's name.
     pub name: String,
-    /// `invoke` or `query`.
+    /// How the function is called: `invoke` or `query`.
     pub kind: String,
-    /// `none`, `json` or `event`.
+    /// The encoding of the argument: `none`, `json` or `event`.
     pub argument: String,
-    /// One sentence.
+    /// The function's purpose, in one sentence.
     pub summary: String,
 }
 
-/// Name, version and functions, as a component describes them.
+/// The metadata that a component's `describe` function returns.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Described {
-    /// Name.
+    /// The contract's name.
     pub name: String,
-    /// Version.
+    /// The contract's version.
     pub version: String,
-    /// Functions.
+    /// The functions that the contract offers.
     pub functions: Vec<PackagedFunction>,
 }
 
-/// Why bytes are no package, or a contract cannot be packed.
+/// Why a package cannot be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum PackageError {
-    /// Not an archive as this release writes it.
-    #[error("it is not a package: it is no archive that `e2l chaincode package` has written, or was altered")]
+    /// The bytes are not a tar archive in the one form that [`Package::encode`] writes.
+    #[error("it is not a package: `e2l chaincode package` did not write it, or it was altered")]
     NotAPackage,
-    /// Too much.
+    /// The package is larger than 128 MiB. Holds its size in bytes.
     #[error("it has {0} bytes, a package has at most {MAX_BYTES}")]
     TooLarge(u64),
-    /// A file is missing, or one is there that does not belong.
+    /// A required file is missing, or an unexpected file is present.
     #[error("it is not a package: {0}")]
     Content(String),
     /// The manifest cannot be read.
     #[error("its {MANIFEST} is not that of a package: {0}")]
     Manifest(String),
-    /// The manifest names another component.
+    /// The component's digest or size differs from the manifest.
     #[error("its {MANIFEST} names the digest {named}, its component has {found}: do not use it")]
     Digest {
         /// Digest in the manifest.
@@ -89,13 +89,13 @@ pub enum PackageError {
         /// Digest of the component.
         found: Digest,
     },
-    /// A version that cannot be part of a file's name.
+    /// The contract's version cannot be part of a file name.
     #[error("the contract's version `{0}` cannot name a file: use at most 64 letters, digits and `.+-`")]
     Version(String),
-    /// A name that the ledger would refuse.
+    /// The contract's name is not valid on the ledger.
     #[error(transparent)]
     Name(#[from] e2l_ledger::InvalidName),
-    /// A path that no archive holds.
+    /// A source path is too long for a tar header.
     #[error("the path {0} is too long for an archive: at most 100 bytes of name after 155 of directories")]
     Path(String),
 }
@@ -103,16 +103,16 @@ pub enum PackageError {
 /// A component with its source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Package {
-    /// What it says.
+    /// The package's description of its content.
     pub manifest: Manifest,
-    /// The component.
+    /// The component's WebAssembly bytes.
     pub component: Vec<u8>,
-    /// What it was built from.
+    /// The source that the component was built from.
     pub source: SourceTree,
 }
 
 impl Package {
-    /// Puts together what was built and what it was built from.
+    /// Creates a package from a component and its source.
     ///
     /// # Errors
     /// The contract's name or version cannot be used.
@@ -135,15 +135,15 @@ impl Package {
         Ok(package)
     }
 
-    /// Whether these bytes claim to be a package: they begin like an archive.
+    /// Returns whether the bytes begin with a tar header. [`Package::decode`] checks the rest.
     pub fn is_package(bytes: &[u8]) -> bool {
         tar::is_archive(bytes)
     }
 
-    /// The file: the same package gives the same bytes.
+    /// Encodes the package as a tar archive. Equal packages give equal bytes.
     ///
     /// # Errors
-    /// A path is too long, or there is too much.
+    /// A path is too long for tar, or the archive is larger than 128 MiB.
     pub fn encode(&self) -> Result<Vec<u8>, PackageError> {
         let directory = self.manifest.directory();
         let mut files = BTreeMap::from([
@@ -158,11 +158,12 @@ impl Package {
         Ok(archive)
     }
 
-    /// Reads a package. Its component has the digest that the manifest names; what the component says of itself is
-    /// for the caller to compare ([`Manifest::describes`]).
+    /// Decodes a package, and checks its component's digest against the manifest.
+    ///
+    /// The caller must compare the component's own metadata with [`Manifest::describes`].
     ///
     /// # Errors
-    /// Not a package, or not as it was written.
+    /// The bytes are not a package, or were altered after [`Package::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, PackageError> {
         check_size(bytes)?;
         let mut files = tar::read(bytes).ok_or(PackageError::NotAPackage)?;
@@ -207,13 +208,13 @@ impl Package {
 }
 
 impl Manifest {
-    /// Whether it says the same as the component.
+    /// Returns whether the manifest has the same name, version and functions as a component's metadata.
     pub fn describes(&self, described: &Described) -> bool {
         (&self.name, &self.version, &self.functions)
             == (&described.name, &described.version, &described.functions)
     }
 
-    /// The one directory of the package's files, and the package's usual name before `.tar`.
+    /// Returns `NAME-VERSION`: the package's top-level directory, and its default file name before `.tar`.
     pub fn directory(&self) -> String {
         format!("{}-{}", self.name, self.version)
     }
@@ -238,7 +239,7 @@ impl Manifest {
         let manifest: Self = serde_json::from_slice(bytes).map_err(|error| fail(&error.to_string()))?;
         if manifest.format != FORMAT {
             return Err(fail(
-                "it is of another format: use the release of e2l that made it",
+                "it has another format version: use the release of e2l that made it",
             ));
         }
         manifest.check()?;
@@ -257,7 +258,7 @@ fn check_size(bytes: &[u8]) -> Result<(), PackageError> {
     Ok(())
 }
 
-/// Whether a path stays below the directory that it is put in.
+/// Returns whether a path is relative and cannot escape from the directory that it is unpacked in.
 fn is_plain(path: &str) -> bool {
     path.split('/').all(|part| !matches!(part, "" | "." | "..")) && !path.contains('\\')
 }

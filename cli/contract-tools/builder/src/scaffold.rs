@@ -1,17 +1,17 @@
-//! A new contract's crate. All that it needs is in this program: its author needs no checkout of this repository
-//! (docs/decisions/0006-reproducible-contracts.md).
+//! Creates the crate of a new contract. The template is compiled in, so an author needs no checkout of this
+//! repository (docs/decisions/0006-reproducible-contracts.md).
 
 use crate::build::TOOLCHAIN_FILE;
 use e2l_ledger::validate_name;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Stands for the contract's name.
+/// The template's placeholder for the contract's name.
 const NAME: &str = "{{name}}";
-/// Begins each entry of a lock file.
+/// The first line of each entry in `Cargo.lock`.
 const ENTRY: &str = "[[package]]\n";
 const LOCK: &str = include_str!("../template/Cargo.lock");
-/// Path and text of every other file.
+/// Path and text of each template file except `Cargo.lock`.
 const FILES: [(&str, &str); 7] = [
     ("Cargo.toml", include_str!("../template/Cargo.toml")),
     (".gitignore", include_str!("../template/gitignore")),
@@ -24,9 +24,9 @@ const FILES: [(&str, &str); 7] = [
     ),
     ("wit/ledger.wit", include_str!("../../../../wit/ledger.wit")),
 ];
-/// Names that a crate cannot have besides those of Rust's keywords.
+/// Names that Rust reserves for its own crates.
 const TAKEN: [&str; 5] = ["alloc", "core", "proc-macro", "std", "test"];
-/// Rust's keywords, as far as they could name a contract.
+/// The Rust keywords that the ledger would accept as a contract's name.
 const KEYWORDS: [&str; 46] = [
     "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "crate", "do", "dyn",
     "else", "enum", "extern", "false", "final", "fn", "for", "gen", "if", "impl", "in", "let", "loop",
@@ -34,21 +34,21 @@ const KEYWORDS: [&str; 46] = [
     "struct", "super", "trait", "true", "try", "type", "unsafe", "use", "where",
 ];
 
-/// Why there is no new crate.
+/// Why the crate of a new contract could not be created.
 #[derive(Debug, thiserror::Error)]
 pub enum ScaffoldError {
     /// The ledger would refuse the name.
     #[error(transparent)]
     Name(#[from] e2l_ledger::InvalidName),
-    /// A crate cannot have the name.
+    /// The name is not valid for a Rust crate.
     #[error("a crate cannot be named `{name}`: {why}")]
     Crate {
-        /// The name.
+        /// The rejected name.
         name: String,
-        /// Why not.
+        /// The rule that the name breaks.
         why: &'static str,
     },
-    /// The directory holds something.
+    /// The target directory is not empty.
     #[error("{0} is not empty: name a new directory, or remove what is there")]
     NotEmpty(PathBuf),
     /// A file cannot be written.
@@ -56,15 +56,15 @@ pub enum ScaffoldError {
     Write {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: io::Error,
     },
 }
 
-/// Writes the crate of a new contract into `directory`, which is not there or is empty; returns the files' paths in it.
+/// Writes the crate of a new contract into `directory`. Returns the relative paths of its files, sorted.
 ///
 /// # Errors
-/// The name cannot be used, something is in the directory, or a file cannot be written.
+/// The name is not valid, the directory exists and is not empty, or a file cannot be written.
 pub fn scaffold(name: &str, directory: &Path) -> Result<Vec<&'static str>, ScaffoldError> {
     check_name(name)?;
     let write = |path: &Path, source| ScaffoldError::Write {
@@ -111,13 +111,14 @@ fn check_name(name: &str) -> Result<(), ScaffoldError> {
     Ok(())
 }
 
-/// The lock file, with the crate's own entry where cargo would put it: it refuses any other order with `--locked`.
+/// Returns the template's `Cargo.lock` with its entries sorted by name. `cargo --locked` refuses any other
+/// order.
 fn lock_file(name: &str) -> String {
     let text = LOCK.replace(NAME, name);
     let mut parts = text.split(ENTRY);
     let head = parts.next().unwrap_or_default();
     let mut entries: Vec<&str> = parts.map(str::trim_end).collect();
-    // Each begins with its name.
+    // The first line of an entry is its name.
     entries.sort_by_key(|entry| entry.lines().next());
     let entries: Vec<String> = entries.iter().map(|entry| format!("{ENTRY}{entry}\n")).collect();
     format!("{head}{}", entries.join("\n"))

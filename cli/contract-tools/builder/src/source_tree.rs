@@ -1,22 +1,22 @@
-//! What a contract is built from, in memory: what is built, hashed and packed is then the same.
+//! A contract's source files, read into memory once, so that the same bytes are built, hashed and packaged.
 
 use crate::error::BuildError;
 use e2l_ledger::{Digest, Domain};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// How many directories above its crate a contract's interface may lie.
+/// How many directories above a crate are searched for a shared `wit` directory.
 const MAX_DEPTH: usize = 3;
-/// Directories above its crate where the crate brings its own interface. Any number would do; it reaches the bytes.
+/// Depth of a crate in the tree if it has its own `wit`. The value is arbitrary, but changes the built bytes.
 const OWN_DEPTH: usize = 2;
 /// Directories that are never part of a source.
 const PASSED_OVER: [&str; 2] = ["target", ".git"];
-/// Most bytes of a source: more is something that lies there by accident.
+/// Largest source, in bytes. A larger one probably includes files by accident.
 pub(crate) const MAX_SOURCE_BYTES: u64 = 64 << 20;
-/// Files that name a toolchain, to rustup.
+/// The files with which a crate pins its toolchain for rustup.
 const TOOLCHAIN_FILES: [&str; 2] = ["rust-toolchain.toml", "rust-toolchain"];
 
-/// A contract's crate and what it shares with others, laid out as it is built.
+/// The files of a contract's crate and the shared files that it needs, in the layout of the build.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SourceTree {
     /// Directory of the crate in the tree.
@@ -26,12 +26,13 @@ pub struct SourceTree {
 }
 
 impl SourceTree {
-    /// Reads the crate in `source`. A crate that holds a directory `wit` is all there is; else the interface `wit`
-    /// and, where they are there, the events' format `lib/event` come from the nearest directory above that has
-    /// a `wit`, at most three up.
+    /// Reads the crate in `source`, without its `target` and `.git` directories.
+    ///
+    /// A crate with its own `wit` directory is self-contained. Otherwise `wit` and, if present, `lib/event`
+    /// are added from the nearest parent directory that has a `wit`, at most three levels up.
     ///
     /// # Errors
-    /// No crate is there, a file cannot be read or is not named in UTF-8, or there are more than 64 MiB.
+    /// There is no `Cargo.toml`, a file cannot be read or is not named in UTF-8, or the files exceed 64 MiB.
     pub fn read(source: &Path) -> Result<Self, BuildError> {
         if !source.join("Cargo.toml").is_file() {
             return Err(BuildError::NoCrate(source.to_owned()));
@@ -43,7 +44,7 @@ impl SourceTree {
             .find(|(_, root)| root.join("wit").is_dir())
             .filter(|_| !directory.join("wit").is_dir());
         let depth = shared.as_ref().map_or(OWN_DEPTH, |(depth, _)| *depth);
-        // Names of directories are fixed, for they reach the bytes.
+        // Directory names are fixed, because they affect the component's bytes.
         let mut tree = Self {
             crate_dir: "chaincode/".repeat(depth - 1) + "contract",
             files: BTreeMap::new(),
@@ -59,23 +60,24 @@ impl SourceTree {
         Ok(tree)
     }
 
-    /// A tree from its parts; `None` if no crate is in `crate_dir`. Paths are as in [`SourceTree::files`].
+    /// Creates a tree from paths as in [`SourceTree::files`]. Returns `None` if `crate_dir` has no
+    /// `Cargo.toml`.
     pub(crate) fn from_parts(crate_dir: String, files: BTreeMap<String, Vec<u8>>) -> Option<Self> {
         let tree = Self { crate_dir, files };
         tree.own_file("Cargo.toml").is_some().then_some(tree)
     }
 
-    /// Content by path, relative and separated by `/`.
+    /// Returns each file's content by its relative path, which is separated by `/`.
     pub fn files(&self) -> &BTreeMap<String, Vec<u8>> {
         &self.files
     }
 
-    /// Directory of the crate in the tree.
+    /// Returns the crate's directory within the tree.
     pub fn crate_dir(&self) -> &str {
         &self.crate_dir
     }
 
-    /// Files directly in a directory of the crate, by name.
+    /// Lists name and content of the files in one directory of the crate, without subdirectories.
     pub fn crate_files<'a>(&'a self, directory: &str) -> impl Iterator<Item = (&'a str, &'a [u8])> {
         let prefix = format!("{}/{directory}/", self.crate_dir);
         self.files.iter().filter_map(move |(path, content)| {
@@ -89,12 +91,12 @@ impl SourceTree {
         self.files.get(&path).map(Vec::as_slice)
     }
 
-    /// Whether the crate names the toolchain that builds it.
+    /// Returns whether the crate pins its own toolchain.
     pub(crate) fn names_toolchain(&self) -> bool {
         TOOLCHAIN_FILES.iter().any(|name| self.own_file(name).is_some())
     }
 
-    /// Digest of every file's name and content.
+    /// Returns a digest of every file's path and content.
     pub(crate) fn digest(&self) -> Digest {
         let mut digests = Domain::Value.hash(self.crate_dir.as_bytes()).as_bytes().to_vec();
         for (path, content) in &self.files {
@@ -104,7 +106,7 @@ impl SourceTree {
         Domain::Value.hash(&digests)
     }
 
-    /// Writes all of it into `work`, in place of what is there; returns the crate's directory.
+    /// Replaces the directory `work` with this tree. Returns the path of the crate in it.
     pub(crate) fn write_to(&self, work: &Path) -> Result<PathBuf, BuildError> {
         if work.exists() {
             std::fs::remove_dir_all(work).map_err(fail(work))?;

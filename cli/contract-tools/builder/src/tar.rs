@@ -1,12 +1,12 @@
-//! A tar archive with one way to write each content: ordinary tools read it, and two that hold the same are the same.
+//! Canonical tar archives: the same files always give the same bytes, and ordinary tools can read them.
 
 use std::collections::BTreeMap;
 
 const BLOCK: usize = 512;
-/// Time of every file, seconds since the Unix epoch: 2000-01-01. Not 0, which tools warn of.
+/// Modification time of every file, in Unix seconds: 2000-01-01. Tools would warn about 0.
 const TIME: u64 = 946_684_800;
 const MODE: u64 = 0o644;
-/// Where fields of a header begin and end (POSIX ustar).
+/// Byte ranges of the fields of a POSIX ustar header.
 const NAME: std::ops::Range<usize> = 0..100;
 const SIZE: std::ops::Range<usize> = 124..136;
 const CHECKSUM: std::ops::Range<usize> = 148..156;
@@ -14,15 +14,15 @@ const PREFIX: std::ops::Range<usize> = 345..500;
 const MAGIC: std::ops::Range<usize> = 257..265;
 const USTAR: &[u8; 8] = b"ustar\x0000";
 
-/// Whether these bytes begin like an archive.
+/// Returns whether the bytes begin with a ustar header.
 pub fn is_archive(bytes: &[u8]) -> bool {
     bytes.get(MAGIC).is_some_and(|magic| magic == USTAR)
 }
 
-/// Writes files in the order of their paths.
+/// Writes an archive of the files, sorted by path.
 ///
 /// # Errors
-/// The path that does not fit into a header: it has more than 255 bytes, or a name of more than 100.
+/// Returns a path that does not fit into a header: more than 255 bytes, or a file name of more than 100.
 pub fn write(files: &BTreeMap<String, Vec<u8>>) -> Result<Vec<u8>, String> {
     let mut archive = Vec::new();
     for (path, content) in files {
@@ -34,7 +34,7 @@ pub fn write(files: &BTreeMap<String, Vec<u8>>) -> Result<Vec<u8>, String> {
     Ok(archive)
 }
 
-/// Reads what [`write`] has written, and nothing else: any other archive is `None`, even one of the same files.
+/// Reads an archive. Returns `None` unless it is byte for byte what [`write`] makes of the same files.
 pub fn read(archive: &[u8]) -> Option<BTreeMap<String, Vec<u8>>> {
     let mut files = BTreeMap::new();
     let mut rest = archive;
@@ -50,11 +50,11 @@ pub fn read(archive: &[u8]) -> Option<BTreeMap<String, Vec<u8>>> {
         files.insert(path, after.get(..size)?.to_vec());
         rest = after.get(size.checked_next_multiple_of(BLOCK)?..)?;
     }
-    // Order, times, modes, padding: whatever else could differ does not.
+    // Writing the files again rejects any other order, time, mode or padding.
     (write(&files).ok()? == archive).then_some(files)
 }
 
-/// A field up to its first zero.
+/// Reads a NUL-terminated header field.
 fn text(field: &[u8]) -> Option<&str> {
     let end = field.iter().position(|byte| *byte == 0).unwrap_or(field.len());
     std::str::from_utf8(&field[..end]).ok()
@@ -72,21 +72,21 @@ fn header(path: &str, size: usize) -> Option<[u8; BLOCK]> {
     octal(&mut header[136..148], TIME);
     header[156] = b'0';
     header[MAGIC].copy_from_slice(USTAR);
-    // The sum is taken with blanks in its own place.
+    // The checksum is computed with its own field filled with spaces.
     header[CHECKSUM].fill(b' ');
     let sum = header.iter().map(|byte| u64::from(*byte)).sum();
     octal(&mut header[CHECKSUM][..7], sum);
     Some(header)
 }
 
-/// Digits, and a zero byte after them. Sizes are far below what eleven digits hold.
+/// Writes a number as octal digits and a NUL. File sizes are far below what the eleven digits hold.
 fn octal(field: &mut [u8], value: u64) {
     let digits = format!("{value:0width$o}", width = field.len() - 1);
     field[..digits.len()].copy_from_slice(digits.as_bytes());
     field[digits.len()] = 0;
 }
 
-/// Directories and name, where both fit.
+/// Splits a path into the header's prefix and name fields. Returns `None` if it does not fit.
 fn split(path: &str) -> Option<(&str, &str)> {
     if path.is_empty() || path.bytes().any(|byte| byte == 0) {
         return None;

@@ -1,14 +1,14 @@
-//! What builds a contract, by name and version.
+//! Identifies the tools that built a contract.
 
 use serde::{Deserialize, Serialize};
 
-/// A compiler, and what makes components of its modules: both are part of what decides on a contract's bytes.
+/// The versions of the compiler and the component encoder. Both affect a component's bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Toolchain {
-    /// Its version and commit, as `rustc --version` prints them.
+    /// The compiler's version and commit, as `rustc --version` prints them.
     pub rustc: String,
-    /// The machine it runs on, such as `x86_64-unknown-linux-gnu`.
+    /// The compiler's host triple, such as `x86_64-unknown-linux-gnu`.
     pub host: String,
     /// The release of event2ledger that encoded the component.
     pub release: String,

@@ -1,25 +1,25 @@
-//! Calls, and what becomes of them.
+//! Calls to the contract under test, and their outcomes.
 
 use e2l_ledger::{Member, ValidationCode};
 
-/// A call.
+/// A call of one function of the contract under test.
 #[derive(Debug, Clone)]
 pub struct TestCall {
-    /// Who calls.
+    /// The member that makes the call.
     pub caller: Member,
-    /// The function.
+    /// The function's name.
     pub function: String,
-    /// What it is given.
+    /// The encoded argument.
     pub argument: Vec<u8>,
 }
 
-/// What became of a call.
+/// The result of a call to the contract under test.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TestOutcome {
-    /// Its validation code. A query has none on a ledger; it gets the one that a transaction would have that ended so.
+    /// The validation code. A query gets the code of a transaction that ends in the same way.
     pub code: ValidationCode,
-    /// Fuel used; `None` of a query, of which no peer tells it.
+    /// Fuel used. `None` for a query, because peers do not report a query's fuel.
     pub fuel: Option<u64>,
-    /// What the function returned, or why it returned nothing.
+    /// The function's return value, or the error message if the call failed.
     pub output: Vec<u8>,
 }

@@ -1,12 +1,12 @@
-//! The stack that contracts may use up.
+//! Provides the large thread stack that the execution engine needs.
 
 use crate::error::TestError;
 use e2l_runtime::REQUIRED_STACK_BYTES;
 
-/// Runs something on a thread with the stack that contracts need.
+/// Runs a closure on a new thread with enough stack to execute contracts, and waits for its result.
 ///
 /// # Errors
-/// No thread can be started, or it has panicked.
+/// The thread cannot be started, or the closure panics.
 pub fn on_deep_stack<T: Send>(run: impl FnOnce() -> T + Send) -> Result<T, TestError> {
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new()

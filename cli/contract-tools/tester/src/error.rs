@@ -1,4 +1,4 @@
-//! What can keep a call from being executed at all.
+//! Errors of the test ledger itself. A contract's own failure is an outcome instead.
 
 use e2l_execution::{ExecutionError, VoidProposal};
 use e2l_identity::IdentityError;
@@ -7,28 +7,28 @@ use e2l_runtime::RuntimeError;
 use e2l_store::StoreError;
 use std::io;
 
-/// Why there is no outcome.
+/// Why a test call could not be executed at all.
 #[derive(Debug, thiserror::Error)]
 pub enum TestError {
-    /// No place for the ledger.
+    /// The ledger's temporary directory cannot be created.
     #[error("cannot make a directory for the ledger under test: {0}; free space where TMPDIR points")]
     Directory(io::Error),
-    /// No thread.
+    /// The thread that executes the contract cannot be started.
     #[error("cannot start a thread for the contract: {0}; check `ulimit -u` and `ulimit -v`")]
     Thread(io::Error),
-    /// The thread is gone.
+    /// The thread that executes the contract has panicked.
     #[error("executing the contract crashed: report this as a defect of event2ledger")]
     Crashed,
-    /// A caller's name cannot be used.
+    /// A caller's name is not valid.
     #[error(transparent)]
     Name(#[from] InvalidName),
-    /// A caller's actor is not one of the ledger's.
-    #[error("`{0}` is no actor of this ledger: name it when the ledger is made")]
+    /// A caller's actor was not named when the ledger was created.
+    #[error("`{0}` is not an actor of this ledger: name it when the ledger is made")]
     Actor(String),
-    /// No certificate.
+    /// A caller's key or certificate cannot be created.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// No network can have this contract.
+    /// A genesis with this contract is not valid.
     #[error("no network can have this contract: {0}")]
     Config(#[from] ConfigError),
     /// The calls do not fit into a block.
@@ -37,7 +37,7 @@ pub enum TestError {
     /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The engine failed.
+    /// The execution engine failed.
     #[error(transparent)]
     Runtime(#[from] RuntimeError),
     /// The block cannot be executed.

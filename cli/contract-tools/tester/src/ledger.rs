@@ -21,24 +21,24 @@ use std::time::Duration;
 use tempfile::TempDir;
 use time::OffsetDateTime;
 
-/// Time of the genesis, nanoseconds since the Unix epoch: 2027-01-01. No result of a test depends on a clock.
+/// Time of the genesis, in nanoseconds since the Unix epoch: 2027-01-01. It is fixed so that tests repeat.
 const CREATED: i64 = 1_798_761_600_000_000_000;
 const NETWORK: &str = "test";
-/// The actor whose peer executes.
+/// The actor whose peer leads and executes every block.
 const HOST: &str = "provider";
 
 /// The contract under test.
 #[derive(Debug, Clone)]
 pub struct Contract {
-    /// Its name.
+    /// The name under which the contract is deployed.
     pub name: String,
-    /// Its version.
+    /// The contract's version.
     pub version: String,
-    /// The component.
+    /// The component's WebAssembly bytes.
     pub component: Vec<u8>,
 }
 
-/// The only component that there is.
+/// A component store that holds only the contract under test.
 struct Shelf(Digest, Vec<u8>);
 
 impl Components for Shelf {
@@ -47,9 +47,11 @@ impl Components for Shelf {
     }
 }
 
-/// A ledger in a directory of its own, which goes with it. Needs the stack of [`crate::on_deep_stack`].
+/// A ledger with one contract, in a temporary directory that is removed on drop.
+///
+/// Create and use it inside [`on_deep_stack`](crate::on_deep_stack).
 pub struct TestLedger {
-    // Dropped before the directory below it.
+    // Declared first, so that the store is closed before its directory is removed.
     store: LedgerStore,
     executor: Executor,
     queries: QueryRunner,
@@ -62,10 +64,11 @@ pub struct TestLedger {
 }
 
 impl TestLedger {
-    /// An empty ledger of a network with this contract, with a new network's limits, and these actors besides `provider`.
+    /// Creates an empty ledger with this contract and the default limits. Its actors are `provider` and
+    /// `actors`.
     ///
     /// # Errors
-    /// Peers would refuse the contract, a name cannot be used, or the ledger cannot be made.
+    /// Peers would refuse the contract, an actor's name is not valid, or the store cannot be created.
     pub fn new(contract: Contract, actors: &BTreeSet<String>) -> Result<Self, TestError> {
         let directory = tempfile::tempdir().map_err(TestError::Directory)?;
         let keys = directory.path().join("keys");
@@ -100,7 +103,7 @@ impl TestLedger {
         })
     }
 
-    /// Time of the newest block, nanoseconds since the Unix epoch.
+    /// Returns the time of the newest block, in nanoseconds since the Unix epoch.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -108,7 +111,7 @@ impl TestLedger {
         Ok(self.store.tip()?.header.time_nano)
     }
 
-    /// Whether the contract has appended anything to this log.
+    /// Returns whether the contract has appended an entry to the log with this name.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -120,10 +123,11 @@ impl TestLedger {
             .is_some())
     }
 
-    /// Executes calls as one block, `after` the block before; returns what became of each.
+    /// Executes the calls in one new block, dated `after` later than the previous block. Returns each call's
+    /// outcome.
     ///
     /// # Errors
-    /// They do not fit into a block, a caller cannot be, or the engine or the store fails.
+    /// The calls do not fit into a block, a caller is not valid, or the execution engine or the store fails.
     pub fn invoke(&mut self, calls: &[TestCall], after: Duration) -> Result<Vec<TestOutcome>, TestError> {
         let tip = self.store.tip()?;
         let after = i64::try_from(after.as_nanos()).unwrap_or(i64::MAX);
@@ -139,7 +143,7 @@ impl TestLedger {
             height: tip.height,
             proposal: tip.proposal_digest,
             time_nano: tip.header.time_nano,
-            // No proposal of a test deploys anything.
+            // A test never deploys a contract, so no preparation runs.
             preparing: false,
             leader: QuotaUse::default(),
         };
@@ -161,10 +165,10 @@ impl TestLedger {
         Ok(outcomes.collect())
     }
 
-    /// Asks as of the newest block.
+    /// Runs a query on the state after the newest block.
     ///
     /// # Errors
-    /// The engine or the store fails.
+    /// The execution engine or the store fails.
     pub fn query(&self, call: &TestCall) -> Result<TestOutcome, TestError> {
         let header = self.store.tip()?.header;
         let asked = QueryCall {
@@ -207,7 +211,7 @@ fn config(members: &Members, name: &str, version: String, digest: Digest) -> Net
             name: leader().name,
             raft_id: 1,
             address: "127.0.0.1:1".to_owned(),
-            // Nothing is endorsed here.
+            // No block is endorsed, so this key is never used.
             signing_key: PublicKey([0; 32]),
         }),
         suffrage: if actor == HOST {
@@ -242,7 +246,7 @@ fn config(members: &Members, name: &str, version: String, digest: Digest) -> Net
     }
 }
 
-/// A failed query's text begins with the name of its [`Failure`].
+/// Splits a failed query's message, which begins with the name of a [`Failure`], into code and detail.
 fn failed(text: &str) -> (ValidationCode, Vec<u8>) {
     let codes = [
         (Failure::Trapped, ValidationCode::Trapped),

@@ -1,4 +1,4 @@
-//! Actors with authorities, and their members with keys: real ones, which anyone can compute.
+//! Certificate authorities and member identities for the test ledger. Their keys are not secret.
 
 use crate::error::TestError;
 use e2l_identity::{Authority, Identity, IdentityError, Validity};
@@ -11,22 +11,22 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use time::OffsetDateTime;
 
-/// How long certificates hold. Tests may let years go by.
+/// Lifetime of certificates. It is long because a test may advance the time by years.
 const VALID_DAYS: i64 = 36_500;
 
-/// Who calls, signs and leads.
+/// Issues and caches the identities of the test ledger's callers and leader.
 pub(crate) struct Members {
     network: String,
     validity: Validity,
-    /// Where keys are put; it goes with the ledger.
+    /// Directory for key files, which is removed with the ledger.
     directory: PathBuf,
     authorities: BTreeMap<String, Authority>,
     identities: BTreeMap<Member, Arc<Identity>>,
 }
 
 impl Members {
-    /// Authorities of these actors. An actor's key follows from its name: then the network, and with it every
-    /// transaction's id, is the same in every run.
+    /// Creates an authority for each actor. Its key is derived from the actor's name, so the genesis and all
+    /// transaction ids are the same in every run.
     pub fn new<'a>(
         network: &str,
         actors: impl Iterator<Item = &'a str>,
@@ -45,14 +45,14 @@ impl Members {
         })
     }
 
-    /// Every actor with its authority's certificate.
+    /// Lists each actor's name with its authority's certificate (DER).
     pub fn authorities(&self) -> impl Iterator<Item = (&str, &[u8])> {
         self.authorities
             .iter()
             .map(|(actor, authority)| (actor.as_str(), authority.certificate_der()))
     }
 
-    /// A member's certificate and key, issued when it is first asked for.
+    /// Returns a member's certificate and key, and issues them on first use.
     pub fn identity(&mut self, member: &Member) -> Result<Arc<Identity>, TestError> {
         if let Some(identity) = self.identities.get(member) {
             return Ok(identity.clone());

@@ -1,4 +1,4 @@
-//! What collectors, admins and a leader would sign.
+//! Signs envelopes and block proposals in place of collectors, administrators and the leader.
 
 use crate::call::TestCall;
 use crate::error::TestError;
@@ -9,10 +9,10 @@ use e2l_ledger::{
 };
 use std::collections::BTreeMap;
 
-/// Heights that a request may wait.
+/// Number of blocks after which a request expires.
 const REQUEST_LIFE: u64 = 100;
 
-/// Where a block stands.
+/// The position of a new block in the chain.
 pub(crate) struct Place {
     pub network: Digest,
     pub height: u64,
@@ -20,13 +20,13 @@ pub(crate) struct Place {
     pub time_nano: i64,
 }
 
-/// Signs calls, and orders them.
+/// Turns calls into signed envelopes and block proposals.
 pub(crate) struct Orderer {
     members: Members,
     leader: Member,
     /// Number and digest of each collector's last batch.
     batches: BTreeMap<Member, (u64, Digest)>,
-    /// Requests signed so far.
+    /// Number of requests signed so far, which is also the last nonce.
     requests: u128,
 }
 
@@ -40,7 +40,7 @@ impl Orderer {
         }
     }
 
-    /// A proposal of these calls of one chaincode, each in an envelope of its own, and the leader's certificate.
+    /// Returns a block proposal with one envelope for each call, and the leader's certificate.
     pub fn propose(
         &mut self,
         place: &Place,
@@ -78,7 +78,7 @@ impl Orderer {
         Ok((proposal, leader.certificate().clone()))
     }
 
-    /// Collectors send batches. Everyone else sends a request, and is refused if it may not.
+    /// Signs a collector's call as a batch, and any other call as a request. Execution checks the role.
     fn envelope(&mut self, place: &Place, call: Call, signer: &dyn Signer) -> Envelope {
         let sender = signer.certificate().member();
         if sender.role != Role::Collector {

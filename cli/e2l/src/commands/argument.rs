@@ -1,4 +1,4 @@
-//! A call's argument: from what a person writes to the bytes that a function expects.
+//! Encodes the argument of a contract call, from JSON text to the bytes that the function expects.
 
 use crate::error::{CliError, CliResult};
 use crate::unix_now_nano;
@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-/// Where the argument comes from.
+/// The argument of a contract call: inline, or from a file.
 #[derive(Debug, Clone, clap::Args)]
 #[group(multiple = false)]
 pub struct ArgumentArgs {
-    /// Argument as JSON text; an event in the form of `docker events --format '{{json .}}'`
+    /// The argument as JSON; write an event as `docker events --format '{{json .}}'` prints it
     #[arg(value_name = "JSON")]
     argument: Option<String>,
     /// File that holds the argument; `-` reads standard input
@@ -20,10 +20,10 @@ pub struct ArgumentArgs {
     argument_file: Option<PathBuf>,
 }
 
-/// How a function expects its argument.
+/// The encoding in which a contract function expects its argument.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Encoding {
-    /// It takes none.
+    /// The function takes no argument.
     None,
     /// JSON text.
     Json,
@@ -32,17 +32,17 @@ pub enum Encoding {
 }
 
 impl Encoding {
-    /// Reads a function's description.
+    /// Parses the encoding that a function declares: `none`, `json` or `event`.
     ///
     /// # Errors
-    /// A word that this release does not know.
+    /// This release does not know the encoding.
     pub fn parse(word: &str) -> CliResult<Self> {
         match word {
             "none" => Ok(Self::None),
             "json" => Ok(Self::Json),
             "event" => Ok(Self::Event),
             other => Err(CliError::usage(
-                format!("the function expects its argument as `{other}`, which this release cannot make"),
+                format!("the function expects its argument as `{other}`, which this release cannot encode"),
                 "run the release of e2l that the peer runs",
             )),
         }
@@ -50,10 +50,10 @@ impl Encoding {
 }
 
 impl ArgumentArgs {
-    /// The argument's bytes.
+    /// Reads the argument and encodes it for `function`.
     ///
     /// # Errors
-    /// It is missing, or not what the function expects.
+    /// The argument is missing, unexpected or malformed, or its file cannot be read.
     pub fn encode(&self, encoding: Encoding, function: &str) -> CliResult<Vec<u8>> {
         let text = self.text()?;
         match (encoding, text) {
@@ -93,13 +93,13 @@ impl ArgumentArgs {
 fn parse<'a, T: Deserialize<'a>>(text: &'a str) -> CliResult<T> {
     serde_json::from_str(text).map_err(|error| {
         CliError::usage(
-            format!("the argument is not what is expected: {error}"),
+            format!("the argument is not JSON of the expected form: {error}"),
             "correct the JSON",
         )
     })
 }
 
-/// An event as an engine prints it. Fields that only newer or older engines have are passed over.
+/// An event as a container engine prints it. Unknown fields are ignored.
 #[derive(Debug, Deserialize)]
 struct EngineEvent {
     #[serde(rename = "Type")]
@@ -124,11 +124,13 @@ struct EngineActor {
     attributes: BTreeMap<String, String>,
 }
 
-/// Makes an event of an engine's JSON. What is missing stays empty: the contract decides about it. Without a
-/// time it happened now.
+/// Converts a container engine's JSON to an event.
+///
+/// Missing fields stay empty, and the contract decides whether that is valid. An event without a time gets
+/// `now_nano`.
 ///
 /// # Errors
-/// Not JSON of that form, or a type that the ledger does not record.
+/// The JSON is malformed, or the ledger does not record events of its type.
 pub fn event(text: &str, now_nano: i64) -> CliResult<Event> {
     let read: EngineEvent = parse(text)?;
     let kind = EventKind::parse(&read.kind).ok_or_else(|| {

@@ -1,4 +1,4 @@
-//! What tariffs and statements have in common.
+//! Shared by `e2l tariff` and `e2l statement`: finds tariffs, and sends messages to the billing contract.
 
 use crate::commands::events::moment;
 use crate::commands::usage::month;
@@ -14,10 +14,10 @@ use e2l_ledger::{Call, ValidationCode};
 use e2l_usage::EVENTS_CONTRACT;
 use std::collections::BTreeSet;
 
-/// Decimals of a number in JSON and CSV listings. Spreadsheets cannot read a fraction.
+/// Decimals of a quantity in JSON and CSV listings. Spreadsheets cannot read exact fractions such as 1/3.
 pub const DATA_DECIMALS: u8 = 12;
 
-/// How the actors get this release's contract.
+/// The advice when the network lacks this release's billing contract.
 const DEPLOY: &str = "deploy this release's contract together: `e2l chaincode propose billing`, then each other actor `e2l proposal approve ID`";
 
 impl From<BillingError<VerifyError>> for CliError {
@@ -38,20 +38,20 @@ impl From<BillingError<VerifyError>> for CliError {
     }
 }
 
-/// Computes from what peers prove.
+/// Creates [`Biller`]s that read verified data from peers, and cache their results on disk.
 pub struct LiveBiller(Verifier, CacheShelf);
 
 impl LiveBiller {
-    /// Of one tariff.
+    /// Returns the biller of one tariff.
     pub fn of(&self, name: &TariffName) -> Biller<'_, e2l_client::LedgerClient> {
         Biller::new(&self.0, EVENTS_CONTRACT, name.clone()).with_shelf(&self.1)
     }
 }
 
-/// Computes from what peers prove.
+/// Creates a [`LiveBiller`] for the session's network.
 ///
 /// # Errors
-/// The checkpoint is not there.
+/// The session's checkpoint cannot be read.
 pub fn biller(session: &Session) -> CliResult<LiveBiller> {
     Ok(LiveBiller(
         session.verifier()?,
@@ -59,10 +59,10 @@ pub fn biller(session: &Session) -> CliResult<LiveBiller> {
     ))
 }
 
-/// The agreed tariffs of an issuer, except one.
+/// Reads the agreed tariffs of an issuer, without the tariff `except`.
 ///
 /// # Errors
-/// No peer answers, or what it says is not proven.
+/// No peer answers, or an answer is not proven.
 pub async fn coverage(session: &Session, issuer: &str, except: Option<&TariffName>) -> CliResult<Coverage> {
     let (live, mut records) = (biller(session)?, Vec::new());
     for name in tariffs_of(session, [issuer.to_owned()].into()).await? {
@@ -73,12 +73,12 @@ pub async fn coverage(session: &Session, issuer: &str, except: Option<&TariffNam
     Ok(Coverage::of(&records, session.anchor()))
 }
 
-/// The caller's actor.
+/// Returns the name of the actor that runs the command.
 pub fn caller(session: &Session) -> String {
     session.actor().to_owned()
 }
 
-/// The days and months of a tariff's newest agreed version; those of UTC without one.
+/// Returns the calendar (time zone) of a tariff's newest agreed version, or UTC if no version is agreed.
 pub fn calendar(record: &Record) -> Calendar {
     let newest = record
         .agreed(u32::MAX)
@@ -87,18 +87,18 @@ pub fn calendar(record: &Record) -> Calendar {
     newest.map(|terms| terms.calendar).unwrap_or_default()
 }
 
-/// Where the next statement ends.
+/// Options that set the end of the next statement's period.
 #[derive(Debug, Clone, clap::Args)]
 pub struct EndArgs {
     /// Bill up to the end of this month in the tariff's time zone, such as 2026-11
     #[arg(long, value_name = "YEAR-MONTH", value_parser = first_day)]
     month: Option<String>,
-    /// Bill up to this moment, as for `e2l events` [default: now, as far as all collectors have reported]
+    /// Bill up to this time, such as 2026-11-30 or 2h [default: as far as all collectors have reported]
     #[arg(long, value_name = "MOMENT", value_parser = end, conflicts_with = "month")]
     until: Option<Until>,
 }
 
-/// No collector has reported up to this very moment, so `now` is as far as they have.
+/// Parses `--until`. `now` means as far as all collectors have reported, because their reports always lag.
 fn end(text: &str) -> Result<Until, String> {
     match text {
         "now" => Ok(Until::Reported),
@@ -111,10 +111,10 @@ fn first_day(text: &str) -> Result<String, String> {
 }
 
 impl EndArgs {
-    /// That end, for a tariff.
+    /// Resolves the options to the end of a statement, in the tariff's time zone.
     ///
     /// # Errors
-    /// It is still to come.
+    /// The end is in the future.
     pub fn of(&self, record: &Record) -> CliResult<Until> {
         let calendar = calendar(record);
         let month = self.month.as_ref().map(|day| {
@@ -128,17 +128,17 @@ impl EndArgs {
                     "that period has not ended: it lasts until {:.19} UTC",
                     crate::output::stamp(until)
                 ),
-                "bill up to a moment that has passed, or leave --month and --until out",
+                "bill up to a moment that has passed, or omit --month and --until",
             )),
             until => Ok(until.unwrap_or(Until::Reported)),
         }
     }
 }
 
-/// Which tariff is meant.
+/// Arguments that select a tariff.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Wanted {
-    /// The tariff, as ISSUER/NAME [default: the only one that concerns you]
+    /// The tariff, as ISSUER/NAME [default: the only one that you issue or pay]
     #[arg(value_name = "TARIFF")]
     tariff: Option<TariffName>,
     /// Another way to name TARIFF
@@ -147,15 +147,15 @@ pub struct Wanted {
 }
 
 impl Wanted {
-    /// The tariff that the command line names, if any.
+    /// Returns the tariff that the command line names, if any.
     pub fn named(&self) -> Option<&TariffName> {
         self.tariff.as_ref().or(self.tariff_option.as_ref())
     }
 
-    /// Its name.
+    /// Returns the named tariff, or else the only one that the caller's actor issues or pays.
     ///
     /// # Errors
-    /// None was named, and there is not exactly one of the caller's actor.
+    /// No tariff is named, and the actor has none or several.
     pub async fn find(&self, session: &Session) -> CliResult<TariffName> {
         match self.named() {
             Some(name) => Ok(name.clone()),
@@ -164,7 +164,7 @@ impl Wanted {
     }
 }
 
-/// The only tariff that the caller's actor issues or pays; of one customer, if that is named.
+/// Returns the only tariff that the caller's actor issues or pays. `customer` narrows the choice.
 ///
 /// # Errors
 /// There is no such tariff, or there are several.
@@ -172,7 +172,7 @@ pub async fn only(session: &Session, customer: Option<&str>) -> CliResult<Tariff
     let actor = caller(session);
     let found = tariffs(session, |name, exchange| {
         let payer = exchange.customer.as_str();
-        // Anybody can propose a tariff to anybody.
+        // Any actor can propose a tariff to any other, so a customer's tariff counts only once it is agreed.
         let is_own = name.issuer == actor || payer == actor && exchange.agreed_version().is_some();
         is_own && customer.is_none_or(|wanted| wanted == payer)
     });
@@ -184,15 +184,15 @@ pub async fn only(session: &Session, customer: Option<&str>) -> CliResult<Tariff
     })
 }
 
-/// Whose tariffs are listed.
+/// The option that selects whose tariffs or statements are listed.
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub struct Whose {
-    /// Those between other actors, too
+    /// Also list those between other actors
     #[arg(long)]
     pub all: bool,
 }
 
-/// The tariffs of the caller's actor that a command may mean.
+/// Lists the tariffs of the caller's actor that match `is_meant`.
 ///
 /// # Errors
 /// As for [`tariff_names`].
@@ -209,10 +209,10 @@ pub async fn tariffs(
     Ok(found)
 }
 
-/// What has become of a tariff.
+/// Reads a tariff's current state: its versions, statements and exclusions.
 ///
 /// # Errors
-/// No peer answers, or what it says is not proven.
+/// No peer answers, or an answer is not proven.
 pub async fn exchange_of(session: &Session, name: &TariffName) -> CliResult<Exchange> {
     match unagreed(session, name).await? {
         Some(exchange) => Ok(exchange),
@@ -220,20 +220,22 @@ pub async fn exchange_of(session: &Session, name: &TariffName) -> CliResult<Exch
     }
 }
 
-/// The contract's short summary of a tariff, if its customer has agreed to no version. Any actor can propose large tariffs to anybody,
-/// so lists do not read their logs. An agreement is never taken on the contract's word.
+/// Returns the billing contract's summary of a tariff if no version is agreed, and otherwise `None`.
+///
+/// Any actor can propose large tariffs to any other, so listings avoid reading the logs of such tariffs. An
+/// agreement is always verified from the log, and never taken from the summary.
 ///
 /// # Errors
-/// No peer answers, or what it says is not proven.
+/// No peer answers, or an answer is not proven.
 pub async fn unagreed(session: &Session, name: &TariffName) -> CliResult<Option<Exchange>> {
     let exchange = biller(session)?.of(name).summary().await?;
     Ok(exchange.filter(|exchange| exchange.agreed_version().is_none()))
 }
 
-/// The only one of these.
+/// Returns the only tariff in `found`.
 ///
 /// # Errors
-/// There are several, or `nothing`.
+/// With several tariffs, a message that begins with `several`. With none, the result of `nothing`.
 pub fn sole(
     found: &[TariffName],
     several: &str,
@@ -252,10 +254,10 @@ pub fn sole(
     }
 }
 
-/// The tariffs that were ever proposed by the caller's actor or to it, or by anybody.
+/// Lists the tariffs ever proposed by or to the caller's actor; with `--all`, by any actor.
 ///
 /// # Errors
-/// No peer answers, or what it says is not proven.
+/// No peer answers, or an answer is not proven.
 pub async fn tariff_names(session: &Session, whose: Whose) -> CliResult<Vec<TariffName>> {
     session.current_config().await?;
     let actors = match whose.all {
@@ -265,10 +267,10 @@ pub async fn tariff_names(session: &Session, whose: Whose) -> CliResult<Vec<Tari
     tariffs_of(session, actors).await
 }
 
-/// The tariffs that were ever proposed by these actors or to them.
+/// Lists the tariffs ever proposed by or to these actors.
 async fn tariffs_of(session: &Session, actors: BTreeSet<String>) -> CliResult<Vec<TariffName>> {
     has_contract(session).await?;
-    // Between its approval and the next block there is nothing to read.
+    // A contract that was just approved has no state until the next block.
     let height = session.status().await?.final_height;
     if session.anchor().config_at(height).chaincode(CHAINCODE).is_none() {
         return Ok(Vec::new());
@@ -280,7 +282,7 @@ async fn tariffs_of(session: &Session, actors: BTreeSet<String>) -> CliResult<Ve
             let name = std::str::from_utf8(&entry.value)
                 .ok()
                 .and_then(|text| text.parse().ok());
-            // Issuer and customer both have it.
+            // A tariff is in the lists of both its issuer and its customer.
             names.extend(name.filter(|name: &TariffName| seen.insert(name.clone())));
         }
     }
@@ -297,10 +299,10 @@ async fn has_contract(session: &Session) -> CliResult<()> {
     }
 }
 
-/// Says something about a tariff on the ledger, in the name of the caller's actor.
+/// Sends a message about a tariff to the billing contract as the caller's actor, and waits until it is final.
 ///
 /// # Errors
-/// The contract refuses it, or it does not become final.
+/// The contract rejects the message, or the transaction does not become final.
 pub async fn say(session: &Session, name: &TariffName, deed: Deed) -> CliResult<VerifiedTransaction> {
     has_contract(session).await?;
     let message = Message {
@@ -335,7 +337,7 @@ pub async fn say(session: &Session, name: &TariffName, deed: Deed) -> CliResult<
     ))
 }
 
-/// The next step after the contract has rejected a message for this reason.
+/// Returns advice for the user after the billing contract has rejected a message with the reason `why`.
 fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
     match deed {
         _ if why.starts_with("this is no message") => DEPLOY.to_owned(),

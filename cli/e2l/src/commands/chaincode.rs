@@ -1,4 +1,4 @@
-//! `e2l chaincode`: what contracts there are, and calls to them.
+//! `e2l chaincode`: develops, deploys, lists and calls contracts.
 
 mod build;
 mod contract;
@@ -31,68 +31,68 @@ use std::path::PathBuf;
 /// Subcommands of `e2l chaincode`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum ChaincodeCommand {
-    /// Active chaincodes and their functions
+    /// List the active contracts and their functions
     ///
-    /// Name, version and digest are proven to be what the actors have approved; what a function is for is as the peer reads it from the
-    /// component of that digest.
+    /// Names, versions and digests are verified against the approved configuration. The peer reads the
+    /// functions from each component; they are not verified.
     List,
-    /// Call a function that changes the ledger, signed by the actor's admin; waits until it is proven final
+    /// Call a function that changes the ledger, and wait until the call is final
     ///
-    /// Exit code 1 if its validation code is not VALID.
+    /// Your actor's administrator signs the call. Exit code 1 if its validation code is not VALID.
     Invoke(CallArgs),
-    /// Call a function that reads, at the last final height
+    /// Call a function that only reads, at the newest final height
     ///
-    /// As many actors' peers are asked as the finality policy demands, as of one height, and the answer is shown only
-    /// when all of them say the same, byte for byte. That is agreement, not a proof against the genesis as `e2l history`
-    /// gives: these actors together can lie. Exit code 1 if they differ, 3 if too few answer.
+    /// A quorum of peers is asked at the same height, and the answer is shown only if all agree byte for
+    /// byte. Unlike `e2l history`, this is no proof: these actors could lie together. Exit code 1 if the
+    /// answers differ, 3 if too few peers answer.
     Query(QueryArgs),
-    /// Propose a component under a name; that counts as the approval of the actor whose admin proposes
+    /// Propose to deploy a contract; this counts as your actor's approval
     ///
-    /// Every peer refuses what is no contract. It replaces the active contract of that name when enough actors have
-    /// approved it, and when its preparation is done, if it has one.
+    /// Peers refuse a component that is not a valid contract. It replaces the active contract of the same
+    /// name when enough actors have approved and its preparation, if it has one, is done.
     Propose(ProposeArgs),
-    /// Build, test and deploy a contract to a network on this machine each time that its source is saved
+    /// Build, test and deploy a contract to a local network whenever its source is saved
     ///
-    /// Without a network (--network, E2L_NETWORK, ./e2l-demo) one is started as `e2l demo` does it, in target/e2l-network of the
-    /// contract's crate, and ends with this command. On a network that runs already all peers must be on this machine: the
-    /// contract is proposed in the name of --actor and approved in the name of every other one, each in a process of its own. A
-    /// contract that is not another one than before, does not compile or fails its tests is not deployed.
+    /// Without a network (--network, E2L_NETWORK or ./e2l-demo), a demo network is started in the crate's
+    /// target/e2l-network, and stops with this command. An existing network must have all its peers on this
+    /// machine: --actor proposes the contract, and every other actor approves it. A contract that is
+    /// unchanged, does not compile or fails its tests is not deployed.
     Dev(DevArgs),
-    /// What needs no network.
+    /// The subcommands that need no network.
     #[command(flatten)]
     Developer(DeveloperCommand),
 }
 
-/// A call.
+/// Arguments of a call to a contract function.
 #[derive(Debug, Clone, clap::Args)]
 pub struct CallArgs {
-    /// The function; `e2l chaincode list` shows them
+    /// The function to call; `e2l chaincode list` shows all
     pub function: String,
     #[command(flatten)]
     argument: ArgumentArgs,
-    /// The chaincode; may be left out where only one is active
+    /// The contract to call [default: the only one that has the function]
     #[arg(long, value_name = "NAME")]
     pub chaincode: Option<String>,
 }
 
-/// A call that reads.
+/// Arguments of `e2l chaincode query`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct QueryArgs {
     #[command(flatten)]
     call: CallArgs,
-    /// Take one peer's word, instead of asking as many actors' peers as make a block final
+    /// Trust one peer's answer, instead of comparing the answers of a quorum
     #[arg(long)]
     no_verify: bool,
 }
 
-/// What is proposed.
+/// Arguments of `e2l chaincode propose`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ProposeArgs {
-    /// The component that `e2l chaincode build` writes, or the package that `e2l chaincode package` writes; `billing` is the contract for
-    /// tariffs and statements that e2l brings
+    /// A component (`e2l chaincode build`), a package (`e2l chaincode package`), or `billing` for the
+    /// built-in billing contract
     #[arg(value_name = "FILE")]
     pub component: PathBuf,
-    /// Name to deploy it under; its own unless given
+    /// Name to deploy the contract under [default: its own name]
     #[arg(long, value_name = "NAME")]
     pub name: Option<String>,
     #[command(flatten)]
@@ -100,7 +100,7 @@ pub struct ProposeArgs {
 }
 
 impl ChaincodeCommand {
-    /// The role in which the call is made.
+    /// Returns the role of the identity that the subcommand needs.
     pub fn role(&self) -> Role {
         match self {
             Self::Invoke(_) | Self::Propose(_) => Role::Admin,
@@ -120,14 +120,15 @@ pub async fn run(session: &Session, command: &ChaincodeCommand) -> CliResult<()>
         ChaincodeCommand::Query(args) => query(session, args).await,
         ChaincodeCommand::Propose(args) => propose::propose(session, args).await,
         ChaincodeCommand::Dev(_) => Err(CliError::usage(
-            "the loop finds or starts a network by itself",
+            "`e2l chaincode dev` must not run in a session: it finds or starts its network itself",
             "report this as a defect",
         )),
         ChaincodeCommand::Developer(command) => command.run(session.format()),
     }
 }
 
-/// Finds the function, and encodes the argument as it describes.
+/// Finds the called function, which must be of this `kind`. Returns its contract's name and the encoded
+/// argument.
 async fn prepare(session: &Session, args: &CallArgs, kind: &str) -> CliResult<(String, Vec<u8>)> {
     let active = active(session).await?.chaincodes;
     let chaincode = choose(&active, args.chaincode.as_deref(), &args.function)?;
@@ -150,7 +151,7 @@ async fn prepare(session: &Session, args: &CallArgs, kind: &str) -> CliResult<(S
         let known: Vec<&str> = known.map(|function| function.name.as_str()).collect();
         CliError::usage(
             format!(
-                "chaincode `{}` has no function `{}`",
+                "contract `{}` has no function `{}`",
                 chaincode.name, args.function
             ),
             format!("call one of: {}", known.join(", ")),
@@ -163,7 +164,7 @@ async fn prepare(session: &Session, args: &CallArgs, kind: &str) -> CliResult<(S
     ))
 }
 
-/// The chaincode that is named, else the only one that there is, or that has the function.
+/// Selects the named contract, or else the only one that has the function, or else the only active one.
 fn choose<'a>(
     active: &'a [wire::Chaincode],
     named: Option<&str>,
@@ -185,7 +186,7 @@ fn choose<'a>(
     match (named, active) {
         (None, [only]) => Ok(only),
         (None, _) => Err(CliError::usage(
-            format!("{} chaincodes are active", active.len()),
+            format!("{} contracts are active", active.len()),
             format!("name one with --chaincode: {}", names()),
         )),
         (Some(name), _) => active
@@ -193,14 +194,14 @@ fn choose<'a>(
             .find(|chaincode| chaincode.name == name)
             .ok_or_else(|| {
                 CliError::usage(
-                    format!("no chaincode `{name}` is active"),
+                    format!("no contract `{name}` is active"),
                     format!("name one of: {}", names()),
                 )
             }),
     }
 }
 
-/// Text as it is, other bytes in hexadecimal.
+/// Formats a call's output: UTF-8 as it is, and other bytes in hexadecimal.
 fn shown(output: &[u8]) -> String {
     std::str::from_utf8(output).map_or_else(|_| hex::encode(output), str::to_owned)
 }

@@ -16,19 +16,20 @@ const INSTALLED: [&str; 2] = ["/var/lib/e2l/peer", "/var/lib/e2l/collector"];
 /// Arguments of `e2l doctor`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DoctorArgs {
-    /// Directories of peers and collectors [default: those of the packages, in /var/lib/e2l]
+    /// Directories of the peers and collectors to check [default: those in /var/lib/e2l]
     #[arg(value_name = "DIR")]
     directories: Vec<PathBuf>,
 }
 
-/// Reports on standard output. `settings` is `None` if no network is named.
+/// Runs the checks and reports on standard output. `settings` is `None` if no network is named.
 ///
 /// # Errors
 /// A check has failed, or there is nothing to check.
 pub async fn run(args: &DoctorArgs, settings: Option<CliResult<Settings>>) -> CliResult<()> {
     let mut directories = args.directories.clone();
     if directories.is_empty() {
-        // A daemon with an empty directory is not in use. Only root can tell, and the check says so to others.
+        // An empty directory means that the daemon is not in use. An unreadable one is kept, so that the
+        // check advises `sudo`.
         let is_unused =
             |path: &Path| !path.exists() || path.read_dir().is_ok_and(|mut files| files.next().is_none());
         directories.extend(
@@ -70,7 +71,8 @@ pub async fn run(args: &DoctorArgs, settings: Option<CliResult<Settings>>) -> Cl
     }
 }
 
-/// Runs the `doctor` of the daemon whose directory this is. Returns whether it has passed.
+/// Runs `e2l-peer doctor` or `e2l-collector doctor` in a daemon's directory. Returns whether the checks
+/// passed.
 fn ask_daemon(directory: &Path) -> CliResult<bool> {
     if let Err(error) = std::fs::read_dir(directory) {
         return Err(CliError::usage(

@@ -1,4 +1,4 @@
-//! `e2l events`: the ledger as a stream.
+//! `e2l events`: lists and follows the ledger's events.
 
 mod first_block;
 mod of_container;
@@ -25,68 +25,70 @@ use sole::{Sole, Start};
 use std::io::{BufWriter, Write};
 use std::time::Duration;
 
-/// How long after `--until` and the collection window a stream waits for a block of that time, if none comes after it.
+/// How long `--follow --until` waits for a last block after the collection window has passed.
 const LAST_BLOCK: Duration = Duration::from_secs(10);
-/// Ids that are named where a name stands for several objects.
+/// Most ids that a note lists when a name matches several containers or services.
 const MAX_NAMED: usize = 5;
 
-/// Memory for events that are decoded together, bytes.
+/// Memory for events that are decoded together, in bytes.
 const DECODED_AT_ONCE: u64 = 16 << 20;
 
-/// Which events.
+/// Arguments of `e2l events`.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct EventsArgs {
-    /// Go on with new events as they become final
+    /// Keep printing new events as they become final
     #[arg(short, long)]
     pub follow: bool,
-    /// Kind of object
+    /// Only events of this type
     #[arg(long, value_name = "TYPE", value_parser = ["container", "service", "collector"])]
     pub r#type: Option<String>,
-    /// What happened: start, die, update, ...
+    /// Only this action: start, die, update, ...
     #[arg(long, value_name = "ACTION")]
     pub action: Option<String>,
-    /// Id of a container, its name (also one that it had before), or else the unique start of its id
+    /// Only this container: its id, a present or former name, or a unique id prefix
     #[arg(long, value_name = "ID|NAME", visible_alias = "pod")]
     pub container: Option<String>,
-    /// The same of a Swarm service, with the events of its containers; or a Compose service or Kubernetes workload, as NAME or PROJECT/NAME
+    /// Only this service and its containers: a Swarm service's id or name, or a Compose service or Kubernetes
+    /// workload as NAME or PROJECT/NAME
     #[arg(long, value_name = "ID|NAME", visible_alias = "workload")]
     pub service: Option<String>,
-    /// A Compose project, a Swarm stack or a Kubernetes namespace
+    /// Only this Compose project, Swarm stack or Kubernetes namespace
     #[arg(long, value_name = "NAME", visible_alias = "namespace")]
     pub project: Option<String>,
-    /// Image of the container or service; without tag and digest, every image of that name
+    /// Only this image; without a tag or digest, every image of that name
     #[arg(long, value_name = "IMAGE")]
     pub image: Option<String>,
-    /// The id of a Swarm node, or the name of a host's collector
+    /// Only this host: a Swarm node's id, or the name of the host's collector
     #[arg(long, value_name = "NODE")]
     pub node: Option<String>,
-    /// Collector, as `actor/name` or `name`
+    /// Only this collector's events, as ACTOR/NAME or NAME
     #[arg(long, value_name = "NAME", value_parser = collector_name)]
     pub collector: Option<String>,
-    /// Also those that are not in force, such as a witness's report: whatever their validation code
+    /// Also show events whose validation code is not VALID, such as a witness's report
     #[arg(long)]
     pub any_code: bool,
-    /// Not before: RFC 3339, a date or time as it is printed here (UTC), seconds since 1970, now, today, yesterday, or an age such as 10m or 2h (engine's
-    /// time)
+    /// Only events from this time on, by the container engine's clock: RFC 3339, a date or time in UTC, Unix
+    /// seconds, now, today, yesterday, or an age such as 10m
     #[arg(long, value_name = "MOMENT", value_parser = moment)]
     pub since: Option<i64>,
-    /// Not after: the same forms. With --follow the stream ends when that has passed, and what is in time for it has come
+    /// Only events up to this time, written as for --since. With --follow, stop once they have all arrived
     #[arg(long, value_name = "MOMENT", value_parser = last_moment)]
     pub until: Option<i64>,
-    /// The newest N only; with --follow, the newest N and what follows (0: only what follows)
+    /// Only the newest N events; with --follow, also new ones (0: only new ones)
     #[arg(short = 'n', long, value_name = "N")]
     pub limit: Option<u64>,
-    /// Take the peer's word, instead of fetching and checking every block against the genesis
+    /// Trust the peer, instead of verifying every block against the genesis
     #[arg(long)]
     pub no_verify: bool,
 }
 
-/// Reads a moment that was typed now.
+/// Parses a time from the command line, to nanoseconds since the Unix epoch. Ages count back from now.
 pub fn moment(text: &str) -> Result<i64, String> {
     parse_moment(text, unix_now_nano())
 }
 
-/// Times are shown to the millisecond, and whoever copies one means the event that it is of.
+/// Parses `--until`, and extends it to the end of its millisecond. A time that is copied from the output then
+/// includes its event.
 fn last_moment(text: &str) -> Result<i64, String> {
     let nano = moment(text)?;
     let rest = if nano % 1_000_000 == 0 { 999_999 } else { 0 };
@@ -94,7 +96,7 @@ fn last_moment(text: &str) -> Result<i64, String> {
 }
 
 impl EventsArgs {
-    /// The request, apart from the height at which it starts.
+    /// Builds the request to the peer. The caller sets `from_height`.
     pub fn request(&self) -> wire::EventsRequest {
         let text = |value: &Option<String>| value.clone().unwrap_or_default();
         wire::EventsRequest {
@@ -130,16 +132,16 @@ impl EventsArgs {
     }
 }
 
-/// Runs the command.
+/// Runs `e2l events`.
 ///
 /// # Errors
-/// No peer answers, or the request makes no sense.
+/// No peer answers, an answer is not proven, or the options contradict each other.
 pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
     if args.follow {
         session.wait_for_peers().await;
     }
     args.check()?;
-    // How long events may be under way, and how many actors vote, may be other than in the genesis.
+    // The collection window and the voters may have changed since the genesis.
     let config = session.current_config().await?;
     if let Some(actor) = args
         .collector
@@ -214,15 +216,17 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
         .filter(|until| !args.follow && *until > unix_now_nano())
     {
         session.note(&format!(
-            "--until {} UTC is still to come: --follow waits for the events up to then",
+            "--until {} UTC is in the future: --follow waits for the events up to then",
             stamp(until)
         ));
     }
     Ok(())
 }
 
-/// Finds out what `--container` or `--service` stands for. Returns the text to filter by, and the whole ids. The start of an id is replaced
-/// by the whole id, so that a container which is named like that start does not match.
+/// Resolves the value of `--container` or `--service`. Returns the text to filter by, and the matching full
+/// ids.
+///
+/// An id prefix is replaced by the full id, so that a container whose name equals the prefix does not match.
 async fn ids(
     session: &Session,
     args: &EventsArgs,
@@ -270,7 +274,7 @@ async fn ids(
     Ok((text, ids))
 }
 
-/// Writes what comes. Returns the height and time up to which the ledger was looked at.
+/// Prints the stream's events. Returns the height and time of the last block that the stream covered.
 async fn pump<W: Write>(
     session: &Session,
     mut stream: BoxStream<'_, CliResult<wire::EventsReply>>,
@@ -285,7 +289,7 @@ async fn pump<W: Write>(
         .until
         .filter(|_| follow)
         .map(|until| last_block(session, until));
-    // What follows alone is all that is asked for.
+    // With `--limit 0` there are no past events to wait for.
     let mut has_past = args.limit == Some(0);
     loop {
         let reply = tokio::select! {
@@ -339,13 +343,15 @@ fn read_some(events: &mut impl Iterator<Item = wire::LedgerEvent>) -> CliResult<
     Ok(records)
 }
 
-/// The time of a block after which no event of `until` or before comes that would not be late, nanoseconds since the Unix epoch.
+/// Returns the latest block time at which an event from `until` is still on time. Both are nanoseconds since
+/// the Unix epoch.
 fn last_block(session: &Session, until: i64) -> i64 {
     let window = Duration::from_millis(session.config().limits.collection_window_ms);
     until.saturating_add(i64::try_from(window.as_nanos()).unwrap_or(i64::MAX))
 }
 
-/// Waits until such a block would have come, if anything happened at all.
+/// Sleeps until [`LAST_BLOCK`] after the time `end`, or for ever without one. An idle ledger sends no later
+/// block.
 async fn passed(end: Option<i64>) {
     let Some(end) = end else {
         return std::future::pending().await;
@@ -354,10 +360,10 @@ async fn passed(end: Option<i64>) {
     tokio::time::sleep(Duration::from_nanos(left) + LAST_BLOCK).await;
 }
 
-/// An event as every output shows it.
+/// Decodes a peer's event into the record that all output formats print.
 ///
 /// # Errors
-/// It is of another release.
+/// The event is in the format of another release.
 pub fn read(event: wire::LedgerEvent) -> CliResult<EventRecord> {
     EventRecord::try_from(event)
         .map_err(|error| CliError::usage(error, "run the release of e2l that the peer runs"))

@@ -1,4 +1,4 @@
-//! `e2l history`: one container's or service's whole life, as those tell it who have recorded it.
+//! `e2l history`: proves all events of one container or service, separately for each collector.
 
 mod compare;
 mod find;
@@ -27,45 +27,45 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// Most histories of one id that are read of each actor: a container of containerd may be called alike on every host. Nobody crowds
-/// out what others have recorded.
+/// Most histories of one id that are read for each actor. A containerd id can recur on every host. The bound
+/// is for each actor, so that no actor can crowd out another's histories.
 const MAX_OF_ACTOR: usize = 10;
-/// Collectors that are named where one must be chosen.
+/// Most collectors that an error lists when the user must choose one.
 const MAX_NAMED: usize = 20;
 
 /// Arguments of `e2l history`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct HistoryArgs {
-    /// Id, name, or unique beginning of an id of a container or service; a pod or workload; or a collector, as ACTOR/collector/NAME
+    /// A container or service (id, name or unique id prefix), a pod or workload, or a collector as
+    /// ACTOR/collector/NAME
     #[arg(
         required_unless_present = "transaction",
         default_value = "",
         hide_default_value = true
     )]
     pub id: String,
-    /// Prove one transaction instead, by its id or first 8 digits: TRANSACTION in a history, `tx_id` in JSON
+    /// Prove one transaction instead: at least 8 digits of its id (TRANSACTION in a history, `tx_id` in JSON)
     #[arg(long, value_name = "TX_ID", value_parser = receipt::TransactionStart::parse)]
     #[arg(conflicts_with_all = ["id", "collector", "chaincode", "no_verify"])]
     pub transaction: Option<receipt::TransactionStart>,
-    /// Only what this collector has recorded, or all collectors of an actor; each has a history of its own
+    /// Only the history that this collector has recorded, or those of an actor's collectors
     #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
     pub collector: Option<String>,
-    /// The chaincode that keeps it; may be left out where only one is active
+    /// The contract that stores the events [default: the events contract]
     #[arg(long, value_name = "NAME")]
     pub chaincode: Option<String>,
     /// Write the proof to this file, for `e2l verify`
     #[arg(long, value_name = "FILE", conflicts_with = "no_verify")]
     pub out: Option<PathBuf>,
-    /// Take the peer's word, also for what a name stands for, instead of checking against the genesis that nothing is
-    /// hidden or altered
+    /// Trust the peer, instead of verifying against the genesis that no event is hidden or altered
     #[arg(long)]
     pub no_verify: bool,
 }
 
-/// Runs the command.
+/// Runs `e2l history`.
 ///
 /// # Errors
-/// Nothing of that name is on the ledger, or several are; the answer is incomplete; no peer answers.
+/// The name matches nothing or is ambiguous, an answer is incomplete, or no peer answers.
 pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
     if let Some(transaction) = &args.transaction {
         return receipt::run(session, transaction, args.out.as_deref()).await;
@@ -104,7 +104,7 @@ pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
     Ok(())
 }
 
-/// Reads histories and judges their Swarm claims.
+/// Reads histories, and checks their events' claims to be Swarm tasks.
 async fn read_histories(reader: &Reader<'_>, chaincode: &str, logs: &[&[u8]]) -> CliResult<Vec<History>> {
     let mut histories = Vec::with_capacity(logs.len());
     for log in logs {
@@ -128,7 +128,7 @@ fn write_proof(session: &Session, file: ProofFile, path: &Path) -> CliResult<()>
     Ok(())
 }
 
-/// The first recordings of each actor, in their order.
+/// Keeps the first [`MAX_OF_ACTOR`] history logs of each actor, in their order.
 fn first_of_each_actor(logs: &[Vec<u8>]) -> Vec<&[u8]> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     let mut shown = Vec::new();
@@ -143,13 +143,13 @@ fn first_of_each_actor(logs: &[Vec<u8>]) -> Vec<&[u8]> {
     shown
 }
 
-/// A file has the history of one.
+/// Returns the error for `--out` when several collectors have a history: a proof file holds only one.
 fn name_a_collector(id: &str, logs: &[Vec<u8>]) -> CliError {
     let names = logs.iter().filter_map(|log| Recording::of_log(log));
     let names: Vec<String> = names.map(Recording::recorder).take(MAX_NAMED).collect();
     CliError::usage(
         format!(
-            "{} have recorded {id}, and a file has the history of one: {}",
+            "{} have recorded {id}, but a proof file holds only one collector's history: {}",
             logs.len(),
             names.join(", ")
         ),
@@ -157,7 +157,8 @@ fn name_a_collector(id: &str, logs: &[Vec<u8>]) -> CliError {
     )
 }
 
-/// Nobody has recorded a whole id: the list of those who have is empty, and that can be proven.
+/// Reports that no collector has recorded an id. With `--out` it writes the proof, which is the empty list
+/// `nobody`.
 async fn unknown(
     session: &Session,
     args: &HistoryArgs,
@@ -174,7 +175,7 @@ async fn unknown(
     }
     note_gaps(session, None).await;
     let by = match proof {
-        Some(_) => "proven: the list of those who have is empty",
+        Some(_) => "proven: its list of collectors is empty",
         None => "complete: unproven",
     };
     let remedy = match named {
@@ -190,8 +191,8 @@ async fn unknown(
     ))
 }
 
-/// Says where to look for what the collectors of these histories missed on their whole hosts; where there are none, all
-/// collectors. That is this peer's word, and costs no search through the ledger.
+/// Prints a note for each of the histories' collectors that has reported gaps; without histories, for all
+/// collectors. The counts are the peer's unverified report, which avoids a search through the ledger.
 async fn note_gaps(session: &Session, of: Option<(&str, &[History])>) {
     let senders = of.map(|(_, histories)| senders(histories));
     // Another actor can make the list of all collectors many megabytes long.
@@ -230,7 +231,7 @@ async fn note_gaps(session: &Session, of: Option<(&str, &[History])>) {
     }
 }
 
-/// The collectors that have sent these events.
+/// Returns the member names of the collectors that have recorded these histories.
 fn senders(histories: &[History]) -> BTreeSet<String> {
     let events = histories.iter().flat_map(|history| &history.events);
     let sent = events.filter(|event| event.collector.is_some());
@@ -241,11 +242,11 @@ fn senders(histories: &[History]) -> BTreeSet<String> {
 async fn chaincode(session: &Session, args: &HistoryArgs) -> CliResult<String> {
     if args.chaincode.as_deref() == Some(COLLECTOR) {
         return Err(CliError::usage(
-            format!("chaincode {COLLECTOR} is what collectors run, and keeps no events"),
+            format!("`{COLLECTOR}` is the collector component, and stores no events"),
             "name the events contract with --chaincode; `e2l chaincode list` shows what is active",
         ));
     }
-    // Also where it is named: the lists of all actors are read later, those of newcomers among them.
+    // Needed even if the contract is named: later lookups must know the actors that joined after the genesis.
     let config = session.current_config().await?;
     if let Some(name) = &args.chaincode {
         return Ok(name.clone());
@@ -253,7 +254,7 @@ async fn chaincode(session: &Session, args: &HistoryArgs) -> CliResult<String> {
     events_contract(&config.chaincodes)
 }
 
-/// Each history apart, under its collector: what several say of one container is compared, and never added up.
+/// Prints each collector's history separately. Several histories of one container are compared, never merged.
 fn print(session: &Session, id: &str, histories: &[History]) -> CliResult<()> {
     if session.format() != Format::Table {
         let events: Vec<&EventRecord> = histories.iter().flat_map(|history| &history.events).collect();

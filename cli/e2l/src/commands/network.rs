@@ -23,47 +23,49 @@ use std::path::PathBuf;
 /// Subcommands of `e2l network`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum NetworkCommand {
-    /// Estimate the disk, memory and spool to provide, before anything is installed
+    /// Estimate how much disk, memory and spool a network needs
     Plan(plan::PlanArgs),
-    /// Founding, step 1: make the keys of --actor, and a public file for the other actors
+    /// Create the keys of --actor, and a public file for the others (founding, step 1)
     ///
-    /// Each actor runs this on its own machine. With --genesis the actor joins a network that exists, and needs no further step.
+    /// Each actor runs this on its own machine. With --genesis the actor joins an existing network, and skips
+    /// steps 2 and 3.
     Prepare(found::PrepareArgs),
-    /// Founding, step 2: show the genesis of all actors' files, and sign it
+    /// Build the genesis from all actors' files, show it and sign it (founding, step 2)
     ///
-    /// It reads every *.actor.json in the directory. All actors must have the same files, and give the same options.
+    /// It reads every *.actor.json in the directory. All actors must have the same files, and give the same
+    /// options.
     Assemble(found::AssembleArgs),
-    /// Founding, step 3: check that all have signed the same genesis, and install it
+    /// Check that all actors have signed the same genesis, and install it (founding, step 3)
     ///
     /// It reads every *.signed.json in the directory.
     Finish(found::FinishArgs),
-    /// For trials only: make a whole network, with every actor's keys, on this machine
+    /// Create a trial network, with every actor's keys on this machine
     Init(InitArgs),
-    /// Let collectors enrol: create, list and withdraw tokens
+    /// Create, list and withdraw the tokens with which collectors enrol
     #[command(subcommand)]
     Token(token::TokenCommand),
     /// Issue and renew certificates
     #[command(subcommand)]
     Cert(cert::CertCommand),
-    /// Go on after a fork, a lying peer or lost disks: two thirds of the voting actors sign together
+    /// Resume the ledger after a fork, a lying peer or lost disks
     ///
-    /// Each administrator stops its peer, and runs the three steps on that machine. The files that they exchange hold nothing secret.
-    /// See docs/how-to/recovery.md.
+    /// Two thirds of the voters must sign. Each administrator stops its peer, and runs the three steps on
+    /// that machine. The files that they exchange hold nothing secret. See docs/how-to/recovery.md.
     Resume(resume::ResumeArgs),
 }
 
-/// A new network.
+/// Arguments of `e2l network init`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct InitArgs {
-    /// Directory to make; one that has this very network stays as it is
+    /// Directory to create; it is left unchanged if it already holds the same network
     pub dir: PathBuf,
-    /// Organisations, each with its own certificate authority and peer; the first is the default of --actor
+    /// The actors, separated by commas; each gets an authority and a peer. The first is the default --actor
     #[arg(long, value_name = "NAMES", value_delimiter = ',', required = true, value_parser = name)]
     pub actors: Vec<String>,
-    /// Collectors per actor [default: one for the first actor]
+    /// Number of collectors of an actor, at most 100 [default: one for the first actor]
     #[arg(long, value_name = "ACTOR=N", value_delimiter = ',', value_parser = count)]
     pub collectors: Vec<(String, u32)>,
-    /// Peers listen on 127.0.0.1 at this port and those above it
+    /// Port of the first peer on 127.0.0.1; the others get the following ports
     #[arg(
         long,
         value_name = "PORT",
@@ -71,12 +73,12 @@ pub struct InitArgs {
         conflicts_with = "addresses"
     )]
     pub base_port: u16,
-    /// The peers' addresses, host:port, one per actor in their order
+    /// The peers' addresses as HOST:PORT, in the order of --actors
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', value_parser = peer_address)]
     pub addresses: Vec<String>,
     #[command(flatten)]
     pub terms: TermsArgs,
-    /// No contract in the genesis: the actors deploy their first with `e2l chaincode propose`
+    /// Put no contract into the genesis; deploy one later with `e2l chaincode propose`
     #[arg(long, conflicts_with = "chaincode")]
     pub without_chaincode: bool,
     /// Name of the network
@@ -87,22 +89,25 @@ pub struct InitArgs {
 /// Options that set the terms of a genesis.
 #[derive(Debug, Clone, clap::Args)]
 pub struct TermsArgs {
-    /// Voters whose signatures make a block final: two-thirds, majority or all
+    /// Voters that must endorse a block to make it final: two-thirds, majority or all
     ///
-    /// A larger quorum needs more liars to fork the ledger, and lets fewer peers be down. With all, a peer that is gone for good stops
-    /// the ledger.
+    /// A larger quorum needs more liars to fork the ledger, and lets fewer peers be down. With all, a peer
+    /// that is gone for good stops the ledger.
     #[arg(long, value_name = "POLICY", value_parser = parse_finality, default_value = "two-thirds")]
     pub finality: Policy,
-    /// Approvals that change contracts and configuration: all, two-thirds, majority, or a number of actors
+    /// Voters that must approve a governance proposal: all, two-thirds, majority or a number
     #[arg(long, value_name = "POLICY", value_parser = parse_policy, default_value = "all")]
     pub lifecycle: Policy,
-    /// Set a limit, as in actor_daily_bytes=2GiB; the names are those of `limits` in the genesis
+    /// Set a limit, such as actor_daily_bytes=2GiB; the names are those of `limits` in the genesis.
+    /// Repeatable
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting)]
     pub limit: Vec<(String, u64)>,
-    /// A label that collectors record and tariffs can select by: a key, or a prefix followed by `*`
+    /// A label that collectors record and tariffs can select by: a key, or a prefix followed by `*`.
+    /// Repeatable
     #[arg(long, value_name = "KEY")]
     pub label: Vec<String>,
-    /// A contract of the first block, in place of the two that e2l brings for events and billing
+    /// A contract's component for the genesis; repeatable [default: the built-in events and billing
+    /// contracts]
     #[arg(long, value_name = "FILE")]
     pub chaincode: Vec<PathBuf>,
 }
@@ -151,7 +156,7 @@ struct Made {
 /// Runs `e2l network init`.
 ///
 /// # Errors
-/// The names make no sense together, the directory is in use, or no component is found.
+/// The options contradict each other, the directory is in use, or a component cannot be read.
 pub fn init(args: &InitArgs, format: Format) -> CliResult<()> {
     let options = options(args)?;
     let network = match NetworkDir::open(&args.dir) {
@@ -161,7 +166,8 @@ pub fn init(args: &InitArgs, format: Format) -> CliResult<()> {
     print(&network, format)
 }
 
-/// Whether a directory has what these options would make. A newer release's contracts and engine do not make it another network.
+/// Returns whether an existing network matches these options. Contract versions and the engine profile may
+/// differ, because a newer release changes them.
 fn is_made_by(network: &NetworkDir, options: &NetworkOptions) -> bool {
     let (config, terms) = (&network.genesis().genesis.config, &options.terms);
     let has = |(actor, address): (&String, &String)| {
@@ -204,14 +210,15 @@ fn options(args: &InitArgs) -> CliResult<NetworkOptions> {
     })
 }
 
-/// Refuses what all actors together could not meet: the genesis's own check comes when all keys are made.
+/// Refuses a lifecycle policy that needs more voters than there are. The genesis checks this only after all
+/// keys are created.
 fn check_lifecycle(policy: Policy, actors: usize) -> CliResult<()> {
     let required = policy.required(actors);
     if required <= actors {
         return Ok(());
     }
     Err(CliError::usage(
-        format!("--lifecycle wants {required} actors, and only {actors} vote"),
+        format!("--lifecycle needs {required} actors, and only {actors} vote"),
         format!("give all, two-thirds, majority, or a number from 1 to {actors}"),
     ))
 }
@@ -247,7 +254,8 @@ fn addresses(args: &InitArgs) -> CliResult<Vec<String>> {
     ))
 }
 
-/// What the finality policy tolerates. Any two quorums share `2q - n` voters, and all of those must sign both sides of a fork.
+/// Describes the faults that the finality policy tolerates. Any two quorums share `2q - n` voters, and all of
+/// those must sign both sides of a fork.
 fn tolerance(config: &NetworkConfig) -> String {
     let (voters, quorum) = (config.voters().count(), config.quorum());
     format!(

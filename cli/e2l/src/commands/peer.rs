@@ -1,4 +1,4 @@
-//! `e2l peer`: backups and audits of peers, and which peers the network has.
+//! `e2l peer`: audits, backs up, moves and replaces peers; adds and removes actors.
 
 mod audit;
 mod backup;
@@ -20,13 +20,16 @@ use std::path::{Path, PathBuf};
 /// Subcommands of `e2l peer`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum PeerCommand {
-    /// Check and compare whole ledgers: hashes, signatures, certificates, sequences and endorsements
+    /// Verify every block of the peers' ledgers, and compare the ledgers
     ///
-    /// With --checkpoint it also records the newest checked block in that file.
+    /// It checks hashes, signatures, certificates, batch numbers and endorsements. With --checkpoint it also
+    /// records the newest verified block in that file. Exit code 1 if a ledger is false or two differ, 2 if a
+    /// peer does not answer.
     Audit(audit::AuditArgs),
-    /// Propose that an actor joins, with its peer: the file is what `e2l network prepare --genesis` made there
+    /// Propose that a new actor joins, with its peer
     ///
-    /// Proposing counts as your approval, so take the file from the new actor itself, and not through another actor.
+    /// The new actor creates the file with `e2l network prepare --genesis`. Proposing counts as your
+    /// approval, so take the file from the new actor itself, and not through another actor.
     Join {
         /// The new actor's ACTOR.actor.json
         #[arg(value_name = "FILE")]
@@ -36,45 +39,53 @@ pub enum PeerCommand {
     },
     /// Propose that an actor leaves, with its peer and all its certificates
     ///
-    /// All the others must approve, or as many of them as the lifecycle policy demands, and never fewer than a majority of
-    /// all. Its own approval is not needed.
+    /// The other actors approve: as many as the lifecycle policy demands, and at least a majority of all. The
+    /// leaving actor's approval is not needed.
     ///
-    /// If several actors are gone, name them all at once. Otherwise the removal of one may wait for the approval of another.
+    /// If several actors are gone, name them all at once. Otherwise the removal of one may wait for the
+    /// approval of another.
     Remove {
         /// The actors that leave
         #[arg(value_name = "ACTOR", required = true)]
         leaving: Vec<String>,
-        /// Also revoke this stolen key, which then cannot reject the removal: a PEM file, a certificate's digest, or key:DIGEST
+        /// Also revoke a stolen key, so that it cannot reject the removal: a PEM file, a certificate's
+        /// digest, or key:DIGEST
         #[arg(long, value_name = "CERTIFICATE")]
         revoke: Vec<String>,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Replace the actor's own peer by a new one with an empty disk and a new signing key; needs no other actor's approval
+    /// Replace your peer by a new one, with an empty disk and a new signing key
     ///
-    /// First issue the new peer's certificate under another name: `e2l network cert issue --role peer`. If the old peer still runs, let it
-    /// stop by itself. Revoke its key when the new peer has caught up. The steps are in docs/how-to/restore.md.
+    /// This needs no other actor's approval. First issue the new peer's certificate under another name: `e2l
+    /// network cert issue --role peer`. If the old peer still runs, let it stop by itself. Revoke its key
+    /// when the new peer has caught up. The steps are in docs/how-to/restore.md.
     Replace {
         /// Name in the new peer's certificate
         #[arg(long, value_name = "NAME")]
         name: String,
-        /// Where it listens, host:port
+        /// The new peer's address, as HOST:PORT
         #[arg(long, value_name = "ADDRESS", value_parser = peer_address)]
         address: String,
-        /// The new peer's signing.key. Unless it exists, it is created, with an empty data/signer beside it; never use the old peer's
+        /// The new peer's signing.key, never the old peer's. If it is missing it is created, with an empty
+        /// data/signer beside it
         #[arg(long, value_name = "FILE")]
         signing_key: PathBuf,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Copy the ledger of the actor's own peer while it runs; see docs/how-to/back-up.md
+    /// Copy your peer's ledger while the peer runs
+    ///
+    /// See docs/how-to/back-up.md.
     Backup {
-        /// Directory to make
+        /// Directory to create for the backup
         dir: PathBuf,
     },
-    /// Announce a new address of the actor's own peer; needs no other actor's approval
+    /// Announce a new address for your peer
+    ///
+    /// This needs no other actor's approval.
     Move {
-        /// The address at which the other peers call it from now on, host:port
+        /// The address at which the other peers reach yours from now on, as HOST:PORT
         #[arg(value_name = "ADDRESS", value_parser = peer_address)]
         address: String,
         #[command(flatten)]
@@ -83,7 +94,8 @@ pub enum PeerCommand {
 }
 
 impl PeerCommand {
-    /// Keeps a replacement, which cannot be undone, from hitting the default actor by mistake.
+    /// Requires `--actor` for a replacement, which cannot be undone and must not hit the default actor by
+    /// mistake.
     ///
     /// # Errors
     /// The network's directory has several actors, and none is named.
@@ -99,7 +111,7 @@ impl PeerCommand {
         }
     }
 
-    /// The role in which it is run.
+    /// Returns the role of the identity that the subcommand needs.
     pub fn role(&self) -> Role {
         match self {
             Self::Audit(_) | Self::Backup { .. } => Role::Client,

@@ -1,4 +1,4 @@
-//! Files of a release that `e2l` writes: completions, man pages and `verify.html`.
+//! Hidden commands that write files for a release: shell completions, man pages and `verify.html`.
 
 use crate::error::{CliError, CliResult};
 use clap::CommandFactory;

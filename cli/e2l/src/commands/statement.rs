@@ -1,4 +1,7 @@
-//! `e2l statement`: what a customer is to pay, computed from the ledger by whoever asks.
+//! `e2l statement`: computes, issues, accepts and disputes statements.
+//!
+//! The ledger holds only a statement's digest and totals. Each command computes the statement itself from
+//! proven events, and compares it with what the issuer has signed.
 
 mod bill_file;
 mod file;
@@ -31,61 +34,62 @@ use std::str::FromStr;
 use tasks::{not_accepted, warn_of_unconfirmed};
 use unexcluded::{check_excluded, warn_of_unexcluded};
 
-/// What to do with statements.
+/// Subcommands of `e2l statement`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum StatementCommand {
     /// Compute the next statement of a tariff, without issuing it
     Draft(DraftArgs),
-    /// Compute the next statement and put its digest on the ledger, as the tariff's issuer
+    /// Compute the next statement and put its digest on the ledger, as the issuer
     Issue(DraftArgs),
-    /// Compute a statement again from the ledger, and see what was said of it
+    /// Recompute a statement from the ledger, and show it with its disputes and answers
     Show(ShowArgs),
-    /// See which statements you have issued or are to pay, and what is open
+    /// List the statements that you have issued or must pay, with their states
     List(Whose),
-    /// Take back the last statement, as the issuer, before it is accepted: its time is billed again
+    /// Cancel the last statement before it is accepted, as the issuer; the next one covers its period
     Cancel {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
     },
-    /// Accept a statement, as the customer; this withdraws objections that were answered
+    /// Accept a statement, as the customer; this withdraws answered disputes
     Accept {
         /// The statement, as ISSUER/TARIFF/NUMBER
         statement: StatementName,
     },
-    /// Object to a line of a statement, as the customer
+    /// Dispute a line of a statement, as the customer
     Dispute {
         #[command(flatten)]
         line: LineArgs,
-        /// What is wrong with it
+        /// What is wrong with the line
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Answer an objection, as the issuer
+    /// Answer a dispute, as the issuer
     Answer {
         #[command(flatten)]
         line: LineArgs,
-        /// The answer
+        /// Your answer to the customer
         #[arg(long, value_name = "TEXT")]
         text: String,
     },
-    /// Withdraw an objection, as the customer
+    /// Withdraw a dispute, as the customer
     Withdraw(LineArgs),
 }
 
-/// Which statement is shown.
+/// Arguments of `e2l statement show`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ShowArgs {
     /// The statement, as ISSUER/TARIFF/NUMBER
     statement: StatementName,
-    /// The runs behind this line or correction
+    /// List the runs behind this line or correction instead
     #[arg(long, value_name = "N")]
     line: Option<u32>,
-    /// Write it to FILE.html as an invoice with its proofs, to FILE.json as data with its proofs, or to FILE.csv as rows of FOCUS 1.4
+    /// Write the statement to a file: .html (a bill with proofs), .json (data with proofs) or .csv (FOCUS
+    /// 1.4)
     #[arg(long, value_name = "FILE", conflicts_with = "line")]
     out: Option<OutFile>,
 }
 
-/// A line of a statement.
+/// Arguments that select one line of a statement.
 #[derive(Debug, Clone, clap::Args)]
 pub struct LineArgs {
     /// The statement, as ISSUER/TARIFF/NUMBER
@@ -95,7 +99,7 @@ pub struct LineArgs {
     line: u32,
 }
 
-/// `ISSUER/TARIFF/NUMBER`.
+/// The name of a statement: `ISSUER/TARIFF/NUMBER`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatementName {
     tariff: TariffName,
@@ -122,7 +126,7 @@ impl std::fmt::Display for StatementName {
 }
 
 impl StatementCommand {
-    /// The role in which the call is made.
+    /// Returns the role of the identity that the subcommand needs.
     pub fn role(&self) -> Role {
         match self {
             Self::Draft(_) | Self::Show(_) | Self::List(_) => Role::Client,
@@ -131,10 +135,10 @@ impl StatementCommand {
     }
 }
 
-/// Runs the command.
+/// Runs a subcommand of `e2l statement`.
 ///
 /// # Errors
-/// There is no such tariff or statement, the ledger refuses what is said, or no peer answers.
+/// There is no such tariff or statement, the billing contract rejects the message, or no peer answers.
 pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()> {
     let (name, deed) = match command {
         StatementCommand::Draft(args) => return draft(session, args, Purpose::Draft).await,
@@ -177,7 +181,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
     note_state(session, name, "").await
 }
 
-/// Refuses a statement that a witness contradicts by now.
+/// Refuses a statement that a witness contradicts, also with events recorded after it was issued.
 async fn check_witnesses(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
     let found = biller(session)?
         .of(&record.name)
@@ -192,7 +196,7 @@ async fn check_witnesses(session: &Session, record: &Record, statement: &Stateme
     };
     Err(CliError::refused(
         format!(
-            "not accepted: the witness {} has recorded {} s of {} otherwise{more}",
+            "not accepted: the witness {} has recorded {} s of {} differently{more}",
             first.witness,
             shortened(&first.seconds, 3),
             quoted(&first.name)
@@ -204,7 +208,7 @@ async fn check_witnesses(session: &Session, record: &Record, statement: &Stateme
     ))
 }
 
-/// Accepts a statement if the ledger gives it, and withdraws the objections that were answered.
+/// Recomputes and checks a statement, withdraws its answered disputes, and accepts it.
 async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
     let computed = computed(session, name).await?;
     is_as_issued(name, &computed)?;
@@ -233,7 +237,7 @@ async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
     note_state(session, name, &format!(": {}", amounts(statement))).await
 }
 
-/// Says what has become of a statement, followed by `details`.
+/// Prints a statement's current state, followed by `details`.
 async fn note_state(session: &Session, name: &StatementName, details: &str) -> CliResult<()> {
     let record = biller(session)?.of(&name.tariff).record().await?;
     if let Some(state) = record.state_of(name.number) {
@@ -242,8 +246,10 @@ async fn note_state(session: &Session, name: &StatementName, details: &str) -> C
     Ok(())
 }
 
-/// Catches a mistyped line number. The issuer may have signed a false number of lines, so a line that the ledger gives can be disputed too.
-/// A statement that has no lines, or that this release cannot compute, can be disputed by any number.
+/// Refuses a dispute of a line that does not exist.
+///
+/// The issuer may have signed a false number of lines, so a recomputed line counts too. Any number is
+/// accepted if the statement has no lines, or if this release cannot compute it.
 async fn check_line(session: &Session, name: &StatementName, line: u32) -> CliResult<()> {
     let live = biller(session)?;
     let biller = live.of(&name.tariff);
@@ -269,7 +275,7 @@ async fn check_line(session: &Session, name: &StatementName, line: u32) -> CliRe
     ))
 }
 
-/// The total, with the taxes and the amounts that the issuer has added.
+/// Formats a statement's total, with its taxes and the amounts that the issuer has added.
 fn amounts(statement: &Statement) -> String {
     let currency = &statement.currency;
     let extras = statement
@@ -290,7 +296,7 @@ fn amounts(statement: &Statement) -> String {
     }
 }
 
-/// An issued statement as one HTML file with its proofs.
+/// Renders an issued statement as a bill: one HTML file with its proofs.
 ///
 /// # Errors
 /// There is no such statement, it does not follow from the ledger, or its proofs are too large for a file.

@@ -1,4 +1,4 @@
-//! `e2l status`: how peers and collectors are, as peers report it.
+//! `e2l status`: the health of peers and collectors, as the peers report it.
 
 pub mod collectors;
 mod evidence;
@@ -17,24 +17,26 @@ use std::io::Write;
 #[derive(Debug, Clone, clap::Args)]
 #[command(disable_help_subcommand = true)]
 pub struct StatusArgs {
-    /// Without it, the overview is shown.
+    /// The part to show. Without it, the overview is shown.
     #[command(subcommand)]
     part: Option<Part>,
 }
 
 #[derive(Debug, Clone, clap::Subcommand)]
 enum Part {
-    /// Compare all peers; exit code 1 if two contradict each other, 2 if one does not answer
+    /// Compare all peers' heights and headers
+    ///
+    /// Exit code 1 if two peers contradict each other, 2 if one does not answer.
     Peers,
     /// Show one peer's heights, leader, roots and alarms
     Peer,
     /// Show each collector's last report, spool, clock and gaps
     Collectors,
-    /// Show what the ledger takes on a peer's disk, and when the disk is full
+    /// Show the ledger's size on a peer's disk, and when the disk will be full
     Storage,
     /// List the damage that a peer has found in its database, and the repairs
     Incidents(incidents::IncidentsArgs),
-    /// List who has signed messages that contradict each other
+    /// List the members that have signed contradictory messages
     Evidence(evidence::EvidenceArgs),
 }
 
@@ -57,7 +59,7 @@ pub async fn run(session: &Session, args: &StatusArgs) -> CliResult<()> {
 /// Shows all peers and collectors, and counts incidents and evidence. The exit code is that of `status peers`.
 async fn overview(session: &Session) -> CliResult<()> {
     let answers = peers::ask_all(session).await;
-    // If no peer answers, the comparison says why for each.
+    // A failure here must not hide the comparison of the peers, which says why each does not answer.
     let rest = async {
         let incidents = incidents::objects(session, 0).await?.len();
         let evidence = session.verifier()?.evidence().await?.len();

@@ -1,4 +1,4 @@
-//! `e2l tariff`: what containers cost, agreed on by who issues the bills and who pays them.
+//! `e2l tariff`: the prices on which an issuer and a customer agree.
 
 mod coverage;
 mod exclusions;
@@ -23,31 +23,31 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
 
-/// What to do with tariffs.
+/// Subcommands of `e2l tariff`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum TariffCommand {
     /// Propose a tariff, or its next version, to the customer that it names
     Propose {
-        /// The tariff: see docs/tutorials/tariffs
+        /// The tariff's file; see docs/reference/tariff.md
         #[arg(value_name = "FILE.toml")]
         file: PathBuf,
     },
     /// Agree to a tariff, as the customer
     #[command(visible_alias = "accept")]
     Agree(AgreeArgs),
-    /// Turn down the newest version, as the customer
+    /// Decline a tariff's newest version, as the customer
     Decline {
         /// The tariff, as ISSUER/NAME
         #[arg(value_name = "TARIFF")]
         tariff: TariffName,
     },
-    /// Take back the newest version, before the customer agrees to it
+    /// Retract a tariff's newest version before it is agreed, as the issuer
     Retract {
         /// The tariff, as ISSUER/NAME
         #[arg(value_name = "TARIFF")]
         tariff: TariffName,
     },
-    /// End a tariff from a future day on, as its issuer or its customer
+    /// End a tariff on a future day, as its issuer or its customer
     End {
         /// The tariff, as ISSUER/NAME
         #[arg(value_name = "TARIFF")]
@@ -58,7 +58,7 @@ pub enum TariffCommand {
     },
     /// Leave false events out of statements; both sides must run this
     Exclude {
-        /// Which events.
+        /// The events to exclude.
         #[command(flatten)]
         events: ExclusionArgs,
         /// Only show how the cost would change
@@ -68,29 +68,29 @@ pub enum TariffCommand {
         #[arg(long, conflicts_with = "dry_run")]
         no_preview: bool,
     },
-    /// Take back your `exclude`, so that those events count again
+    /// Undo your `exclude`, so that those events count again
     Include(ExclusionArgs),
-    /// See which tariffs you issue or are to pay
+    /// List the tariffs that you issue or pay
     List(Whose),
-    /// See a tariff, as it is proven to be on the ledger
+    /// Show a tariff's versions and agreements, verified against the genesis
     Show(Wanted),
-    /// See which of your recorded usage no tariff bills, and which is billed twice
+    /// Show which of your recorded usage no tariff bills, and which is billed twice
     Coverage(PeriodArgs),
 }
 
-/// What is agreed to.
+/// Arguments of `e2l tariff agree`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct AgreeArgs {
     /// The tariff, as ISSUER/NAME. Read it first: `e2l tariff show`
     #[arg(value_name = "TARIFF")]
     tariff: TariffName,
-    /// The version that you have read; needed from the second on
+    /// The version that you have read; required from version 2 on [default: 1]
     #[arg(long, value_name = "N")]
     version: Option<u32>,
 }
 
 impl TariffCommand {
-    /// The role in which the call is made.
+    /// Returns the role of the identity that the subcommand needs.
     pub fn role(&self) -> Role {
         match self {
             Self::List(_) | Self::Show(_) | Self::Coverage(_) | Self::Exclude { dry_run: true, .. } => {
@@ -101,10 +101,10 @@ impl TariffCommand {
     }
 }
 
-/// Runs the command.
+/// Runs a subcommand of `e2l tariff`.
 ///
 /// # Errors
-/// The tariff is malformed or not there, the ledger refuses what is said, or no peer answers.
+/// The tariff is malformed or unknown, the billing contract rejects the message, or no peer answers.
 pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
     match command {
         TariffCommand::Propose { file } => propose(session, file).await,
@@ -184,7 +184,8 @@ fn rule_of(zone: &str) -> Option<&'static str> {
     std::str::from_utf8(file.rsplit(|byte| *byte == b'\n').nth(1)?).ok()
 }
 
-/// Other commands take any start of an id, but a tariff takes a short one as a name.
+/// Warns of container selectors that look like short id prefixes. Other commands accept those, but a tariff
+/// takes them as names.
 fn warn_of_short_ids(session: &Session, terms: &Terms) {
     for Filter { key, value } in &terms.containers {
         if *key == Key::Container
@@ -205,7 +206,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
     let Some(tariff) = newest(&record) else {
         return Err(CliError::refused(
             format!("there is no tariff {name}"),
-            "`e2l tariff list` shows what there is",
+            "`e2l tariff list` shows your tariffs",
         ));
     };
     let version = tariff.version;
@@ -296,7 +297,7 @@ async fn close(session: &Session, name: &TariffName, done: &str, deed: fn(u32) -
     Ok(())
 }
 
-/// What a tariff costs, in one line.
+/// Summarises a tariff's prices, taxes and payment terms in one line.
 fn prices(terms: &Terms) -> String {
     let currency = &terms.tariff.currency;
     let lines = terms.tariff.lines.iter().map(|line| {
@@ -335,7 +336,7 @@ fn prices(terms: &Terms) -> String {
     Vec::from_iter(lines.chain(taxes).chain(invoice)).join("; ")
 }
 
-/// The version that was proposed last.
+/// Returns the tariff's most recently proposed version.
 fn newest(record: &Record) -> Option<&Tariff> {
     record.said.iter().rev().find_map(|said| match &said.deed {
         Deed::Propose(tariff) => Some(tariff.as_ref()),
@@ -406,7 +407,9 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     listing.print(session.format())?;
     notes.iter().for_each(|note| session.note(note));
     if items.is_empty() {
-        session.note("there is none yet: `e2l tariff propose FILE.toml`; `--all` shows those between others");
+        session.note(
+            "there is no tariff yet: `e2l tariff propose FILE.toml`; `--all` shows those between others",
+        );
     }
     Ok(())
 }
@@ -414,7 +417,7 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
 async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
     let name = match wanted.named() {
         Some(name) => name.clone(),
-        // Also one that the caller has still to agree to.
+        // Unlike other commands, also consider a tariff that the caller has not agreed to yet.
         None => sole(
             &tariff_names(session, Whose { all: false }).await?,
             "there are several tariffs",

@@ -1,4 +1,4 @@
-//! `e2l usage`: how long containers ran within a period, and what they might use.
+//! `e2l usage`: how long containers ran within a period, and with which CPU and memory limits.
 
 mod period;
 mod show;
@@ -32,37 +32,39 @@ const JSON_FIELD: usize = 128;
 /// Most notes of one kind about one actor's collectors.
 const NOTES_OF_ACTOR: usize = 3;
 
-/// Reads what is asked for, and shows how far it is.
+/// Reads the events that a usage question needs, and shows the progress on the terminal.
 pub(crate) async fn gather(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
     let (verifier, progress) = (reader.verifier()?, progress::reading());
     Ok(reader.gatherer(&verifier, &progress).gather(question).await?)
 }
 
-/// What is asked.
+/// Arguments of `e2l usage`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct UsageArgs {
     #[command(flatten)]
     period: PeriodArgs,
-    /// One line for each: service, project (a Compose project or Swarm stack), image, container, host, or label:KEY; on Kubernetes also
-    /// namespace, workload, pod or node [default: the key of --of, else service]
+    /// Group by service, project, image, container, host or label:KEY; on Kubernetes also by namespace,
+    /// workload, pod or node [default: the key of --of, else service]
     #[arg(long, value_name = "KEY", value_parser = Key::parse)]
     by: Option<Key>,
-    /// Only containers of one of these, such as project=shop, namespace=shop, service=shop/web, label:team=shop or container=NAME; KEY as for --by
+    /// Only containers that match, such as project=shop, service=shop/web, label:team=shop or container=NAME;
+    /// KEY as for --by
     #[arg(long, value_name = "KEY=VALUE", value_parser = Filter::parse)]
     of: Option<Filter>,
-    /// Whose recordings count [default: all; where they contradict each other there are a lowest and a highest number]
+    /// Count only what this actor or collector has recorded [default: all; contradictions give a lowest and a
+    /// highest quantity]
     #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
     recorded_by: Option<String>,
-    /// List the runs behind the lines
+    /// List the single runs instead of sums
     #[arg(long, conflicts_with = "events")]
     runs: bool,
-    /// List the events behind the lines
+    /// List the events of those runs instead of sums
     #[arg(long)]
     events: bool,
-    /// The chaincode that keeps the events
+    /// The contract that stores the events
     #[arg(long, value_name = "NAME", default_value = EVENTS_CONTRACT)]
     chaincode: String,
-    /// Take the peer's word, instead of checking every answer against the genesis
+    /// Trust the peer, instead of verifying every answer against the genesis
     #[arg(long)]
     no_verify: bool,
 }
@@ -70,16 +72,16 @@ pub struct UsageArgs {
 /// Checks the actor that `--recorded-by` names.
 ///
 /// # Errors
-/// It was never in the network.
+/// The network has never had that actor.
 pub fn check_recorded_by(session: &Session, recorded_by: Option<&str>) -> CliResult<()> {
     let actor = recorded_by.map(actor_of);
     actor.map_or(Ok(()), |actor| session.check_actor("--recorded-by", actor))
 }
 
-/// Runs the command.
+/// Runs `e2l usage`.
 ///
 /// # Errors
-/// The period makes no sense, no peer answers, or what it answers is not proven.
+/// The period is not valid, no peer answers, or an answer is not proven.
 pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
     let period = args.period.read(unix_now_nano())?;
     session.current_config().await?;
@@ -122,7 +124,7 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
             "`e2l status collectors` shows the whole names of all collectors",
         ));
     }
-    // Nothing is proven while quiet containers may be missing.
+    // Without an inventory, containers with no events may be missing, so an empty result proves nothing.
     if let Some(filter) = args
         .of
         .as_ref()
@@ -132,7 +134,7 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         return Err(nothing((filter, &by), &gathered, args.no_verify));
     }
     let notes = notes(&gathered, args, period);
-    // Both keys have the same values there.
+    // On Kubernetes, services are workloads, so only the column's title changes.
     let is_default = args.by.is_none() && args.of.is_none();
     let by = if is_default && gathered.is_kubernetes() {
         &Key::Workload
@@ -150,7 +152,7 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
     Ok(())
 }
 
-/// The filter, with the whole id in place of the start of one.
+/// Resolves a container id prefix in the filter to the full id.
 async fn resolved(
     reader: &Reader<'_>,
     of: Option<&Filter>,
@@ -177,7 +179,7 @@ async fn resolved(
     }))
 }
 
-/// Says if a key is a label that collectors have not recorded throughout the period.
+/// Returns a note if `key` is a label that collectors did not record during the whole period.
 fn label_note(session: &Session, key: &Key, period: Interval) -> Option<String> {
     let Key::Label(label) = key else { return None };
     let days = label_days(session.anchor(), label, u64::MAX);
@@ -199,7 +201,8 @@ fn label_note(session: &Session, key: &Key, period: Interval) -> Option<String> 
     })
 }
 
-/// Usage within a period as objects, verified: one for each group, or with `runs` one for each run.
+/// Returns the verified usage of a period as JSON objects: one for each group, or with `runs` one for each
+/// run.
 ///
 /// # Errors
 /// As for [`run`].
@@ -231,7 +234,8 @@ pub async fn objects(
         let runs = gathered.life(container).runs.into_iter();
         for run in runs.filter(|run| run.is_within(period)) {
             let object = run_object(container, watch, &run);
-            // Each object repeats all labels of its container, and the answer is made in memory.
+            // Charge the read limit, because each object repeats all labels of its container and all stay in
+            // memory.
             let labels = object["labels"].as_object().map_or(0, |labels| labels.len());
             let size = 2 * object.to_string().len() + JSON_FIELD * (fields + labels);
             memory.charge(size as u64)?;
@@ -254,11 +258,11 @@ fn nothing((filter, by): (&Filter, &str), gathered: &Gathered, is_word: bool) ->
             stamp(gathered.time_nano),
             if is_word { "the peer's word" } else { "proven" }
         ),
-        "`e2l usage --by KEY` shows what there is",
+        "`e2l usage --by KEY` lists the recorded values",
     )
 }
 
-/// What the result rests on.
+/// Returns the notes under the table: the period, the verified height, and what may be missing.
 fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String> {
     let proven = if args.no_verify {
         "NOT verified"
@@ -270,7 +274,7 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         "{from} to {to} UTC; {proven} up to block {}",
         gathered.height
     )];
-    // A heartbeat that is older than the period says nothing of what runs in it.
+    // A heartbeat from before the period says nothing about runs within the period.
     let heard = gathered.watches().filter_map(|(_, watch)| watch.last_word());
     if let Some(last) = heard
         .filter(|last| period.contains(*last))

@@ -1,4 +1,4 @@
-//! `e2l verify`: proofs checked with no network and no peer.
+//! `e2l verify`: checks a bill, a proof file or an export offline.
 
 use crate::commands::export::{Manifest, ManifestKind};
 use crate::commands::statement::verify_statement;
@@ -17,15 +17,16 @@ use serde_json::Value;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// Longest file that is read, bytes.
+/// Largest file that is read, in bytes.
 const MAX_FILE: u64 = 256 << 20;
 
-/// What is checked, and against what.
+/// Arguments of `e2l verify`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct VerifyArgs {
-    /// File with a bill or statement, a receipt, a history, evidence or a checkpoint, or the manifest of an export
+    /// A bill, statement, receipt, history, piece of evidence, checkpoint, or an export's manifest
     pub file: PathBuf,
-    /// The network's genesis: all that is trusted [default: that of your network or profile]
+    /// Your own copy of the network's genesis, the only input that is trusted [default: that of your network
+    /// or profile]
     #[arg(long, value_name = "FILE")]
     pub genesis: Option<PathBuf>,
     /// Exit with 3 if an export has no proofs of its rows
@@ -109,7 +110,7 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) 
     Ok(())
 }
 
-/// The manifest of an export, if the file is one.
+/// Parses the file as an export's manifest. Returns `None` if it is another kind of file.
 fn export_at(path: &Path) -> CliResult<Option<Manifest>> {
     #[derive(serde::Deserialize)]
     struct Kind {
@@ -123,7 +124,8 @@ fn export_at(path: &Path) -> CliResult<Option<Manifest>> {
     }
 }
 
-/// The statement, if the file is one; with the file's text if that is a bill in HTML.
+/// Parses the file as a statement, and also returns its text if it is an HTML bill. Returns `None` if it is
+/// another kind of file.
 fn statement_at(path: &Path) -> CliResult<Option<(StatementFile, Option<String>)>> {
     let text = read_text(path)?;
     let read = match StatementFile::from_html(&text) {
@@ -136,7 +138,7 @@ fn statement_at(path: &Path) -> CliResult<Option<(StatementFile, Option<String>)
     };
     read.map(Some).map_err(|why| {
         CliError::refused(
-            format!("{} is no whole statement: {why}", path.display()),
+            format!("{} is not a complete statement: {why}", path.display()),
             "ask whoever sent it for the file that `e2l statement issue --out` writes",
         )
     })
@@ -202,14 +204,14 @@ fn verify_export(
     Ok(())
 }
 
-/// The file, if it proves what it claims, and what it rests on.
+/// Reads and verifies a proof file. Returns it with an anchor that knows the file's configuration changes.
 fn check(args: &VerifyArgs, anchor: &Anchor) -> CliResult<(ProofFile, Anchor)> {
     let file = read(args)?;
     let anchor = file.verify(anchor).map_err(|error| judge(args, error))?;
     Ok((file, anchor))
 }
 
-/// What is trusted.
+/// Reads the genesis file as the trust anchor.
 fn trusted(genesis: &Path) -> CliResult<Anchor> {
     Ok(Anchor::checked(&read_genesis(genesis)?.genesis))
 }
@@ -258,7 +260,7 @@ fn judge(args: &VerifyArgs, error: FileError) -> CliError {
     }
 }
 
-/// What was proven, for people.
+/// Describes in one sentence what a verified proof file proves.
 fn sentence(file: &ProofFile) -> String {
     let claim = &file.claim;
     let text = |key: &str| claim[key].as_str().unwrap_or_default().to_owned();
@@ -274,7 +276,7 @@ fn sentence(file: &ProofFile) -> String {
     };
     match file.kind {
         ProofKind::Receipt if claim["call"].is_null() => format!(
-            "statement {}, which claims to be from {} (not checked), was refused as a whole at height {} index {}, {}; {}",
+            "envelope {}, which claims to be from {} (not checked), was refused as a whole at height {} index {}, {}; {}",
             text("tx_id"),
             text("claimed_sender"),
             claim["height"],
@@ -294,7 +296,7 @@ fn sentence(file: &ProofFile) -> String {
         ProofKind::History => {
             let events = claim["events"].as_array().map_or(0, Vec::len);
             format!(
-                "of {} {} {} has recorded exactly these {events} events in chaincode {}, as of height {}; {}. What it may have missed \
+                "of {} {} {} has recorded exactly these {events} events in contract {}, as of height {}; {}. What it may have missed \
                  is in its own history, and others may have recorded more{}",
                 text("kind"),
                 text("id"),
@@ -303,7 +305,8 @@ fn sentence(file: &ProofFile) -> String {
                 claim["as_of_height"],
                 endorsers(),
                 match events {
-                    // A service's is that of an actor, who is known.
+                    // Only for a single collector: a service's history belongs to an actor, which is known to
+                    // exist.
                     0 if text("collector").contains('/') => ". That there is such a collector is not proven",
                     _ => "",
                 }
@@ -313,7 +316,7 @@ fn sentence(file: &ProofFile) -> String {
             let by = claim["collectors"].as_array().into_iter().flatten();
             let by: Vec<&str> = by.filter_map(Value::as_str).collect();
             format!(
-                "of {} {} {} recorded anything in chaincode {}, as of height {}; {}",
+                "of {} {} {} recorded anything in contract {}, as of height {}; {}",
                 text("kind"),
                 text("id"),
                 match by.as_slice() {

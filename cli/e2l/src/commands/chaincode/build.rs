@@ -1,4 +1,4 @@
-//! `e2l chaincode build`: a component from a contract's source.
+//! `e2l chaincode build`: compiles a contract's source into a component.
 
 use super::contract::{SourceArgs, build_contract, function_names, out_path, write_file};
 use crate::error::CliResult;
@@ -6,12 +6,12 @@ use crate::output::{Cell, Column, Format, Listing, Style, Table};
 use serde::Serialize;
 use std::path::PathBuf;
 
-/// A build.
+/// Arguments of `e2l chaincode build`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct BuildArgs {
     #[command(flatten)]
     source: SourceArgs,
-    /// The component to write [default: target/chaincode/NAME.wasm]
+    /// File to write the component to [default: target/chaincode/NAME.wasm]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }

@@ -1,4 +1,4 @@
-//! A contract, from where it lies: a crate's directory, a component, or a package.
+//! Loads a contract from a crate's directory, a component file or a package.
 
 use crate::contracts::component::Component;
 use crate::contracts::file::ContractFile;
@@ -9,14 +9,14 @@ use e2l_ledger::validate_name;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// The contract that is built where no source is named and the current directory is none.
+/// The crate that is built if no source is named and the current directory is not a crate.
 const EVENTS_CONTRACT: &str = "chaincode/eventdb";
-/// What compiling leaves for the next time, in the user's cache: some hundred MB, for all contracts together.
+/// Subdirectory of the user's cache that all contract builds share as cargo's target: some hundred MB.
 const KEPT: &str = "contracts";
-/// Where components and packages go, in the current directory.
+/// Default output directory for components and packages, relative to the current directory.
 const OUT_DIR: &str = "target/chaincode";
 
-/// A source, given or found.
+/// The argument that selects a contract's source directory.
 #[derive(Debug, Clone, clap::Args)]
 pub struct SourceArgs {
     /// Directory of the contract's crate [default: the current directory if it is a crate, else chaincode/eventdb]
@@ -24,7 +24,7 @@ pub struct SourceArgs {
 }
 
 impl SourceArgs {
-    /// The directory.
+    /// Returns the named directory, or its default.
     pub fn directory(&self) -> PathBuf {
         let here = Path::new(".");
         match &self.source {
@@ -37,19 +37,20 @@ impl SourceArgs {
 
 /// A contract that was built from source just now.
 pub struct BuiltContract {
-    /// What it was built from.
+    /// The source files of the build.
     pub source: SourceTree,
-    /// What was built.
+    /// The builder's result: bytes, digest and toolchain.
     pub built: Built,
-    /// The same, admitted.
+    /// The component with its metadata, after the checks that peers apply.
     pub component: Component,
 }
 
-/// Reads the crate in a directory, builds and admits it. Crates that it depends on are compiled once, and kept in the user's cache
-/// where that can be written: who must not believe what is there builds a package anew.
+/// Builds the crate in `directory`, and checks the component as a peer would.
+///
+/// Compiled dependencies come from the user's cache. To build without trusting that cache, rebuild a package.
 ///
 /// # Errors
-/// It does not compile, the tools are missing, or peers would refuse the component.
+/// The source does not compile, the toolchain is missing, or peers would refuse the component.
 pub fn build_contract(directory: &Path) -> CliResult<BuiltContract> {
     let unbuilt = |error| {
         CliError::usage(
@@ -59,7 +60,7 @@ pub fn build_contract(directory: &Path) -> CliResult<BuiltContract> {
     };
     let source = SourceTree::read(directory).map_err(unbuilt)?;
     let built = build_tree(&source, kept().as_deref()).map_err(unbuilt)?;
-    let place = format!("what is built from {}", directory.display());
+    let place = format!("the component built from {}", directory.display());
     let component = Component::admit(built.component.clone(), &place)?;
     Ok(BuiltContract {
         source,
@@ -68,18 +69,19 @@ pub fn build_contract(directory: &Path) -> CliResult<BuiltContract> {
     })
 }
 
-/// Where what is compiled on the way to a contract stays, if anything can be written there.
+/// Returns cargo's target directory in the user's cache, or `None` if the cache is not writable.
 pub fn kept() -> Option<PathBuf> {
     cache_dir(KEPT)
 }
 
-/// Reads a component or a package, and admits the component. `billing` is the contract that this program brings, unless there is a file of that
-/// name.
+/// Reads a component or package file, and checks the component as a peer would.
+///
+/// The path `billing` means the built-in billing contract, unless a file has that name.
 ///
 /// # Errors
 /// The file cannot be read, is a package that was altered, or peers would refuse the component.
 pub fn load_contract(path: &Path) -> CliResult<(Component, Option<Package>)> {
-    // A directory may well have that name: this repository has one.
+    // Test for a file, because a directory named `billing` is likely: this repository has one.
     if path == Path::new(e2l_billing::CHAINCODE) && !path.is_file() {
         let component = ContractFile::Billing.load()?;
         return Ok((component, None));
@@ -91,27 +93,26 @@ pub fn load_contract(path: &Path) -> CliResult<(Component, Option<Package>)> {
     let package = Package::decode(&bytes).map_err(|error| {
         CliError::refused(
             format!("{}: {error}", path.display()),
-            "do not use it: get the package again from who made it",
+            "do not use it: get the package again from its author",
         )
     })?;
     let component = Component::admit(package.component.clone(), &path.display().to_string())?;
     if !package.manifest.describes(&component.described()) {
         return Err(CliError::refused(
             format!(
-                "{}: its manifest says something else of the contract than the component itself",
+                "{}: its manifest and its component differ in the contract's name, version or functions",
                 path.display()
             ),
-            "do not use it: get the package again from who made it",
+            "do not use it: get the package again from its author",
         ));
     }
     Ok((component, Some(package)))
 }
 
-/// Where a file goes: as named, else `target/chaincode/STEM.EXTENSION`. `stem` begins with the contract's name, which
-/// must be one that the ledger takes.
+/// Returns the output path: `named`, or else `target/chaincode/STEM.EXTENSION`.
 ///
 /// # Errors
-/// The name cannot be used.
+/// The contract's `name`, with which `stem` begins, is not valid on the ledger.
 pub fn out_path(named: Option<&Path>, name: &str, stem: &str, extension: &str) -> CliResult<PathBuf> {
     validate_name(name).map_err(|error| {
         CliError::refused(
@@ -126,10 +127,10 @@ pub fn out_path(named: Option<&Path>, name: &str, stem: &str, extension: &str) -
     Ok(named.map_or_else(default, Path::to_owned))
 }
 
-/// Writes a file whole or not at all, and its directory where it is missing.
+/// Writes a file atomically, and creates its directory if needed.
 ///
 /// # Errors
-/// It cannot be written.
+/// The directory or the file cannot be written.
 pub fn write_file(path: &Path, bytes: &[u8]) -> CliResult<()> {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     let directory = directory.unwrap_or(Path::new("."));
@@ -144,7 +145,7 @@ pub fn write_file(path: &Path, bytes: &[u8]) -> CliResult<()> {
     Ok(())
 }
 
-/// Names of functions, for a cell.
+/// Returns the component's function names, separated by commas.
 pub fn function_names(component: &Component) -> String {
     let names: Vec<&str> = component
         .functions

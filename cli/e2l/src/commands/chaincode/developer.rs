@@ -1,4 +1,4 @@
-//! What a contract's developer does: all of it on this machine, without a network.
+//! The `e2l chaincode` subcommands that need no network.
 
 use super::build::{BuildArgs, build};
 use super::diff::{DiffArgs, diff};
@@ -11,36 +11,36 @@ use crate::output::Format;
 /// Commands that need no network.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum DeveloperCommand {
-    /// Begin a contract: a crate that builds and has a test
+    /// Create the crate of a new contract, with a first test
     ///
-    /// Everything it needs comes from this program: no checkout of event2ledger is needed.
+    /// The template is built in: you need no checkout of event2ledger.
     New(NewArgs),
-    /// Run a contract's test cases on the engine that peers run, with a new network's limits
+    /// Run a contract's test cases on the peers' execution engine, with the default limits
     ///
-    /// Exit code 1 if a step ends otherwise than its case expects.
+    /// Exit code 1 if a step does not end as its case expects.
     #[command(after_help = super::test::AFTER_HELP)]
     Test(TestArgs),
-    /// Build a contract's source into a component; the same source gives the same bytes
+    /// Build a contract's source into a component, reproducibly
     ///
-    /// It is built in a copy at a fixed place, with the compiler that it names, and admitted as peers admit it. Its digest
-    /// is the name that the ledger has for it.
+    /// The same source gives the same bytes: it is built in a copy at a fixed path, with a pinned compiler.
+    /// The component is checked as a peer would check it. Its digest identifies it on the ledger.
     Build(BuildArgs),
-    /// Put a component and the source that it is built from into one file, or check such a file
+    /// Pack a component and its source into one file, or check such a file
     ///
-    /// The file is a tar archive: any tool lists and unpacks it. The same source gives the same file, byte for byte.
+    /// The file is an ordinary tar archive. The same source gives the same file, byte for byte.
     Package(PackageArgs),
-    /// Say what changes from one contract to another: digest, version, size, functions, imports, memory, source files
+    /// Compare two contracts, or a proposed contract with the active one
     ///
-    /// Each is a component or a package; the files of the source are compared where both are packages. With --proposal a peer is
-    /// asked, and what its answer must prove is compared: what an actor reads before it approves.
+    /// It compares digest, version, size, functions, imports and memory, and also the source files if both
+    /// are packages. Use --proposal before you approve a contract.
     Diff(DiffArgs),
 }
 
 impl DeveloperCommand {
-    /// Runs it.
+    /// Runs the subcommand.
     ///
     /// # Errors
-    /// As each command has them.
+    /// A file cannot be used, or the contract does not build or fails its tests.
     pub fn run(&self, format: Format) -> CliResult<()> {
         match self {
             Self::New(args) => new(args),

@@ -1,4 +1,4 @@
-//! `e2l chaincode diff`: what changes from one contract to another.
+//! `e2l chaincode diff`: compares two contracts.
 
 use super::contract::load_contract;
 use crate::commands::proposal;
@@ -14,30 +14,31 @@ use e2l_ledger::governance::{Change as Proposed, GovernanceProposal};
 use e2l_ledger::{ChaincodeDefinition, Limits};
 use std::path::PathBuf;
 
-/// Two contracts.
+/// Arguments of `e2l chaincode diff`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DiffArgs {
-    /// A component or a package
+    /// The old component or package
     #[arg(required_unless_present = "proposal")]
     old: Option<PathBuf>,
-    /// Another
+    /// The new component or package
     #[arg(required_unless_present = "proposal")]
     new: Option<PathBuf>,
-    /// Instead: what is active, and what this proposal deploys in its place, each proven to be what the actors have decided on
+    /// Compare the contract of this proposal with the active one instead; both are verified against the
+    /// genesis
     #[arg(long, value_name = "PROPOSAL", conflicts_with_all = ["old", "new"])]
     pub(crate) proposal: Option<String>,
 }
 
-/// Compares what a proposal deploys with what is active, and prints; limits that it changes too.
+/// Prints how a governance proposal's contracts and limits differ from the active ones.
 ///
 /// # Errors
-/// There is no such proposal, it deploys nothing, or what it deploys is nowhere.
+/// The proposal does not exist or deploys no contract, or its component is not on the ledger.
 pub async fn diff_proposal(session: &Session, proposal: &str) -> CliResult<()> {
     let id = proposal::resolve(session, proposal).await?;
     let (record, _) = proposal::record(session, &id).await?;
     session.note(&format!("proposal {id}"));
     let config = session.current_config().await?;
-    // Said once, with the first contract.
+    // Changed limits are printed once, with the first contract.
     let mut limits = limit_changes(&config.limits, &record.proposal);
     let mut deploys = false;
     for definition in record.proposal.definitions() {
@@ -56,7 +57,7 @@ pub async fn diff_proposal(session: &Session, proposal: &str) -> CliResult<()> {
     ))
 }
 
-/// Compares what a definition deploys with what is active under its name, if anything is.
+/// Compares a proposed contract with the active contract of the same name, if there is one.
 async fn compare(
     session: &Session,
     active: Option<&ChaincodeDefinition>,
@@ -70,10 +71,7 @@ async fn compare(
     })?;
     let new = Component::admit(new, "the proposed component")?;
     let Some(active) = active else {
-        session.note(&format!(
-            "chaincode {} is new: everything is added",
-            proposed.name
-        ));
+        session.note(&format!("contract {} is new: everything is added", proposed.name));
         return ComponentDiff::first(&new);
     };
     match component_bytes(session, &active.digest).await? {
@@ -82,7 +80,7 @@ async fn compare(
     }
 }
 
-/// Limits that a proposal changes.
+/// Lists the limits that a governance proposal changes.
 fn limit_changes(now: &Limits, proposal: &GovernanceProposal) -> Vec<Change> {
     let mut changes = proposal.changes.iter().rev();
     let limits = changes.find_map(|proposed| match &proposed.change {
@@ -98,14 +96,14 @@ fn limit_changes(now: &Limits, proposal: &GovernanceProposal) -> Vec<Change> {
         .collect()
 }
 
-/// Compares and prints.
+/// Prints the differences between two component or package files.
 ///
 /// # Errors
-/// A file cannot be read, or is no contract that peers would run.
+/// A file cannot be read, or peers would refuse its component.
 pub(super) fn diff(args: &DiffArgs, format: Format) -> CliResult<()> {
     let (Some(old), Some(new)) = (&args.old, &args.new) else {
         return Err(CliError::usage(
-            "two contracts are compared",
+            "two contracts are needed for a comparison",
             "name two files, or --proposal",
         ));
     };
@@ -143,7 +141,7 @@ fn show(diff: ComponentDiff, format: Format) -> CliResult<()> {
     listing.print(format)
 }
 
-/// What a person sees: one line a change.
+/// Returns a table with one row for each change.
 fn table(diff: &ComponentDiff) -> Table {
     let mut table = Table::new([
         Column::new("WHAT"),
@@ -171,7 +169,7 @@ fn table(diff: &ComponentDiff) -> Table {
     table
 }
 
-/// Files of the source, with their sizes.
+/// Lists the source files that differ between two packages, with their sizes.
 fn source_changes(old: &Package, new: &Package) -> Vec<Change> {
     let (old, new) = (old.source.files(), new.source.files());
     let paths: std::collections::BTreeSet<&String> = old.keys().chain(new.keys()).collect();

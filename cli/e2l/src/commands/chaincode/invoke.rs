@@ -9,7 +9,7 @@ use e2l_ledger::proof::VerifiedTransaction;
 use e2l_ledger::{Call, ValidationCode};
 use serde::Serialize;
 
-/// What became of a call.
+/// The proven result of a call, as it is printed.
 #[derive(Debug, Serialize)]
 struct Outcome {
     tx_id: String,

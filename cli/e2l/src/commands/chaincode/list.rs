@@ -1,4 +1,4 @@
-//! `e2l chaincode list`: the active chaincodes, which must be those that the actors have approved.
+//! `e2l chaincode list`: the active contracts and their functions.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Listing, Style, Table};
@@ -21,7 +21,7 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
     let reply = active(session).await?;
     let mut items = Vec::new();
     let mut table = Table::new([
-        Column::new("CHAINCODE"),
+        Column::new("CONTRACT"),
         Column::new("VERSION"),
         Column::new("DIGEST").optional(1),
         Column::new("FUNCTION"),
@@ -73,14 +73,13 @@ pub(super) async fn list(session: &Session) -> CliResult<()> {
     };
     listing.print(session.format())?;
     session.note(&format!(
-        "as of height {}; names, versions and digests are those that the actors have approved, functions as the peer reads them from the \
-         components",
+        "as of height {}; names, versions and digests are those that the actors have approved; the functions are not verified",
         reply.height
     ));
     Ok(())
 }
 
-/// The active chaincodes, which must be those that the actors have approved.
+/// Asks a peer for the active contracts, and checks them against the verified configuration.
 pub(super) async fn active(session: &Session) -> CliResult<wire::ChaincodesReply> {
     let reply = session.client().chaincodes().await?;
     let shown = reply.chaincodes.iter().map(|shown| {
@@ -96,7 +95,7 @@ pub(super) async fn active(session: &Session) -> CliResult<wire::ChaincodesReply
     Ok(reply)
 }
 
-/// Name, version and digest.
+/// A contract's name, version and digest.
 type Identity<'a> = (&'a str, &'a str, String);
 
 fn same_chaincodes(mut shown: Vec<Identity<'_>>, mut known: Vec<Identity<'_>>) -> CliResult<()> {
@@ -111,20 +110,20 @@ fn same_chaincodes(mut shown: Vec<Identity<'_>>, mut known: Vec<Identity<'_>>) -
     let what = match (other, missing) {
         (Some(other), Some(missing)) => {
             format!(
-                "the peer names chaincode {}, the actors have approved {}",
+                "the peer names contract {}, the actors have approved {}",
                 text(other),
                 text(missing)
             )
         }
         (Some(other), None) => format!(
-            "the peer names chaincode {}, which the actors have not approved",
+            "the peer names contract {}, which the actors have not approved",
             text(other)
         ),
         (None, Some(missing)) => format!(
-            "the peer leaves out chaincode {}, which the actors have approved",
+            "the peer leaves out contract {}, which the actors have approved",
             text(missing)
         ),
-        (None, None) => "the peer names a chaincode twice".to_owned(),
+        (None, None) => "the peer names a contract twice".to_owned(),
     };
     Err(CliError::refused(
         crate::output::sanitise(&what),

@@ -1,4 +1,4 @@
-//! `e2l chaincode new`: the crate of a new contract.
+//! `e2l chaincode new`: creates the crate of a new contract.
 
 use crate::error::{CliError, CliResult};
 use crate::output::shell_quote;
@@ -7,7 +7,7 @@ use e2l_chaincode_builder::{ScaffoldError, scaffold};
 use std::io::Write;
 use std::path::PathBuf;
 
-/// A contract to be.
+/// Arguments of `e2l chaincode new`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct NewArgs {
     /// The contract's name: lower-case letters, digits and hyphens
@@ -17,10 +17,10 @@ pub struct NewArgs {
     dir: Option<PathBuf>,
 }
 
-/// Writes the crate.
+/// Creates the crate, and prints the paths of its files.
 ///
 /// # Errors
-/// The name cannot be used, something is in the directory, or a file cannot be written.
+/// The name is not valid, the directory is not empty, or a file cannot be written.
 pub(super) fn new(args: &NewArgs) -> CliResult<()> {
     let directory = args.dir.clone().unwrap_or_else(|| (&args.name).into());
     let files = scaffold(&args.name, &directory).map_err(|error| match error {

@@ -7,20 +7,20 @@ use e2l_chaincode_builder::{Manifest, Package};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 
-/// A package to make or to check.
+/// Arguments of `e2l chaincode package`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PackageArgs {
     #[command(flatten)]
     source: SourceArgs,
-    /// The package to write [default: target/chaincode/NAME-VERSION.tar]
+    /// File to write the package to [default: target/chaincode/NAME-VERSION.tar]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Check this package instead: form, digest, and that the manifest says what the component says
+    /// Check this package instead: its format, and that its manifest matches its component
     #[arg(long, value_name = "FILE", conflicts_with_all = ["source", "out"])]
     check: Option<PathBuf>,
-    /// With --check: build the source in the package, with all it depends on, from nothing, and compare digests
+    /// With --check: also build the packaged source without a cache, and compare the digests
     ///
-    /// Building runs programs that the source brings, such as build scripts: unpack the package and read it before.
+    /// Building runs code from the package, such as build scripts. Unpack and read it first.
     #[arg(long, requires = "check")]
     rebuild: bool,
 }
@@ -31,14 +31,14 @@ struct PackageView<'a> {
     #[serde(flatten)]
     manifest: &'a Manifest,
     source_files: usize,
-    /// Whether the source was built anew and gave this digest.
+    /// Whether the source was built again, and gave the manifest's digest.
     rebuilt: bool,
 }
 
-/// Makes or checks a package.
+/// Creates or checks a package.
 ///
 /// # Errors
-/// The source does not compile; the package is not as it was made, or its source gives another component.
+/// The source does not compile, the package was altered, or its source gives a different component.
 pub(super) fn package(args: &PackageArgs, format: Format) -> CliResult<()> {
     match &args.check {
         Some(path) => check(path, args.rebuild, format),
@@ -87,7 +87,7 @@ fn check(path: &Path, rebuild: bool, format: Format) -> CliResult<()> {
                     package.manifest.toolchain.host,
                     package.manifest.toolchain.release,
                 ),
-                "if compiler, machine and release are the same, the component was built from something else: do not approve it",
+                "if compiler, host and release are the same, the component was built from another source: do not approve it",
             ));
         }
     }

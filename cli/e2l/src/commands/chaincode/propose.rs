@@ -1,4 +1,4 @@
-//! `e2l chaincode propose`.
+//! `e2l chaincode propose`: creates a governance proposal that deploys a contract.
 
 use super::ProposeArgs;
 use super::contract::load_contract;
@@ -18,7 +18,7 @@ pub(super) async fn propose(session: &Session, args: &ProposeArgs) -> CliResult<
         digest: Domain::Chaincode.hash(&component.bytes),
     };
     session.note(&format!(
-        "chaincode {} version {}, digest {}",
+        "contract {} version {}, digest {}",
         definition.name, definition.version, definition.digest
     ));
     let change = Change::Chaincode(definition);

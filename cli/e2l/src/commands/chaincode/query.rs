@@ -1,4 +1,4 @@
-//! `e2l chaincode query`: calls that read.
+//! `e2l chaincode query`: contract calls that only read.
 
 use super::{QueryArgs, prepare, shown};
 use crate::error::{CliError, CliResult};
@@ -22,7 +22,7 @@ pub(super) async fn query(session: &Session, args: &QueryArgs) -> CliResult<()> 
         ));
         return Ok(());
     }
-    // By the policy that holds now, of the actors that vote now.
+    // Use the current voters and finality policy, which may differ from the genesis.
     let client = session.current_client().await?;
     let config = session.config();
     let voters = config.voters().count();
@@ -53,21 +53,20 @@ fn disagreement(error: AgreementError) -> CliError {
                 .collect();
             CliError::refused(
                 format!("{what}:{lines}"),
-                "rely on neither before `e2l peer audit` has compared their ledgers; `e2l status incidents` lists what a peer has \
-                 found of itself",
+                "rely on neither before `e2l peer audit` has compared their ledgers; `e2l status incidents` lists the damage that a peer has found in its database",
             )
         }
         AgreementError::TooFew { .. } | AgreementError::Apart(_) => CliError::not_proven(
             what,
-            "run it again when more peers answer (`e2l status peers`), or take one peer's word with --no-verify",
+            "run it again when more peers answer (`e2l status peers`), or trust one peer with --no-verify",
         ),
     }
 }
 
-/// Characters of an answer that are shown where answers differ.
+/// Most characters of each answer that are shown when peers disagree.
 const EXCERPT: usize = 160;
 
-/// Who says what.
+/// Describes one peer's answer or refusal in one line.
 fn statement(said: &Said) -> String {
     let words = match &said.answer {
         Ok(reply) => {
@@ -87,7 +86,7 @@ fn statement(said: &Said) -> String {
     crate::output::sanitise(&format!("{} {words}", said.actor)).into_owned()
 }
 
-/// JSON is shown as JSON, other text as it is, other bytes in hexadecimal.
+/// Prints a query's output: JSON formatted, other text as it is, and other bytes in hexadecimal.
 fn print_output(output: &[u8], format: Format) -> CliResult<()> {
     use std::io::Write;
     let mut out = std::io::stdout().lock();

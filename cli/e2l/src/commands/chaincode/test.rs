@@ -1,4 +1,4 @@
-//! `e2l chaincode test`: a contract's test cases, executed as peers execute.
+//! `e2l chaincode test`: runs a contract's test cases with the peers' execution code.
 
 mod case;
 mod judge;
@@ -15,7 +15,7 @@ use e2l_chaincode_tester::on_deep_stack;
 use run::{StepView, run_case};
 use std::path::{Path, PathBuf};
 
-/// Directory of a crate that holds its cases.
+/// The directory of a contract's crate that holds its test cases.
 const CASES: &str = "tests";
 /// Characters of an output that the table shows.
 const SHOWN_OUTPUT: usize = 60;
@@ -46,21 +46,21 @@ before the first.
 docs/spec/validation-codes.md lists the codes. A query has none on a ledger; here it has the
 one of a transaction that ends the same way. Ids, times and fuel are the same in every run.";
 
-/// A test run.
+/// Arguments of `e2l chaincode test`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct TestArgs {
-    /// Directory of the contract's crate, which is built; or a component or package, which is taken as it is [default:
-    /// the current directory if it is a crate, else chaincode/eventdb]
+    /// A crate's directory to build, a component or a package [default: the current directory if it is a
+    /// crate, else chaincode/eventdb]
     contract: Option<PathBuf>,
-    /// A case, or a directory of cases [default: tests/ of the crate or package]
+    /// A test case file, or a directory of them [default: tests/ of the crate or package]
     #[arg(long, value_name = "PATH")]
     cases: Option<PathBuf>,
 }
 
-/// Runs every case and prints every step.
+/// Runs every test case, and prints the result of every step.
 ///
 /// # Errors
-/// There is no contract or no case, or a step ends otherwise than expected.
+/// There is no contract or no test case, or a step does not end as expected.
 pub(super) fn test(args: &TestArgs, format: Format) -> CliResult<()> {
     let (component, source) = contract(args)?;
     let cases = match (&args.cases, &source) {
@@ -79,16 +79,16 @@ pub(super) fn test(args: &TestArgs, format: Format) -> CliResult<()> {
     conclude(&component, &steps)
 }
 
-/// How many steps there were, and how many of them ended otherwise than expected.
+/// The numbers of all steps and of failed steps in a test run.
 pub(super) struct Tally {
     pub steps: usize,
     pub failed: usize,
 }
 
-/// Runs the cases of a source on what was built from it, and says on standard error what differs.
+/// Runs a source tree's test cases on its component, and prints the failures to standard error.
 ///
 /// # Errors
-/// A case makes no sense, or cannot be executed at all.
+/// A test case is malformed, or cannot be executed at all.
 pub(super) fn test_source(component: &Component, source: &SourceTree) -> CliResult<Tally> {
     let steps = run_all(component, &cases_of(source.crate_files(CASES))?)?;
     Ok(Tally {
@@ -172,7 +172,7 @@ fn print(steps: &[StepView], format: Format) -> CliResult<()> {
     listing.print(format)
 }
 
-/// Says what differs, and how many steps fail.
+/// Prints the failures or a summary. Returns an error if a step has failed.
 fn conclude(component: &Component, steps: &[StepView]) -> CliResult<()> {
     let (failed, all) = (tell_differences(steps), steps.len());
     if failed == 0 {
@@ -186,7 +186,7 @@ fn conclude(component: &Component, steps: &[StepView]) -> CliResult<()> {
     ))
 }
 
-/// Says of each step that fails what differs; returns their number.
+/// Prints the expected and actual values of each failed step. Returns the number of failed steps.
 fn tell_differences(steps: &[StepView]) -> usize {
     let failed: Vec<&StepView> = steps.iter().filter(|step| !step.differences.is_empty()).collect();
     for step in &failed {
@@ -206,7 +206,7 @@ fn tell_differences(steps: &[StepView]) -> usize {
     failed.len()
 }
 
-/// The name of a case: its file's, without the ending.
+/// Returns a test case's name: its file name without the extension.
 fn case_name(path: &Path) -> String {
     path.file_stem()
         .unwrap_or_default()

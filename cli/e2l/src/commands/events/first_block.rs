@@ -1,4 +1,4 @@
-//! Where to begin, so that the last minutes are not looked for in years.
+//! Finds the block at which `--since` begins, so that older blocks need not be read.
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -6,13 +6,17 @@ use e2l_client::UNNOTICED_BACKDATING_NANO;
 use e2l_ledger::{Block, Canonical};
 use std::time::Duration;
 
-/// Height of the first block that may have events of `since` or later, nanoseconds since the Unix epoch. A collector's clock may be ahead
-/// by the collection window, and a leader may date a block back by [`UNNOTICED_BACKDATING_NANO`]. Events that are further ahead of their block can be missed.
+/// Returns the height of the first block that may have events from `since` on (nanoseconds since the Unix
+/// epoch).
+///
+/// It allows for a collector's clock that is ahead by the collection window, and for a leader that backdates
+/// a block by [`UNNOTICED_BACKDATING_NANO`]. Events that are further ahead of their block can be missed.
 ///
 /// # Errors
 /// No peer answers, or a block is not proven.
 pub async fn first_block(session: &Session, since: i64, verify: bool) -> CliResult<u64> {
-    // Old blocks were made under the limits of their time.
+    // Use the largest window of any configuration, because old blocks were made under the limits of their
+    // time.
     let windows = session
         .anchor()
         .versions()
@@ -26,7 +30,8 @@ pub async fn first_block(session: &Session, since: i64, verify: bool) -> CliResu
     bisect(last, earliest, time).await
 }
 
-/// The first of the heights from 1 to `last` whose time is not before `earliest`, or `last` itself. Times never fall.
+/// Finds the first height in `1..=last` whose block time is at least `earliest`, or else `last`. Block times
+/// never decrease.
 async fn bisect(last: u64, earliest: i64, time: impl AsyncFn(u64) -> CliResult<i64>) -> CliResult<u64> {
     let (mut first, mut end) = (1, last.max(1));
     while first < end {

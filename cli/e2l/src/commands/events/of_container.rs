@@ -14,8 +14,9 @@ use e2l_usage::{EVENTS_CONTRACT, Recorder};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 
-/// The height up to which histories can answer the question; `None` if blocks must be read. Ask before names are resolved, so that the
-/// ids are complete up to this height.
+/// Returns the height up to which histories can serve these options, or `None` if blocks must be read.
+///
+/// Call it before names are resolved, so that the resolved ids are complete up to this height.
 ///
 /// # Errors
 /// No peer answers.
@@ -33,10 +34,10 @@ pub async fn height(session: &Session, args: &EventsArgs) -> CliResult<Option<u6
     Ok(Some(session.status().await?.final_height).filter(|height| *height > 0))
 }
 
-/// As [`Session::events`]. The events up to `height` come from histories, later ones from blocks.
+/// Streams events like [`Session::events`]: up to `height` from histories, and later ones from blocks.
 ///
 /// # Errors
-/// No peer answers, or an answer is not proven; the text is the start of several ids.
+/// No peer answers, an answer is not proven, or an id prefix is ambiguous.
 pub async fn events(
     session: &Session,
     request: wire::EventsRequest,
@@ -59,7 +60,7 @@ pub async fn events(
     Ok(past.chain(session.events(later, true).await?).boxed())
 }
 
-/// The events up to `height`.
+/// Reads the container's events up to `height` from its histories.
 async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> CliResult<wire::EventsReply> {
     let verifier = session.verifier()?;
     verifier.may_be_newest(height)?;

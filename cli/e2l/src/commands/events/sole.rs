@@ -1,11 +1,11 @@
-//! Checks that an id prefix which no list resolves stands for one object in a stream of events.
+//! Detects an ambiguous id prefix while events are streamed, for prefixes that no index could resolve.
 
 use crate::error::{CliError, CliResult};
 use crate::output::sanitise;
 use e2l_ledger::event::labels::{SWARM_NODE_ID, SWARM_SERVICE, SWARM_SERVICE_ID};
 use e2l_reader::EventRecord;
 
-/// What a text may be the start of.
+/// The kind of id that a filter may be a prefix of.
 #[derive(Debug, Clone, Copy)]
 pub enum Start {
     /// A container's id.
@@ -16,7 +16,7 @@ pub enum Start {
     Node,
 }
 
-/// Sees to it that the events of a second object that begins alike are not mixed with those of the first.
+/// Checks that all streamed events which match an id prefix belong to one container, service or node.
 #[derive(Debug)]
 pub struct Sole<'a> {
     text: &'a str,
@@ -25,7 +25,7 @@ pub struct Sole<'a> {
 }
 
 impl<'a> Sole<'a> {
-    /// Nothing has been seen yet.
+    /// Creates the check for the filter value `text`.
     pub fn new(text: &'a str, start: Start) -> Self {
         Self {
             text,
@@ -34,10 +34,10 @@ impl<'a> Sole<'a> {
         }
     }
 
-    /// Looks at an event that has passed the filter.
+    /// Checks an event that has passed the filter.
     ///
     /// # Errors
-    /// It is of another object than those before.
+    /// The event belongs to a different container, service or node than the earlier events.
     pub fn check(&mut self, event: &EventRecord) -> CliResult<()> {
         let attribute = |name: &str| event.attributes.get(name).map_or("", String::as_str);
         let (id, name) = match self.start {

@@ -1,17 +1,18 @@
-//! What several collectors say of one container.
+//! Compares the histories that several collectors have recorded of one container.
 
 use crate::output::{sanitise, stamp};
 use crate::reading::history::History;
 use std::collections::BTreeMap;
 
-/// Events that are named of each collector.
+/// Most differing events that are listed for each collector.
 const NAMED: usize = 3;
 
-/// What happened, and when by the engine's clock; and how often that was recorded.
+/// How often a history has each pair of container engine time and action.
 type Told<'a> = BTreeMap<(i64, &'a str), u32>;
 
-/// In one sentence whether they tell the same, or in what they differ. What a collector infers or misses has no time of the
-/// engine's, and may be in one of them alone.
+/// Returns one sentence on whether the histories agree, or how they differ.
+///
+/// Inferred events and gaps have no time from the container engine, so they may appear in only one history.
 pub fn compare(histories: &[History]) -> String {
     let told: Vec<(String, Told<'_>)> = histories
         .iter()
@@ -19,7 +20,8 @@ pub fn compare(histories: &[History]) -> String {
         .collect();
     let only = told.iter().filter_map(|(name, events)| {
         let others = told.iter().filter(|(other, _)| other != name);
-        // A collector that began later cannot have earlier events. But nothing happens before `create`.
+        // A collector that began later cannot have earlier events, but a history that starts with `create` is
+        // complete.
         let had_begun = |other: &Told<'_>, (time, _): &(i64, &str)| {
             other
                 .keys()
@@ -61,7 +63,7 @@ pub fn compare(histories: &[History]) -> String {
 fn events_of(history: &History) -> Told<'_> {
     let mut told = Told::new();
     for event in &history.events {
-        // What a collector says of itself is no event of the container.
+        // A collector's reports about itself are not events of the container.
         if event.r#type != "collector" {
             *told.entry((event.time_nano, event.action.as_str())).or_default() += 1;
         }

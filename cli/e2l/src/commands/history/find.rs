@@ -1,4 +1,4 @@
-//! Whose life a text stands for, and who has recorded it.
+//! Resolves the argument of `e2l history` to an id and to the logs of its histories.
 
 use crate::error::{CliError, CliResult};
 use crate::output::sanitise;
@@ -10,42 +10,43 @@ use e2l_ledger::event::logs::{Index, Recording, collectors, recorded};
 use e2l_reader::is_by;
 use std::collections::BTreeSet;
 
-/// Collectors that are named where none of them is the one that is wanted.
+/// Most collectors or ids that a message lists as alternatives.
 const MAX_NAMED: usize = 10;
 
-/// What a text stands for.
+/// The result of resolving the argument of `e2l history`.
 pub enum Found {
-    /// An id, and the names of the logs of those who have recorded it, at least one.
+    /// At least one collector has a history of this id.
     Histories {
-        /// The whole id.
+        /// The full id.
         id: String,
-        /// The logs, in the order in which they were begun.
+        /// The names of the history logs, oldest first.
         logs: Vec<Vec<u8>>,
     },
-    /// Nobody has recorded anything about this id.
+    /// No collector has recorded this id.
     Unknown {
-        /// The list of those who have, which is empty.
+        /// The empty list of the id's collectors, with its proof.
         list: Box<WholeLog>,
-        /// Ids of what has this text as its name.
+        /// The ids of containers or services that have the argument as their name.
         named: Vec<String>,
     },
 }
 
-/// Looks for it. What has the form of a whole id is that id and no name, so that no container can be called like another one's id. Anything
-/// else is a name, or the start of one id; a name comes before starts of fewer than 12 characters, of which there is no list. Only a
-/// collector that is `wanted` counts, if one is.
+/// Resolves an id, name or id prefix. `wanted` restricts the result to one collector or actor.
+///
+/// A text in the form of a full id is never taken as a name, so no container can be named after another's id.
+/// A name takes precedence over id prefixes of fewer than 12 characters, which have no index.
 ///
 /// # Errors
-/// It stands for nothing, or for several; what a peer answers is not proven.
+/// The text matches nothing or is ambiguous, or an answer is not proven.
 pub async fn find(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliResult<Found> {
-    // A narrow table cuts long ids.
+    // Accept an id that a narrow table has truncated.
     let cut = text.strip_suffix('…');
     if let Some(found) = collector(reader, cut.unwrap_or(text), cut.is_some(), wanted).await? {
         return Ok(found);
     }
     if let Some(subject) = Subject::of(text) {
         match of_whole_id(reader, text, subject, wanted).await? {
-            // `NAMESPACE/START` and `NAMESPACE/POD` look like a whole id of containerd.
+            // `NAMESPACE/PREFIX` and `NAMESPACE/POD` look like a full containerd id.
             Found::Unknown { list, named } if subject.is_of_containerd() && named.is_empty() => {
                 let found = any(text, wanted).resolve(reader).await?;
                 return match found.ids().is_empty() {
@@ -63,7 +64,7 @@ pub async fn find(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliR
     all_of(reader, &id, wanted).await
 }
 
-/// A container or a service.
+/// Returns a lookup that matches both containers and services.
 fn any<'a>(text: &'a str, recorded_by: Option<&'a str>) -> Wanted<'a> {
     Wanted {
         text,
@@ -72,7 +73,8 @@ fn any<'a>(text: &'a str, recorded_by: Option<&'a str>) -> Wanted<'a> {
     }
 }
 
-/// The histories of a whole id. Anybody can record an id that looks like a name, so those who have that name are pointed out.
+/// Finds the histories of a full id. Any collector can record an id that looks like a name, so containers
+/// with that name are pointed out.
 async fn of_whole_id(
     reader: &Reader<'_>,
     id: &str,
@@ -81,7 +83,7 @@ async fn of_whole_id(
 ) -> CliResult<Found> {
     if matches!(subject, Subject::Collector { .. }) {
         return Err(CliError::refused(
-            format!("no collector {id} has said anything about itself"),
+            format!("no collector {id} has sent a report"),
             "`e2l status collectors` shows the whole names of all collectors",
         ));
     }
@@ -102,8 +104,10 @@ async fn of_whole_id(
     recordings.of(wanted)
 }
 
-/// The collector that a text names, by its id or as `ACTOR/NAME`; with `is_cut` also by the start of these. It comes before a container of
-/// containerd with the same id, which any member could record: `--collector` leads to that one.
+/// Finds the collector that `text` names, by its id or as `ACTOR/NAME`; with `is_cut`, also by a prefix.
+///
+/// A collector takes precedence over a containerd container with the same id, which any member could record.
+/// `--collector` selects that container.
 async fn collector(
     reader: &Reader<'_>,
     text: &str,
@@ -141,18 +145,21 @@ async fn collector(
     }
 }
 
-/// Those who have recorded an id that is known to be there.
+/// Finds the histories of an id that a lookup has returned.
 async fn all_of(reader: &Reader<'_>, id: &str, wanted: Option<&str>) -> CliResult<Found> {
     let subject = Subject::of(id).ok_or_else(|| {
         CliError::refused(
-            format!("`{}` is no whole id, though an event has it", sanitise(id)),
+            format!(
+                "`{}` occurs in an event, but is not a valid container or service id",
+                sanitise(id)
+            ),
             "name the events contract with --chaincode",
         )
     })?;
     Recordings::read(reader, id, subject).await?.of(wanted)
 }
 
-/// Who has recorded an id.
+/// The history logs of one id, and the proven list that names them.
 struct Recordings {
     id: String,
     logs: Vec<Vec<u8>>,
@@ -173,7 +180,7 @@ impl Recordings {
         })
     }
 
-    /// All of them, or that of the collector that is wanted.
+    /// Returns all histories, or only those of the collector or actor `wanted`.
     fn of(&self, wanted: Option<&str>) -> CliResult<Found> {
         let recorder = |log: &Vec<u8>| Recording::of_log(log).map_or_else(String::new, Recording::recorder);
         let is_wanted = |log: &&Vec<u8>| wanted.is_none_or(|wanted| is_by(wanted, &recorder(log)));
@@ -195,7 +202,7 @@ impl Recordings {
                     wanted.unwrap_or_default(),
                     self.id
                 ),
-                format!("name one that has with --collector: {}", names.join(", ")),
+                format!("choose another with --collector: {}", names.join(", ")),
             ));
         }
         Ok(Found::Histories {

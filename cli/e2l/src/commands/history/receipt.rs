@@ -13,15 +13,15 @@ use e2l_transport::ClientError;
 use std::io::Write;
 use std::path::Path;
 
-/// The first digits of a transaction's id, or all of them.
+/// A transaction id or a prefix of one, in hexadecimal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TransactionStart(String);
 
-/// Digits that must be given.
+/// Shortest accepted prefix, in hexadecimal digits.
 const LEAST_DIGITS: usize = 8;
 
 impl TransactionStart {
-    /// Reads it; a cut id ends in `…`, as tables show it.
+    /// Parses an id or prefix. It may end in `…`, as tables print it.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let digits = text.trim_end_matches('…').to_ascii_lowercase();
         let is_start = (LEAST_DIGITS..=64).contains(&digits.len())
@@ -34,12 +34,13 @@ impl TransactionStart {
         }
     }
 
-    /// The whole id. Which one begins so is the peer's word: what is then proven is the transaction.
+    /// Resolves the prefix to a full id. The peer chooses the match unverified; the caller then proves the
+    /// transaction.
     pub(crate) async fn whole(&self, session: &Session) -> CliResult<Digest> {
         if let Ok(id) = self.0.parse() {
             return Ok(id);
         }
-        // Whole bytes can be asked for.
+        // A peer looks up prefixes of whole bytes only.
         let bytes = hex::decode(&self.0[..self.0.len() / 2 * 2]).unwrap_or_default();
         let found = session.client().receipt_beginning(&bytes).await;
         let found = found.map_err(|error| not_received(&self.0, error.into()))?;
@@ -59,10 +60,10 @@ impl TransactionStart {
     }
 }
 
-/// Prints the receipt of a transaction, and writes it to `file_path`.
+/// Prints the verified receipt of a transaction, and writes it to `file_path` if given.
 ///
 /// # Errors
-/// The peer knows no such final transaction, which is no proof that there is none; or what it sends does not prove it.
+/// The peer knows no such final transaction, which does not prove its absence, or the receipt is not valid.
 pub(super) async fn run(
     session: &Session,
     transaction: &TransactionStart,
@@ -86,16 +87,17 @@ pub(super) async fn run(
         let block = &proven.block;
         let what = match &proven.call {
             Some(call) => format!("{}.{}", call.chaincode, call.function),
-            None => "a statement refused as a whole".to_owned(),
+            None => "an envelope refused as a whole".to_owned(),
         };
         writeln!(out, "transaction   {}", proven.result.id)?;
-        // A call may name any chaincode, and a refused statement any sender.
+        // The sender chooses the contract's name, and a refused envelope may claim any sender.
         writeln!(out, "what          {}: {}", sanitise(&what), proven.result.code)?;
         let sender = proven.sender.to_string();
         let sender = sanitise(&sender);
         match &proven.call {
             Some(_) => writeln!(out, "signed by     {sender}")?,
-            // A bad signature may be why it was refused: nobody is to be accused of it.
+            // The envelope may have been refused for a bad signature, so do not attribute it to the claimed
+            // sender.
             None => writeln!(out, "claims to be  from {sender}; not checked")?,
         }
         writeln!(
@@ -135,12 +137,13 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// No root commits to which transactions there are not: that a peer finds none is its word, and its index may lack it.
+/// Maps "not found" to "not proven": no Merkle root proves a transaction's absence, and the peer's index may
+/// lack it.
 fn not_received(id: &str, error: VerifyError) -> CliError {
     match error {
         VerifyError::Client(ClientError::NotFound { address, .. }) => CliError::not_proven(
             format!(
-                "the peer at {address} says that no final transaction has the id {id}, or one that begins so; that is not proven"
+                "the peer at {address} says that no final transaction has the id {id}, or an id with that prefix; that is not proven"
             ),
             "ask another actor's peer with --actor NAME; `e2l events` reads every block, and verifies it",
         ),

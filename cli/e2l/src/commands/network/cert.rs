@@ -1,4 +1,4 @@
-//! `e2l network cert`: authorities, and certificates from them.
+//! `e2l network cert`: creates certificate authorities, and issues and renews certificates.
 
 mod issuer;
 mod renew;
@@ -22,49 +22,52 @@ use time::OffsetDateTime;
 /// Subcommands of `e2l network cert`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum CertCommand {
-    /// Issue a certificate and key with the actor's certificate authority (needs its ca.key)
+    /// Issue a member's certificate and key; needs the actor's ca.key
     Issue(IssueArgs),
     /// Replace members' certificates and keys with new ones
     ///
-    /// A running daemon takes the new ones within seconds, without a pause. The old certificates stay valid until they
-    /// expire, or until their keys are revoked.
+    /// A running daemon loads the new files within seconds, without a restart. The old certificates stay
+    /// valid until they expire, or until their keys are revoked.
     Renew(RenewArgs),
-    /// Make a new certificate authority for the actor
+    /// Create a new certificate authority for the actor
     ///
-    /// Nobody trusts it before the actors do so together: `e2l proposal create authorities`.
+    /// The network trusts it only after the actors have approved `e2l proposal create authorities`.
     Authority(AuthorityArgs),
 }
 
-/// A new authority.
+/// Arguments of `e2l network cert authority`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct AuthorityArgs {
-    /// Directory for ca.pem and ca.key (mode 0600); files that are there are never overwritten
+    /// Directory for ca.pem and ca.key (mode 0600); existing files are never overwritten
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
-    /// An enrolment authority, for the actor's peer: enrolment.pem and enrolment.key. The ledger accepts only collectors from it
+    /// Create an enrolment authority for the actor's peer (enrolment.pem, enrolment.key), which can certify
+    /// only collectors
     #[arg(long)]
     pub enrolment: bool,
-    /// How long it holds, days
+    /// Days that the authority is valid
     #[arg(long, value_name = "DAYS", default_value_t = 3650, value_parser = clap::value_parser!(i64).range(1..=36500))]
     pub days: i64,
 }
 
-/// A new member of an actor.
+/// Arguments of `e2l network cert issue`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct IssueArgs {
-    /// What its holder may do
+    /// The new member's role
     #[arg(long, value_enum)]
     pub role: IssuedRole,
-    /// Its name within the actor, also the CommonName
+    /// The member's name within the actor; also the certificate's CommonName
     #[arg(long, value_name = "NAME", value_parser = name)]
     pub name: String,
-    /// How long it holds, days
+    /// Days that the certificate is valid
     #[arg(long, value_name = "DAYS", default_value_t = 365, value_parser = clap::value_parser!(i64).range(1..=3650))]
     pub days: i64,
-    /// Directory for certificate, key (mode 0600), genesis, and collector.toml or profile.toml; files that are there are never overwritten
+    /// Directory for the certificate, key (mode 0600), genesis, and collector.toml or profile.toml; existing
+    /// files are never overwritten
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
-    /// Directory of the authority that issues it: ca.pem and ca.key [default: the only one in actors/NAME; needed with --profile]
+    /// Directory with the issuing authority's ca.pem and ca.key; required with --profile [default: the only
+    /// one in actors/NAME]
     #[arg(long, value_name = "DIR")]
     pub authority: Option<PathBuf>,
 }
@@ -72,15 +75,15 @@ pub struct IssueArgs {
 /// The role of a new member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum IssuedRole {
-    /// Submits events of one engine
+    /// Records the events of one container engine
     Collector,
-    /// Reads
+    /// Reads and verifies the ledger
     Client,
-    /// Signs calls and governance for its actor
+    /// Signs contract calls and governance proposals for its actor
     Admin,
     /// Agrees to tariffs, and issues, accepts and disputes statements; cannot change the network
     Finance,
-    /// Takes the place of the actor's peer, after `e2l peer replace`
+    /// Replaces the actor's peer, with `e2l peer replace`
     Peer,
 }
 
@@ -110,7 +113,7 @@ struct Made {
     days: i64,
 }
 
-/// What was made, as it is printed.
+/// The created certificates, as they are printed.
 #[derive(Default)]
 struct MadeTable(Vec<Made>);
 
@@ -124,7 +127,7 @@ impl MadeTable {
         });
     }
 
-    /// Prints the only one; as JSON it is not put in a list.
+    /// Prints a single certificate, which JSON shows as an object and not as a list.
     fn print_one(self, format: Format) -> CliResult<()> {
         self.listed(|listing| listing.print_one(format))
     }
@@ -156,10 +159,10 @@ impl MadeTable {
     }
 }
 
-/// Runs a command that needs no peer.
+/// Runs a subcommand of `e2l network cert`. None of them contacts a peer.
 ///
 /// # Errors
-/// The authority's key is not here, or the files exist.
+/// The authority's key is not on this machine, or an output file exists.
 pub fn run(command: &CertCommand, settings: &Settings) -> CliResult<()> {
     match command {
         CertCommand::Issue(args) => issue(args, settings),
@@ -224,10 +227,10 @@ fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
     table.print_one(settings.format)
 }
 
-/// What a new member belongs to.
+/// The actor and network of a new member.
 struct Home {
     actor: String,
-    /// File of the genesis.
+    /// Path of the genesis file.
     genesis: PathBuf,
     /// The network's name.
     network: String,
@@ -236,7 +239,7 @@ struct Home {
 }
 
 impl Home {
-    /// The named actor of a network's directory, or that of a profile's identity.
+    /// Reads actor and network from the network directory, or from the profile's certificate.
     fn of(settings: &Settings) -> CliResult<Self> {
         match &settings.place {
             Place::Network(network) => {
@@ -274,14 +277,14 @@ fn refuse(error: IdentityError, out: &Path) -> CliError {
     }
 }
 
-/// What the holder needs besides: the genesis, and a configuration for a collector or a profile for people.
+/// Writes the other files that a new member needs: the genesis, and a `collector.toml` or a profile.
 fn add_context(out: &Path, home: &Home, member: &Member) -> CliResult<()> {
     let role = member.role;
     let genesis = out.join("genesis.json");
     if !genesis.exists() {
         std::fs::copy(&home.genesis, &genesis).map_err(|error| CliError::file("write", &genesis, &error))?;
     }
-    // A peer's defaults name these files.
+    // A peer needs no settings for these files, because they have the default names.
     if role == Role::Peer {
         return Ok(());
     }

@@ -23,32 +23,34 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// Endings of the files that travel.
+/// Suffixes of the files that founders exchange.
 const ACTOR_FILE: &str = ".actor.json";
 const SIGNED_FILE: &str = ".signed.json";
-/// How far another founder's clock may have been ahead, seconds. No block can be older than the genesis.
+/// How far another founder's clock may be ahead, in seconds. The genesis takes the latest founder's time, and
+/// no block can be older.
 const MAX_CLOCK_AHEAD_S: i64 = 5;
 
-/// A new actor.
+/// Arguments of `e2l network prepare`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PrepareArgs {
-    /// Directory to make. Founders give it the network's name, such as `acme`
+    /// Directory to create. Founders must give it the network's name, such as `acme`
     pub dir: PathBuf,
-    /// Where the others reach your peer, host:port. Without it you run no peer, and have no vote
+    /// Address at which the others reach your peer, as HOST:PORT. Without it you run no peer, and have no
+    /// vote
     #[arg(long, value_name = "ADDRESS", value_parser = peer_address)]
     pub address: Option<String>,
-    /// An auditor: its peer verifies everything, and has no vote
+    /// Take part as an auditor: your peer verifies everything, but has no vote
     #[arg(long, requires = "address")]
     pub observer: bool,
     /// Join the network of this genesis; compare its hash with several actors
     #[arg(long, value_name = "FILE")]
     pub genesis: Option<PathBuf>,
-    /// A contract of that genesis that e2l does not bring
+    /// The component of a contract in that genesis, if it is not built in; repeatable
     #[arg(long, value_name = "FILE", requires = "genesis")]
     pub chaincode: Vec<PathBuf>,
 }
 
-/// The terms to sign.
+/// Arguments of `e2l network assemble`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct AssembleArgs {
     /// The directory that `e2l network prepare` has made
@@ -57,12 +59,12 @@ pub struct AssembleArgs {
     pub terms: TermsArgs,
 }
 
-/// The signed genesis.
+/// Arguments of `e2l network finish`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct FinishArgs {
     /// The directory that `e2l network prepare` has made
     pub dir: PathBuf,
-    /// A contract of the genesis that e2l does not bring
+    /// The component of a contract in the genesis, if it is not built in; repeatable
     #[arg(long, value_name = "FILE")]
     pub chaincode: Vec<PathBuf>,
 }
@@ -137,7 +139,8 @@ pub fn prepare(args: &PrepareArgs, actor: Option<String>) -> CliResult<()> {
     Ok(writeln!(std::io::stdout(), "{}", public.display())?)
 }
 
-/// Runs `e2l network assemble`. The own actor is taken from its private copy, so no file that arrives can replace its keys.
+/// Runs `e2l network assemble`. The caller's actor is read from its private copy, so a received file cannot
+/// replace its keys.
 ///
 /// # Errors
 /// The actors' files or the terms do not make a network.
@@ -145,7 +148,7 @@ pub fn assemble(args: &AssembleArgs) -> CliResult<()> {
     let (own, home) = own_actor(&args.dir)?;
     if NetworkDir::exists(&args.dir) {
         return Err(CliError::usage(
-            format!("the network in {} has its genesis", args.dir.display()),
+            format!("the network in {} already has a genesis", args.dir.display()),
             "change it together with `e2l proposal create`",
         ));
     }
@@ -208,7 +211,8 @@ pub fn finish(args: &FinishArgs) -> CliResult<()> {
         return Err(CliError::usage("you have not signed a genesis yet", next));
     }
     let mut file = read_signed(&own_path)?;
-    // A file that arrives could have taken the place of the own one. Only the own admin's signature counts for this actor, then.
+    // A received file could have overwritten the caller's own. If the genesis has the caller's authorities,
+    // nobody else can sign for this actor.
     if file
         .genesis
         .config
@@ -266,7 +270,7 @@ pub fn finish(args: &FinishArgs) -> CliResult<()> {
     Ok(())
 }
 
-/// The actor that has prepared a directory, and where its keys are.
+/// Returns the actor that has prepared a network directory, and the directory of its keys.
 fn own_actor(directory: &Path) -> CliResult<(ActorFile, PathBuf)> {
     let homes = std::fs::read_dir(directory.join("actors"))
         .into_iter()
@@ -313,7 +317,7 @@ fn check_founder(file: &ActorFile, own: &ActorFile) -> Result<(), (String, Strin
         );
         return Err((
             what,
-            "one of you must prepare again, in a directory of the other's name".to_owned(),
+            "one of you must prepare again, in a directory with the same name as the other's".to_owned(),
         ));
     }
     if file.prepared > unix_now() + MAX_CLOCK_AHEAD_S {
@@ -323,7 +327,8 @@ fn check_founder(file: &ActorFile, own: &ActorFile) -> Result<(), (String, Strin
     Ok(())
 }
 
-/// A sole founder could make up a second ledger that verifies against the same genesis.
+/// Checks that there are at least two founders, a voter, and no shared address. A sole founder could forge a
+/// second ledger that verifies against the same genesis.
 fn check_together(actors: &[e2l_ledger::governance::NewActor], directory: &Path) -> CliResult<()> {
     if actors.len() < 2 {
         let next = format!(
@@ -360,7 +365,7 @@ fn disagreement(path: &Path, own: &Genesis, other: &Genesis) -> CliError {
     };
     CliError::refused(
         format!(
-            "{} is another genesis than yours{}{}",
+            "{} has a different genesis from yours{}{}",
             path.display(),
             only("yours: ", &own, &other),
             only("theirs:", &other, &own)
@@ -369,7 +374,7 @@ fn disagreement(path: &Path, own: &Genesis, other: &Genesis) -> CliError {
     )
 }
 
-/// The genesis as lines of text, for a founder to read before signing.
+/// Formats the genesis as lines of text, for a founder to read before signing.
 fn summary(genesis: &Genesis) -> Vec<String> {
     let config = &genesis.config;
     let mut lines = vec![format!(
@@ -436,7 +441,7 @@ fn changed_limits(limits: &Limits) -> Vec<String> {
     changed.map(|(name, value)| format!("{name}={value}")).collect()
 }
 
-/// An actor's authorities (DER) and its peer's signing key, as people compare them.
+/// Formats the digests of an actor's authorities (DER) and its peer's signing key, for people to compare.
 fn key_lines(authorities: &[Vec<u8>], signing_key: Option<e2l_ledger::PublicKey>) -> Vec<String> {
     let authorities = authorities.iter().map(|der| match is_enrolment_authority(der) {
         true => format!("  enrolment   {}", authority_digest(der)),

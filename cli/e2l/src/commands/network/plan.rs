@@ -20,9 +20,9 @@ const EVENT_BYTES: f64 = 275.0;
 const CONTAINER_BYTES: f64 = 960.0;
 const BATCH_BYTES: f64 = 450.0;
 const BLOCK_BYTES: f64 = 700.0;
-/// A disk must hold so many times the ledger: compactions copy a part of it, and merge the rest late.
+/// Factor of the ledger's size that a disk needs, because compactions copy some data and merge the rest late.
 const HEADROOM: f64 = 1.5;
-/// The Raft log and the write-ahead logs, at most.
+/// Largest size of the Raft log and the write-ahead logs together.
 const LOG_BYTES: f64 = 300e6;
 /// A peer's memory under full load, at any age of the ledger.
 const PEER_MEMORY_BYTES: u64 = 500_000_000;
@@ -30,21 +30,21 @@ const PEER_MEMORY_BYTES: u64 = 500_000_000;
 const COLLECTOR_MEMORY_BYTES: u64 = 64_000_000;
 /// Bytes of an event in a spool.
 const SPOOLED_BYTES: f64 = 900.0;
-/// The outage of the peers that a spool is to outlast.
+/// How many days without a reachable peer a spool must last.
 const OUTAGE_DAYS: f64 = 30.0;
-/// The least `spool_max_bytes`.
+/// The smallest allowed `spool_max_bytes`.
 const LEAST_SPOOL_BYTES: f64 = (32 << 20) as f64;
 
-/// The environment to plan for.
+/// Arguments of `e2l network plan`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PlanArgs {
-    /// Hosts with a collector, of all actors together
+    /// Number of hosts with a collector, of all actors together
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     hosts: u32,
-    /// Containers that are started in a day, on all hosts together
+    /// Number of containers that are started each day, on all hosts together
     #[arg(long, value_name = "N")]
     runs_per_day: u32,
-    /// How long the disk must last
+    /// Years that the disk must last, at most 100
     #[arg(long, value_name = "N", default_value_t = 3.0)]
     years: f64,
 }

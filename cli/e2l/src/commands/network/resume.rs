@@ -28,10 +28,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// One administrator's step in a resume.
+/// Arguments of `e2l network resume`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ResumeArgs {
-    /// Configuration of your stopped peer [default: your actor's peer/peer.toml in the network's directory]
+    /// The peer.toml of your stopped peer [default: actors/NAME/peer/peer.toml in the network directory]
     #[arg(long, global = true, value_name = "FILE")]
     peer_config: Option<PathBuf>,
     #[command(subcommand)]
@@ -40,16 +40,16 @@ pub struct ResumeArgs {
 
 #[derive(Debug, Clone, clap::Subcommand)]
 enum Step {
-    /// Step 1: describe your peer's ledger for the other actors, and create its next signing key
+    /// Describe your peer's ledger for the other actors, and create its next signing key (step 1)
     Report {
-        /// Your peer's address after the resume, host:port [default: its present one]
+        /// Your peer's address after the resume, as HOST:PORT [default: its present address]
         #[arg(long, value_name = "ADDRESS", value_parser = peer_address)]
         address: Option<String>,
-        /// The report to write
+        /// File to write the report to
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
-    /// Step 2: sign the resume that follows from the reports. This retires your peer's signing key for good
+    /// Sign the resume that follows from the reports; this retires your peer's signing key for good (step 2)
     ///
     /// All signers must give the same reports, and the same --drop and --revoke.
     Sign {
@@ -62,11 +62,11 @@ enum Step {
         /// Revoke the key of this certificate; repeatable
         #[arg(long, value_name = "FILE")]
         revoke: Vec<PathBuf>,
-        /// The signed file to write
+        /// File to write the signed resume to
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
-    /// Step 3: check all signatures, and prepare your peer's next start
+    /// Check all signatures, and prepare your peer's next start (step 3)
     Finish {
         /// The signed file of each signer, including yours
         #[arg(required = true, value_name = "SIGNED")]
@@ -75,10 +75,10 @@ enum Step {
 }
 
 impl ResumeArgs {
-    /// The configuration file of the peer that is meant.
+    /// Returns the path of the stopped peer's `peer.toml`.
     ///
     /// # Errors
-    /// It is not clear which peer that is.
+    /// The options do not identify one peer.
     pub fn peer_config(&self, settings: &Settings) -> CliResult<PathBuf> {
         match (&settings.place, &self.peer_config) {
             (Place::Network(network), _)
@@ -104,10 +104,10 @@ impl ResumeArgs {
     }
 }
 
-/// Runs the command for the peer that has this configuration file.
+/// Runs one step of the resume. `peer` is the path of the stopped peer's `peer.toml`.
 ///
 /// # Errors
-/// The peer runs, a file cannot be used, or the files make no valid resume.
+/// The peer is running, a file cannot be used, or the files make no valid resume.
 pub fn run(session: &Session, args: &ResumeArgs, peer: &Path) -> CliResult<()> {
     match &args.step {
         Step::Report { address, out } => report(session, peer, address.clone(), out),
@@ -199,7 +199,7 @@ fn run_peer(step: &str, config: &Path, input: &[u8]) -> CliResult<Vec<u8>> {
         .spawn()
         .map_err(failed)?;
     if let Some(mut stdin) = child.stdin.take() {
-        // This fails if the process has ended already. Its own message then says why.
+        // The write fails if the process has already exited. Its standard error then has the reason.
         let _ = stdin.write_all(input);
     }
     let output = child.wait_with_output().map_err(failed)?;

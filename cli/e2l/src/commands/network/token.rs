@@ -17,23 +17,24 @@ const ID_DIGITS: usize = 8;
 /// Subcommands of `e2l network token`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum TokenCommand {
-    /// Print a new token, with which collectors get their certificates from your peer. It is a secret
+    /// Create and print a secret token, with which collectors get their certificates from your peer
     Create {
-        /// Names that it can enrol, with * for any characters. A token for exactly one name can also replace that collector
+        /// Collector names that the token can enrol; * matches any characters. A token for exactly one name
+        /// can also replace that collector
         #[arg(long, value_name = "PATTERN", default_value = "*")]
         names: String,
-        /// How many collectors it can enrol
+        /// Number of collectors that the token can enrol
         #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100_000))]
         uses: u32,
-        /// How long it is valid, such as 30m or 90d
+        /// How long the token is valid, such as 30m or 90d
         #[arg(long, value_name = "DURATION", default_value = "1d", value_parser = parse_duration)]
         ttl: Duration,
     },
-    /// List the valid tokens, and whom each has enrolled
+    /// List the valid tokens, and the collectors that each has enrolled
     List,
-    /// End a token. Collectors that it has enrolled keep their certificates
+    /// Withdraw a token; collectors that it has enrolled keep their certificates
     Withdraw {
-        /// Its id, from `e2l network token list`
+        /// The token's id, from `e2l network token list`
         id: String,
     },
 }

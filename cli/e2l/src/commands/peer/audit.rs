@@ -1,4 +1,4 @@
-//! `e2l peer audit`: whole ledgers, checked block by block and compared.
+//! `e2l peer audit`: verifies whole ledgers block by block, and compares them.
 
 mod export;
 mod offline;
@@ -20,30 +20,32 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// Requests that are sent at once.
+/// Most concurrent requests to one peer.
 pub(super) const AT_ONCE: usize = 8;
 
-/// Whose ledgers.
+/// Arguments of `e2l peer audit`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct AuditArgs {
-    /// Audit only these actors' peers; may be repeated [default: every voting actor's]
+    /// Audit only this actor's peer; repeatable [default: all voters' peers]
     #[arg(long = "of", value_name = "ACTOR")]
     pub of: Vec<String>,
-    /// Audit the files of a stopped peer instead: its `data_dir`. They are not changed
+    /// Audit the `data_dir` of a stopped peer instead, without changing it
     #[arg(long, value_name = "DIR", conflicts_with = "of")]
     pub data_dir: Option<PathBuf>,
     /// Execute every transaction again, and compare each result and state root
     #[arg(long)]
     pub replay: bool,
-    /// Components of the chaincodes, each `<digest>.wasm`, for --replay and --export [default: those of the actor's peer]
+    /// Directory with the contracts' components (DIGEST.wasm), for --replay and --export [default: that of
+    /// your peer]
     #[arg(long, value_name = "DIR")]
     pub chaincode_dir: Option<PathBuf>,
-    /// Write the genesis, and every block that holds with its proof, into this new directory, for a verifier of your own
+    /// Also write the genesis and each valid block with its proof into this new directory, for an independent
+    /// verifier
     #[arg(long, value_name = "DIR")]
     pub export: Option<PathBuf>,
 }
 
-/// What came of one actor's ledger.
+/// The result of auditing one ledger.
 struct Audited {
     actor: String,
     height: u64,
@@ -52,16 +54,16 @@ struct Audited {
     sealed: u64,
     /// Digests of the headers, block 1 first.
     headers: Vec<Digest>,
-    /// That the newest block is final.
+    /// The finality proof of the newest verified block.
     newest: Option<FinalHeaderProof>,
     finding: Option<Finding>,
 }
 
-/// Why an audit did not come to the end.
+/// Why the audit of a ledger stopped early.
 pub(super) enum Finding {
-    /// The ledger is not true.
+    /// The ledger fails a check.
     False(String),
-    /// The peer does not answer.
+    /// The audit cannot go on: the peer does not answer, or a local process or file fails.
     Unreachable(String),
 }
 
@@ -90,7 +92,8 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     let offline = Offline::new(session, args.chaincode_dir.as_deref())?;
     let export = export(session, args)?;
     if let Some(data_dir) = &args.data_dir {
-        // The files' changes are made for a verifier that knows only the genesis. The checkpoint is compared with the blocks afterwards.
+        // The files list configuration changes from the genesis on, so start with a fresh anchor. The
+        // checkpoint is compared afterwards.
         let anchor = &anchor.afresh();
         let replayer = args.replay.then(|| offline.replayer()).transpose()?;
         let ledger = offline.ledger(data_dir)?;
@@ -113,15 +116,18 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
         verdict(session, &all, args.replay)?;
         return move_checkpoint(session, anchor, &all);
     }
-    // Those who vote now. A peer that does not tell, or lies about it, is found out below.
+    // Audit the current voters. If a peer withholds or forges the configuration, its audit below finds that.
     let current = session.current_client().await;
     let client = current.unwrap_or_else(|_| session.client().clone());
     // A resume that is known now may have abandoned the checkpoint.
     read_checkpoint()?;
     for actor in actors(session, &args.of)? {
-        let client = client
-            .only(&actor)
-            .ok_or_else(|| CliError::usage(format!("actor `{actor}` has no peer"), "name one that has"))?;
+        let client = client.only(&actor).ok_or_else(|| {
+            CliError::usage(
+                format!("actor `{actor}` has no peer"),
+                "name an actor that runs a peer",
+            )
+        })?;
         let replayer = args.replay.then(|| offline.replayer()).transpose()?;
         let mut audited = Audited::of(actor);
         let mut auditor = Auditor::new(anchor, session.genesis_header());
@@ -144,14 +150,15 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     move_checkpoint(session, anchor, &all)
 }
 
-/// Where the ledger is written to, if it is: one ledger, or the files of two would be mixed.
+/// Begins the export that `--export` asks for. It takes only one ledger, because the files of two would be
+/// mixed.
 fn export(session: &Session, args: &AuditArgs) -> CliResult<Option<Export>> {
     let Some(directory) = &args.export else {
         return Ok(None);
     };
     if args.data_dir.is_none() && args.of.len() != 1 {
         return Err(CliError::usage(
-            "an export is of one ledger",
+            "--export writes only one ledger",
             "name its actor with --of ACTOR, or a stopped peer's files with --data-dir",
         ));
     }
@@ -159,11 +166,11 @@ fn export(session: &Session, args: &AuditArgs) -> CliResult<Option<Export>> {
     Export::begin(directory, session.genesis_file(), components.as_deref()).map(Some)
 }
 
-/// What else a block that holds goes through.
+/// The optional consumers of each verified block: the replay and the export.
 struct Passing(Option<Replayer>, Option<Export>);
 
 impl Passing {
-    /// Checks one block and passes it on.
+    /// Verifies one block, and then replays and exports it as requested.
     fn take(
         &mut self,
         auditor: &mut Auditor<'_>,
@@ -190,7 +197,7 @@ impl Passing {
     }
 }
 
-/// The newest block that was audited is the next checkpoint, if the user keeps one.
+/// Advances the user's checkpoint file, if there is one, to the newest audited block.
 fn move_checkpoint(session: &Session, anchor: &Anchor, all: &[Audited]) -> CliResult<()> {
     let newest = all.iter().filter_map(|audited| audited.newest.as_ref());
     let newest = newest.max_by_key(|proof| proof.header.height);
@@ -243,7 +250,7 @@ impl Audited {
         self.sealed = auditor.sealed();
     }
 
-    /// Notes if the ledger is not the one of the last checkpoint, or ends before it.
+    /// Records a finding if the ledger does not contain the checkpoint's block.
     fn contains(&mut self, checkpoint: Option<Checkpoint>) {
         let (Some(Checkpoint { height, header }), None) = (checkpoint, &self.finding) else {
             return;
@@ -290,7 +297,7 @@ async fn walk(
     Ok(())
 }
 
-/// Audits the ledger of a directory.
+/// Audits the ledger in a stopped peer's data directory.
 fn read(
     auditor: &mut Auditor<'_>,
     (mut ledger, anchor): (LedgerFiles, &Anchor),
@@ -305,7 +312,7 @@ fn read(
     Ok(())
 }
 
-/// The first height at which two ledgers differ, in words.
+/// Describes the first height at which two of the ledgers differ, if any do.
 fn first_difference(all: &[Audited]) -> Option<String> {
     // Two ledgers can differ above the end of a shorter third one.
     let longest = all.iter().rev().max_by_key(|audited| audited.headers.len())?;

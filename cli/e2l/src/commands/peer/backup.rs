@@ -1,4 +1,4 @@
-//! `e2l peer backup`. The directory is laid out as a peer's, and appears whole or not at all.
+//! `e2l peer backup`. A backup has the layout of a peer's directory, and is created atomically.
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -39,7 +39,7 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
     while let Some(piece) = pieces.try_next().await? {
         if !is_in_backup(&piece.path) {
             return Err(CliError::refused(
-                "the peer sends a file that no backup has",
+                "the peer sent a file that does not belong in a backup",
                 "compare the releases of e2l and the peer",
             ));
         }
@@ -71,7 +71,7 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
     )?)
 }
 
-/// Whether a path is that of a file in one of the backup's directories.
+/// Returns whether a backup may have this path. It keeps a peer from writing anywhere else.
 fn is_in_backup(path: &str) -> bool {
     match path.rsplit_once('/') {
         Some((directory, name)) => {

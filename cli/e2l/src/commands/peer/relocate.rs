@@ -45,7 +45,7 @@ pub async fn run(session: &Session, address: &str, life: &Lifetime) -> CliResult
     Ok(())
 }
 
-/// Refuses a move that is probably a slip, or that could stop the ledger.
+/// Refuses a move that is probably a mistake, or that could stop the ledger.
 async fn check(client: &LedgerClient, quorum: usize, actor: &str, address: &str) -> CliResult<()> {
     let (own, others): (Vec<_>, Vec<_>) = client.peers().partition(|peer| peer.actor == actor);
     if let Some(other) = others.iter().find(|peer| peer.address == address) {
@@ -115,7 +115,8 @@ async fn is_loopback(address: &str) -> bool {
     }
 }
 
-/// TLS checks the peer's name, so another peer or service at the address does not count.
+/// Returns whether `peer` answers at `address`. TLS checks its name, so another peer or service there does
+/// not count.
 async fn answers_at(client: &LedgerClient, peer: &PeerAddress, address: &str) -> bool {
     let moved = PeerAddress {
         address: address.to_owned(),

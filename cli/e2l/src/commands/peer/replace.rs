@@ -1,4 +1,4 @@
-//! `e2l peer replace`, and the slips that it refuses.
+//! `e2l peer replace`: checks and proposes the replacement of the actor's own peer.
 
 use crate::commands::proposal::{Lifetime, propose};
 use crate::error::{CliError, CliResult};
@@ -53,7 +53,8 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Creates the new peer's signing key and signer file. An existing key is used again, because an interrupted run may have sent its key already.
+/// Creates the new peer's signing key and signer file. An existing key is reused, because an interrupted run
+/// may already have proposed it.
 fn new_signing_key(session: &Session, path: &Path) -> CliResult<PublicKey> {
     let key = match path.exists() {
         true => read_signing_key(path).map(|key| key.public_key()),
@@ -108,7 +109,8 @@ fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
     Ok(())
 }
 
-/// A replaced peer keeps running for a voter that is down, unless two other voters have the block.
+/// Checks that the old peer will release its address. A replaced peer keeps running for a voter that is down,
+/// unless two other voters have the block.
 async fn check_address_gets_free(client: &LedgerClient, actor: &str) -> CliResult<()> {
     let silent = join_all(client.peers().map(async |peer| {
         let status = client.only(&peer.actor)?.status().await;

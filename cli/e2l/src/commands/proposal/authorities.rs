@@ -1,6 +1,7 @@
-//! Shows and checks the certificate authorities in a proposal.
+//! Shows and checks the certificate authorities in a governance proposal.
 //!
-//! The owner of an actor's authority can sign as that actor. A malicious proposer could therefore add its own authority to another actor.
+//! The owner of an actor's authority can sign as that actor. A malicious proposer could therefore add its own
+//! authority to another actor.
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -9,18 +10,19 @@ use e2l_ledger::governance::Change;
 use e2l_ledger::{Digest, Domain, InForce, Member, is_enrolment_authority};
 use std::path::Path;
 
-/// Most authorities that an actor may have after it gets a new one: a present and a next one of each kind.
+/// Most authorities that an actor may have after an addition: a present and a next one, for both main and
+/// enrolment.
 const MAX_APPROVED: usize = 4;
 /// Largest new authority, in bytes of DER. Usual ones have less than 700.
 const MAX_APPROVED_BYTES: usize = 2048;
 
-/// DER bytes of a certificate file.
+/// Reads a PEM certificate file, and returns its DER bytes.
 pub(super) fn read_certificate(path: &Path) -> CliResult<Vec<u8>> {
     e2l_identity::read_certificate(path)
         .map_err(|error| CliError::usage(error, "name a certificate file (PEM)"))
 }
 
-/// The digest by which people compare an authority's certificate (DER).
+/// Returns the digest by which people compare an authority's certificate (DER).
 pub(crate) fn authority_digest(der: &[u8]) -> Digest {
     Domain::Certificate.hash(der)
 }
@@ -42,7 +44,8 @@ pub(super) fn with_other_kind(mut named: Vec<Vec<u8>>, actor: &str, config: &InF
     named
 }
 
-/// Lines that show an actor's proposed authorities: the new ones, those that it keeps from `before`, and those that it loses.
+/// Formats an actor's proposed authorities as lines: the new ones, those kept from `before`, and those
+/// removed.
 pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForce>) -> Vec<String> {
     let known = before.and_then(|config| config.actor(actor));
     let (kept, new): (Vec<_>, Vec<_>) = authorities
@@ -87,10 +90,11 @@ pub(super) fn note_changes(session: &Session, actor: &str, authorities: &[Vec<u8
     }
 }
 
-/// Checks that new authorities are few and small. Every peer tries them all for each certificate of their actor.
+/// Checks that new authorities are few and small, because peers try all of an actor's authorities on each of
+/// its certificates.
 ///
 /// # Errors
-/// They are too many or too large, or no peer answers.
+/// The authorities are too many or too large, or no peer answers.
 pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<()> {
     let (actor, proposed) = match change {
         Change::Authorities { actor, authorities } => (actor, authorities),
@@ -122,8 +126,10 @@ pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<
     }
 }
 
-/// Checks that a new actor gets only one main authority, and for its peer one enrolment authority. Another one could be the proposer's, and the new actor would not notice.
-/// A former actor may return with several authorities, but its peer needs a new name.
+/// Checks that a new actor gets only one main authority, and one enrolment authority if it has a peer.
+///
+/// A further authority could be the proposer's, and the new actor would not notice. A former actor may return
+/// with several authorities, but its peer needs a new name.
 ///
 /// # Errors
 /// A new actor gets more authorities, the peer's name was used before, or no peer answers.
@@ -188,7 +194,8 @@ pub(super) async fn check_own(session: &Session, change: &Change, named: &[Vec<u
     }
 }
 
-/// Whether the network has had an actor of this name. The ledger lets a former actor return only with its former authorities.
+/// Returns whether the network has ever had an actor of this name. The ledger lets a former actor return only
+/// with its former authorities.
 async fn returns(session: &Session, name: &str) -> CliResult<bool> {
     session.current_config().await?;
     Ok(session.actors().contains(name))

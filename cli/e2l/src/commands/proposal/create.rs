@@ -1,4 +1,4 @@
-//! `e2l proposal create`.
+//! `e2l proposal create`, and the submission of governance proposals for other commands.
 
 use super::authorities::{self, check_cost, check_newcomer, read_certificate};
 use super::decide::{Stance, conclude};
@@ -20,26 +20,28 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// Blocks that a proposal can be approved for, unless the user says otherwise: some days of a busy network. No limit makes it less.
+/// Default number of blocks for which a governance proposal stays open: some days of a busy network.
 const LIFETIME: u64 = 1_000_000;
 
-/// Changes that can be proposed; contracts are proposed with `e2l chaincode propose`.
+/// Subcommands of `e2l proposal create`. Contracts are proposed with `e2l chaincode propose`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum CreateCommand {
-    /// Change limits
+    /// Change the network's limits
     Limits {
-        /// The new value of a limit, as in actor_daily_bytes=2GiB; the names are those of `limits` in the genesis
+        /// A limit's new value, such as actor_daily_bytes=2GiB; the names are those of `limits` in the
+        /// genesis
         #[arg(required = true, value_name = "NAME=VALUE", value_parser = parse_setting)]
         set: Vec<(String, u64)>,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Revoke the keys of certificates: what they signed before stays valid, what they sign later is refused
+    /// Revoke the keys of certificates; what they have signed so far stays valid
     ///
-    /// A key stays revoked, whatever certificate it gets: whoever had it needs a certificate with a new key, as `e2l network cert
-    /// renew` makes. A peer's signing key has no certificate: `e2l peer replace` retires it.
+    /// A revoked key is refused with any certificate, so its holder needs a new key: see `e2l network cert
+    /// renew`. A peer's signing key has no certificate; `e2l peer replace` retires it.
     Revoke {
-        /// Certificates (PEM files), their digests if they are on the ledger, collectors as ACTOR/NAME, or the digest of a key as key:DIGEST
+        /// A PEM file, the digest of a certificate on the ledger, a collector as ACTOR/NAME, or a key's
+        /// digest as key:DIGEST
         #[arg(required = true, value_name = "CERTIFICATE")]
         certificates: Vec<String>,
         #[command(flatten)]
@@ -47,89 +49,92 @@ pub enum CreateCommand {
     },
     /// Set an actor's certificate authorities
     ///
-    /// To rotate one, set the old and the new one together, renew the actor's certificates, and then set the new one
-    /// alone: what only the old one has issued is not trusted any more from then on. The main authorities and
-    /// the enrolment authorities each stay as they are, unless you name one of their kind.
+    /// To rotate an authority: set the old and the new one together, renew the actor's certificates, and then
+    /// set the new one alone. Certificates from the old authority then stop working. If you name only main
+    /// authorities or only enrolment authorities, those of the other kind are kept.
     Authorities {
-        /// The actor
+        /// The actor whose authorities are set
         of: String,
-        /// Certificates of its authorities (PEM files), the newest last
+        /// The authorities' certificates (PEM files), the newest last
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Change how many actors must agree
+    /// Change how many voters must endorse a block or approve a proposal
     Policies {
-        /// Voters whose signatures make a block final: two-thirds, majority or all
+        /// Voters that must endorse a block to make it final: two-thirds, majority or all [default:
+        /// unchanged]
         #[arg(long, value_name = "POLICY", value_parser = parse_finality)]
         finality: Option<Policy>,
-        /// Approvals that change contracts and configuration: all, two-thirds, majority, or a number of actors
+        /// Voters that must approve a governance proposal: all, two-thirds, majority or a number [default:
+        /// unchanged]
         #[arg(long, value_name = "POLICY", value_parser = parse_policy, required_unless_present = "finality")]
         lifecycle: Option<Policy>,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Give an actor a vote, as soon as its peer is ready, or take it
+    /// Give an actor a vote once its peer is ready, or take its vote away
     Vote {
-        /// The actor
+        /// The actor whose vote changes
         of: String,
-        /// Whether it is to vote
+        /// Whether the actor votes from now on
         #[arg(value_enum)]
         votes: Votes,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Change the engine that executes contracts to that of this release
+    /// Switch the network to another release's execution engine
     ///
-    /// Install the release that has it beside the old one on the peers' machines, and name its `e2l-peer` under `releases` in `peer.toml`. When
-    /// most peers have said that they could execute with it, it can be proposed. At the height at which it comes into force that release
-    /// takes over on each of them.
+    /// Install that release beside the old one on each peer's machine, and name its `e2l-peer` under
+    /// `releases` in peer.toml. You can propose the switch once your peer and a quorum have declared the new
+    /// engine. That release takes over on each peer at the height where the change comes into force.
     Engine {
-        /// `e2l-peer` of the release that has it; without it the engine of this release is meant
+        /// The `e2l-peer` program with the new execution engine [default: the engine of this release]
         #[arg(value_name = "PROGRAM")]
         program: Option<PathBuf>,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Set which executables collectors may have; with none named, any
+    /// Restrict which collector executables peers accept; name none to allow any
     ///
-    /// A collector's batches name the BLAKE3 of its executable (`b3sum $(which e2l-collector)`); from then on peers take those
-    /// alone that name one of the list. It is an honest host's word: whoever owns a host can make it say anything.
+    /// Each batch names the BLAKE3 digest of its collector's executable (`b3sum $(which e2l-collector)`), and
+    /// peers refuse digests that are not listed. This stops mistakes, not attacks: a host's owner can make a
+    /// collector name any digest.
     Executables {
-        /// Executables (files), or their digests: all that are allowed from then on
+        /// All allowed executables, as files or digests
         #[arg(value_name = "EXECUTABLE")]
         executables: Vec<String>,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// Set the labels that collectors record, and that tariffs can select by. The list replaces the present one
+    /// Replace the list of labels that collectors record, and that tariffs can select by
     ///
-    /// A new label counts from the day of the agreement, also for containers that already run. Every actor can read its values, and
-    /// nobody can erase them.
+    /// A new label counts from the day of the agreement, also for containers that already run. Every actor
+    /// can read its values, and nobody can erase them.
     Labels {
-        /// Keys such as `customer`, or prefixes such as `'com.example.*'`: all that hold from then on
+        /// All labels to record: keys such as `customer`, or prefixes such as `'com.example.*'`
         #[arg(value_name = "KEY")]
         keys: Vec<String>,
         #[command(flatten)]
         life: Lifetime,
     },
-    /// End a contract; its state stays on the ledger
+    /// Deactivate a contract; its state stays on the ledger
     RemoveChaincode {
-        /// Its name
+        /// The contract's name
         name: String,
         #[command(flatten)]
         life: Lifetime,
     },
 }
 
-/// How long a proposal is open, and why it is made.
+/// Options of every new governance proposal: its lifetime and its note.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Lifetime {
-    /// Blocks after which it can no longer be approved
+    /// Number of blocks after which the proposal expires
     #[arg(long, value_name = "BLOCKS", default_value_t = LIFETIME)]
     pub expires_in: u64,
-    /// Why, for those who are asked to approve
+    /// The reason for the proposal, shown to the other actors
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub note: String,
 }
@@ -137,16 +142,16 @@ pub struct Lifetime {
 /// Whether an actor is to vote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Votes {
-    /// It gets a vote
+    /// The actor gets a vote
     Yes,
-    /// It loses its vote
+    /// The actor loses its vote
     No,
 }
 
-/// Reads a policy.
+/// Parses a lifecycle policy.
 ///
 /// # Errors
-/// It is none of the words, and no number that actors can be counted by.
+/// The text is not `all`, `two-thirds`, `majority` or a positive number.
 pub(crate) fn parse_policy(text: &str) -> Result<Policy, String> {
     match text {
         "all" => Ok(Policy::All),
@@ -161,10 +166,10 @@ pub(crate) fn parse_policy(text: &str) -> Result<Policy, String> {
     }
 }
 
-/// Reads a finality policy.
+/// Parses a finality policy.
 ///
 /// # Errors
-/// It is none of the words.
+/// The text is not `all`, `two-thirds` or `majority`.
 pub(crate) fn parse_finality(text: &str) -> Result<Policy, &'static str> {
     match parse_policy(text) {
         Ok(Policy::AtLeast(_)) => Err(
@@ -280,7 +285,7 @@ async fn propose_changes(
     proposal
         .check_form()
         .map_err(|why| CliError::usage(why, "shorten it, or make several proposals"))?;
-    // The ledger decides; this only says so before anything is sent.
+    // The ledger makes the same check. Making it here reports the error before anything is sent.
     let after = proposal
         .apply(&config)
         .map_err(|why| CliError::usage(why, "correct the proposal"))?;
@@ -306,7 +311,8 @@ async fn propose_changes(
     conclude(session, &id, call, Stance::Propose).await
 }
 
-/// Adds a random tag to the note if a closed proposal has this id. Another actor can foresee an id, and use it up.
+/// Adds a random tag to the note if a closed governance proposal has the same id. Another actor can predict
+/// an id, and use it first.
 async fn avoid_used_id(session: &Session, proposal: &mut GovernanceProposal) {
     if let Ok(Some((used, _))) = newest(session.client(), &proposal.id()).await
         && used.outcome != ProposalStatus::Open
@@ -317,7 +323,8 @@ async fn avoid_used_id(session: &Session, proposal: &mut GovernanceProposal) {
     }
 }
 
-/// The ledger knows the holder of a key only once the key has signed something there. So the note names the holders, as far as it has room.
+/// Builds the change that revokes the named keys. It adds their holders to the note, as far as there is room,
+/// because the ledger knows a key's holder only after the key has signed something.
 async fn revocation(session: &Session, named: &[String], life: &Lifetime) -> CliResult<(Change, Lifetime)> {
     let (mut keys, mut life) = (BTreeSet::new(), life.clone());
     let holders = Holders::read(session).await;
@@ -374,7 +381,7 @@ async fn check_holder(
     ))
 }
 
-/// Digest of the key that is meant, and its certificate if that is known.
+/// Resolves an argument of `revoke` to a key's digest, and to its certificate if that is known.
 async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certificate>)> {
     if let Some(Ok(key)) = text.strip_prefix("key:").map(str::parse) {
         return Ok((key, None));
@@ -406,7 +413,8 @@ async fn key(session: &Session, text: &str) -> CliResult<(Digest, Option<Certifi
     Ok((certificate.key_digest(), Some(certificate)))
 }
 
-/// The digest of the certificate with which the collector of this name has signed its last batch. `None` if the text names none, or a file.
+/// Returns the digest of the certificate that signed the last batch of the collector `text`. Returns `None`
+/// if `text` is a file, or no known collector.
 async fn last_certificate_of(session: &Session, text: &str) -> CliResult<Option<Digest>> {
     let Ok(short) = collector_name(text);
     let Some((actor, name)) = short.split_once('/').filter(|_| !Path::new(text).exists()) else {
@@ -425,7 +433,7 @@ async fn last_certificate_of(session: &Session, text: &str) -> CliResult<Option<
     Ok(last.map(|envelope| envelope.signature().certificate))
 }
 
-/// A program's digest, as `b3sum` prints it.
+/// Parses an executable's digest as `b3sum` prints it, or else hashes the file of that name.
 fn executable(text: &str) -> CliResult<Digest> {
     match text.parse() {
         Ok(digest) => Ok(digest),
@@ -433,13 +441,13 @@ fn executable(text: &str) -> CliResult<Digest> {
     }
 }
 
-/// The engine that an `e2l-peer` has.
+/// Runs an `e2l-peer` program to learn its engine profile.
 fn engine_of(program: &Path) -> CliResult<EngineProfile> {
     e2l_daemon::engine_of(program).map_err(|error| match error.kind() {
-        // What it has printed is no engine, or nothing.
+        // The program has printed nothing, or something other than an engine profile.
         ErrorKind::InvalidData | ErrorKind::UnexpectedEof | ErrorKind::TimedOut => CliError::usage(
-            format!("{} does not say which engine it has", program.display()),
-            "name the `e2l-peer` of the release that has it",
+            format!("{} does not report an execution engine", program.display()),
+            "name the `e2l-peer` program of the release with the new execution engine",
         ),
         _ => CliError::file("run", program, &error),
     })

@@ -1,4 +1,4 @@
-//! Approvals and rejections.
+//! `e2l proposal approve` and `reject`.
 
 use super::read::{arrived, listed, record};
 use super::readable::{only_removes, sole_change};
@@ -15,20 +15,22 @@ use std::path::PathBuf;
 /// For how many blocks an [overriding](Stance::Override) approval wins against its own actor's rejections.
 const OVERRIDE_BLOCKS: u64 = 2_000;
 
-/// What a call says about a proposal.
+/// The kind of governance call that an administrator makes about a proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stance {
-    /// Makes it, which counts as an approval.
+    /// Creates the proposal, which counts as an approval.
     Propose,
-    /// Approves it, unless the actor rejects it while this call is under way.
+    /// Approves the proposal, unless the same actor rejects it while this call is under way.
     Approve,
-    /// Approves it even then. A thief can reject in every block.
+    /// Approves the proposal despite such rejections, which a thief with a stolen key can send in every
+    /// block.
     Override,
-    /// Rejects it.
+    /// Rejects the proposal.
     Reject,
 }
 
-/// The proposal that an id, or the start of one, names. Use it only for reading: the start can name another proposal later.
+/// Resolves a governance proposal's id or id prefix. Use it only for reading, because a prefix can match
+/// another proposal later.
 pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> {
     if let Ok(id) = text.parse() {
         return Ok(id);
@@ -48,8 +50,8 @@ pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> 
     }
 }
 
-/// Approves a proposal after reading and checking it, and says what came of it. `own_authorities` are certificate files of new
-/// authorities that the caller's own actor may get.
+/// Reads, checks and approves a governance proposal, and prints the outcome. `own_authorities` are the
+/// certificate files of the new authorities that the caller's actor may get.
 pub(crate) async fn approve(
     session: &Session,
     id: &Digest,
@@ -79,7 +81,7 @@ pub(crate) async fn approve(
     conclude(session, id, decision(function::APPROVE, id), stance).await
 }
 
-/// Rejects a proposal, and says what came of it.
+/// Rejects a governance proposal, and prints the outcome.
 pub(crate) async fn reject(session: &Session, id: &Digest) -> CliResult<()> {
     conclude(session, id, decision(function::REJECT, id), Stance::Reject).await
 }
@@ -92,7 +94,7 @@ fn decision(function: &str, id: &Digest) -> Call {
     }
 }
 
-/// Makes a call about a proposal, and says what came of it.
+/// Submits a governance call about the proposal `id`, and prints the outcome.
 pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance: Stance) -> CliResult<()> {
     let (word, approves, blocks) = match stance {
         Stance::Propose => ("proposed", true, 0),
@@ -110,7 +112,7 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
     };
     let (record, block) = record(session, id).await?;
     let own = record.votes.get(session.actor());
-    // Whoever never saw the answer to an approval gives it again, and should learn what became of it.
+    // Repeating a decision is not an error: the caller may have missed the first answer.
     if said_before && own.is_none_or(|vote| vote.approves != approves) {
         return Err(refused());
     }
@@ -128,7 +130,7 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
     advise(session, id, record, stance)
 }
 
-/// The error for a call about proposal `id` that the ledger has refused.
+/// Returns the error for a governance call about the proposal `id` that the ledger has refused.
 fn refusal(id: &Digest, result: &TransactionResult) -> CliError {
     let (code, why) = (result.code, String::from_utf8_lossy(&result.output));
     let next = match code {
@@ -148,7 +150,7 @@ fn refusal(id: &Digest, result: &TransactionResult) -> CliError {
     )
 }
 
-/// Says what to do after a call that the ledger has accepted. Fails if the proposal could not be put in force.
+/// Prints the next step after an accepted governance call. Fails if the proposal could not be put in force.
 fn advise(session: &Session, id: &Digest, record: ProposalRecord, stance: Stance) -> CliResult<()> {
     match record.outcome {
         ProposalStatus::Open if stance == Stance::Reject => {

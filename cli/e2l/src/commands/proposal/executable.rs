@@ -1,4 +1,5 @@
-//! Checks before an approval that peers can execute the result. A peer stops if it lacks the engine or cannot compile a component.
+//! Checks before an approval that peers can execute the result. A peer stops if it lacks the execution engine
+//! or cannot compile a component.
 
 use super::read::arrived_component;
 use super::trial;
@@ -10,10 +11,10 @@ use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
 use e2l_ledger::{ChaincodeDefinition, EngineProfile, Member, StateKey};
 
-/// Checks that this actor can execute what a change puts in force.
+/// Checks that this actor can execute the contract or execution engine that a change brings.
 ///
 /// # Errors
-/// It cannot.
+/// A needed peer lacks the execution engine, or the component is missing or fails its checks.
 pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     match change {
         Change::Engine(proposed) => check_engine(session, proposed).await,
@@ -27,7 +28,7 @@ async fn check_component(session: &Session, definition: &ChaincodeDefinition) ->
     let digest = &definition.digest;
     let bytes = match component_bytes(session, digest).await? {
         Some(bytes) => Some(bytes),
-        // A component of the genesis is on no ledger, and every peer has compiled it.
+        // A component of the genesis is not stored on the ledger, and every peer has compiled it.
         None if is_of_genesis(session, definition) => return Ok(()),
         None => arrived_component(session, digest).await,
     };
@@ -40,7 +41,8 @@ async fn check_component(session: &Session, definition: &ChaincodeDefinition) ->
         )
     })?;
     let component = Component::admit(bytes, "the proposed component")?;
-    // The ledger takes the proposal's word for the version, and deletes keys under it.
+    // The ledger does not check the proposed version against the component, and deletes keys under that
+    // version.
     if component.version != definition.version {
         return Err(CliError::refused(
             format!(
@@ -59,7 +61,7 @@ fn is_of_genesis(session: &Session, definition: &ChaincodeDefinition) -> bool {
     genesis.chaincodes.contains(definition)
 }
 
-/// Checks that this actor's peer has an engine, and so do enough voters to make blocks final.
+/// Checks that this actor's peer and a quorum of voters have the proposed execution engine.
 ///
 /// # Errors
 /// A needed peer has not declared the engine on the ledger.

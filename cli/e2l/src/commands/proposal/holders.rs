@@ -14,7 +14,8 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 /// Looks up the holders of keys.
 pub(super) struct Holders<'a> {
     session: &'a Session,
-    /// The ledger's state names only those who have sent or ordered something. A follower's key is known from its TLS handshake.
+    /// The certificates from the peers' TLS handshakes. The ledger knows only keys that have sent or ordered
+    /// something, so it may lack a follower's.
     presented: Vec<Certificate>,
 }
 
@@ -31,10 +32,10 @@ impl<'a> Holders<'a> {
         Self { session, presented }
     }
 
-    /// The certificates under which a key has signed something, at most one for each actor; proven.
+    /// Returns the certificates under which a key has provably signed something, at most one for each actor.
     ///
     /// # Errors
-    /// No peer answers, or what it says is not proven.
+    /// No peer answers, or an answer is not proven.
     pub(super) async fn of(&self, key: &Digest) -> CliResult<Vec<Certificate>> {
         let mut found = Vec::new();
         for actor in self.session.actors() {
@@ -47,7 +48,7 @@ impl<'a> Holders<'a> {
         Ok(found)
     }
 
-    /// A warning if a running peer uses this key.
+    /// Returns a warning if a running peer uses this key.
     pub(super) fn warning(&self, key: &Digest) -> Option<String> {
         let peer = self
             .presented
@@ -72,10 +73,11 @@ impl<'a> Holders<'a> {
     }
 }
 
-/// A holder of a key who does not belong to the actor that a certificate names.
+/// Returns a holder of a key that does not belong to the actor `named` in the key's certificate.
 ///
-/// It does not help that the named actor is a holder too. Revoking a key that two actors hold cuts off both, so it must be meant.
-/// The caller's `own` actor may always revoke a key that it holds: the other holder is a thief.
+/// It does not matter that the named actor holds the key too: a revocation cuts off both, so it must be
+/// deliberate. The caller's `own` actor may always revoke a key that it holds, because the other holder is a
+/// thief.
 pub(super) fn other_holder<'a>(holders: &[&'a Member], named: &str, own: &str) -> Option<&'a Member> {
     if named == own && holders.iter().any(|holder| holder.actor == own) {
         return None;

@@ -7,10 +7,10 @@ use crate::values::overrides::Override;
 use e2l_ledger::event::labels::is_agreed;
 use e2l_ledger::governance::Change;
 
-/// Checks that a change keeps all labels.
+/// Checks that a change keeps all labels, unless `--allow dropped-labels` is given.
 ///
 /// # Errors
-/// It drops one, or no peer answers.
+/// The change drops a label, or no peer answers.
 pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     if !matches!(change, Change::Labels(_)) || session.allows(Override::DroppedLabels) {
         return Ok(());
@@ -29,7 +29,7 @@ pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     ))
 }
 
-/// The entries of the list of labels that a change drops, and that no prefix covers from then on.
+/// Lists the recorded labels that a change drops, and that none of its prefixes covers.
 pub(super) fn lost_labels(session: &Session, change: &Change) -> Vec<String> {
     let Change::Labels(kept) = change else {
         return Vec::new();

@@ -1,4 +1,11 @@
-//! `e2l proposal`: how the actors change the network together.
+//! `e2l proposal`: governance proposals, with which the actors change the network's configuration.
+//!
+//! ```text
+//! create ──► open ──► approve ... ──► (preparation) ──► in force
+//! ```
+//!
+//! `create` and `decide` send calls; `read`, `list` and `show` read verified state. The other modules are
+//! checks that run before an approval is signed, because a proposer may be careless or malicious.
 
 mod authorities;
 mod create;
@@ -33,42 +40,42 @@ use std::path::PathBuf;
 /// Subcommands of `e2l proposal`.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum ProposalCommand {
-    /// Propose a change of the network; that counts as the approval of the actor whose admin proposes
+    /// Propose a change to the network; this counts as your actor's approval
     ///
-    /// It is in force from the next height on when as many actors have approved as the lifecycle policy demands.
+    /// The change is in force from the next block on, once the lifecycle policy is met.
     #[command(subcommand)]
     Create(CreateCommand),
-    /// Approve a proposal in the name of the actor, signed by its admin
+    /// Approve a proposal as your actor's administrator
     ///
-    /// What is signed is the digest of all that the proposal says: look at it first with `e2l proposal show`. Exit code 1
-    /// if its validation code is not VALID, if this release could not execute what would come into force, or if the proposal
-    /// has several changes (other than those of `e2l peer remove`) or could let somebody else sign in an actor's name.
+    /// You sign the digest of the whole proposal, so read it first with `e2l proposal show`. Exit code 1 if
+    /// the ledger refuses, if this release could not execute the result, if the proposal has several changes
+    /// (except those of `e2l peer remove`), or if it could let somebody else sign in an actor's name.
     Approve(ApproveArgs),
-    /// Reject a proposal in the name of the actor, signed by its admin
+    /// Reject a proposal as your actor's administrator
     ///
-    /// A rejection by the proposing actor withdraws an open proposal. Otherwise
-    /// it is closed when so many have rejected it that the policy cannot be met any more. This also stops an approved
-    /// contract that is still being prepared, and removes what its preparation has written.
+    /// A rejection by the proposing actor withdraws an open proposal. Otherwise the proposal is closed once
+    /// the lifecycle policy can no longer be met. A rejection also stops an approved contract that is still
+    /// being prepared, and removes what its preparation has written.
     Reject(DecideArgs),
-    /// The open proposals and the last 10 closed ones; proven against the genesis
+    /// List the open proposals and the last 10 closed ones
     List {
         /// Show the last 64 closed proposals
         #[arg(long)]
         all: bool,
     },
-    /// One proposal: what it changes, who has decided what, and what became of it; proven against the genesis
+    /// Show a proposal's changes, decisions and outcome
     Show(ShowArgs),
 }
 
-/// Which proposal is decided.
+/// The argument that selects the governance proposal to approve or reject.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DecideArgs {
-    /// Its whole id, as `e2l proposal show` prints it
+    /// The proposal's full id, as `e2l proposal show` prints it
     #[arg(value_name = "PROPOSAL", value_parser = whole_id)]
     pub proposal: Digest,
 }
 
-/// Which proposal is approved.
+/// Arguments of `e2l proposal approve`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ApproveArgs {
     #[command(flatten)]
@@ -76,7 +83,7 @@ pub struct ApproveArgs {
     /// Your own copy of a new certificate authority (PEM) that the proposal gives your actor
     #[arg(long, value_name = "FILE")]
     authority: Vec<PathBuf>,
-    /// Build a contract's source first, and approve only if it gives the proposed component
+    /// Build this contract source first, and approve only if it gives the proposed component
     #[arg(long, value_name = "SOURCE_DIR")]
     rebuild: Option<PathBuf>,
     /// Approve even if a thief keeps rejecting in your actor's name. Let all other actors approve first
@@ -84,7 +91,8 @@ pub struct ApproveArgs {
     override_rejections: bool,
 }
 
-/// A proposer can make two proposals whose ids start alike, and swap them after one was read. So a decision needs the whole id.
+/// Parses a full proposal id. A prefix is not enough for a decision: a proposer can make two proposals whose
+/// ids start alike, and swap them after one was read.
 fn whole_id(text: &str) -> Result<Digest, &'static str> {
     text.parse().map_err(|_| {
         "give all 64 digits of the id, because two proposals can start alike. Read it first with `e2l proposal show`, which \
@@ -92,16 +100,16 @@ fn whole_id(text: &str) -> Result<Digest, &'static str> {
     })
 }
 
-/// Which proposal is shown.
+/// Arguments of `e2l proposal show`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ShowArgs {
-    /// Its id, or the start of it
+    /// The proposal's id, or a unique prefix of it
     #[arg(value_name = "PROPOSAL")]
     pub proposal: String,
 }
 
 impl ProposalCommand {
-    /// The role in which it is run.
+    /// Returns the role of the identity that the subcommand needs.
     pub fn role(&self) -> Role {
         match self {
             Self::Create(_) | Self::Approve(_) | Self::Reject(_) => Role::Admin,

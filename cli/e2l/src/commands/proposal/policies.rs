@@ -1,8 +1,8 @@
-//! Tells approvers what a proposal means for the policies.
+//! Warns approvers how a governance proposal affects the finality and lifecycle policies.
 
 use e2l_ledger::{InForce, Policy, Suffrage};
 
-/// A warning for each policy that a proposal replaces, or leaves without a majority.
+/// Returns a warning for each policy that changes, or that no longer needs a majority of the voters.
 pub(super) fn warnings(before: &InForce, after: &InForce) -> Vec<String> {
     // An actor that waits for its vote gets it without another approval.
     let voters = |config: &InForce| {

@@ -1,4 +1,4 @@
-//! Proposals as the ledger has them, proven.
+//! Reads governance proposals and their components from the ledger.
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -47,7 +47,7 @@ pub(super) async fn listed(session: &Session, most_closed: usize) -> CliResult<(
     Ok((all.filter(|id| seen.insert(*id)).collect(), block))
 }
 
-/// A proposal's record, and the block as of which it is so.
+/// Reads a governance proposal's verified record, and the block that proves it.
 pub(crate) async fn record(session: &Session, id: &Digest) -> CliResult<(ProposalRecord, FinalHeader)> {
     let (value, block) = session.verifier()?.state_value(&StateKey::proposal(id)).await?;
     let Some(bytes) = value else {
@@ -63,8 +63,10 @@ pub(crate) async fn record(session: &Session, id: &Digest) -> CliResult<(Proposa
     Ok((record, block))
 }
 
-/// A proposal as one peer has it, even if its block is not final yet, and the height of that peer's newest block. `None` if the peer does not
-/// have it. The peer cannot show another text: the id is the text's digest.
+/// Reads a governance proposal from one peer's newest state, which may not be final. Returns it with that
+/// state's height, or `None` if the peer lacks it.
+///
+/// The peer cannot alter the proposal's content, because the id is its digest.
 pub(super) async fn newest(client: &LedgerClient, id: &Digest) -> CliResult<Option<(ProposalRecord, u64)>> {
     let (value, height) = client.newest_state_value(&StateKey::proposal(id)).await?;
     let Some(bytes) = value else { return Ok(None) };
@@ -78,7 +80,7 @@ pub(super) async fn newest(client: &LedgerClient, id: &Digest) -> CliResult<Opti
     ))
 }
 
-/// The text of a proposal, from any peer that has it: the caller's own peer may be behind.
+/// Fetches a governance proposal from any peer that has it, because the caller's own peer may be behind.
 pub(super) async fn arrived(session: &Session, id: &Digest) -> CliResult<GovernanceProposal> {
     let client = session.client();
     if let Some((record, _)) = newest(client, id).await? {
@@ -103,7 +105,7 @@ pub(super) async fn arrived_component(session: &Session, digest: &Digest) -> Opt
                 .to_vec(),
         )
     };
-    // A component can be large, so one peer is asked before all answers share the line.
+    // A component can be large, so try one peer before downloading it from all at once.
     match ask(session.client()).await {
         Some(component) => Some(component),
         None => from_any_peer(session.client(), ask).await,

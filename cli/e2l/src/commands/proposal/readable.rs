@@ -6,13 +6,16 @@ use e2l_ledger::governance::{Change, GovernanceProposal};
 /// The longest version of a contract that is approved, in bytes.
 const MAX_VERSION: usize = 64;
 
-/// Whether a proposal removes actors, and at most revokes keys besides. Such a proposal may have several changes: if two actors are gone and all must
-/// approve, neither can be removed alone.
+/// Returns whether a governance proposal only removes actors, and perhaps revokes keys.
+///
+/// Such a proposal may have several changes: if two actors are gone and all must approve, neither can be
+/// removed alone.
 pub(crate) fn only_removes(proposal: &GovernanceProposal) -> bool {
     !proposal.removed_alone().is_empty()
 }
 
-/// The one change of a proposal. The ledger allows several, but `e2l` does so only for [removals](only_removes).
+/// Returns the single change of a governance proposal. The ledger allows several, but `e2l` accepts that only
+/// for [removals](only_removes).
 ///
 /// # Errors
 /// The proposal has several changes, or its contract's version is not one short word of ASCII.

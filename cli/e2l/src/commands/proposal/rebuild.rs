@@ -7,7 +7,7 @@ use e2l_ledger::Digest;
 use e2l_ledger::governance::Change;
 use std::path::Path;
 
-/// Builds the source, which must give the one component that the proposal deploys.
+/// Builds `source`, and checks that it gives the component that the governance proposal deploys.
 pub(super) async fn check(session: &Session, id: &Digest, source: &Path) -> CliResult<()> {
     let (record, _) = record(session, id).await?;
     let Change::Chaincode(definition) = sole_change(&record.proposal)? else {

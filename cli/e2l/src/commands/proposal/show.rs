@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::sync::Arc;
 
-/// Actors that have still to decide, `None` if nothing waits for them.
+/// Returns the actors whose decision an open governance proposal awaits, separated by commas, or `None`.
 pub(crate) fn awaited(session: &Session, record: &ProposalRecord, height: u64) -> Option<String> {
     let config = session.config();
     let leaving = record.proposal.removed_alone();
@@ -25,7 +25,7 @@ pub(crate) fn awaited(session: &Session, record: &ProposalRecord, height: u64) -
     (record.is_open(height) && !actors.is_empty()).then(|| actors.join(", "))
 }
 
-/// A proposal as JSON.
+/// Returns a governance proposal as a JSON object.
 pub(super) fn view(session: &Session, id: &Digest, record: &ProposalRecord, height: u64) -> Value {
     let decided = |approves: bool| {
         let of = record.votes.iter().filter(|(_, vote)| vote.approves == approves);
@@ -111,13 +111,13 @@ pub(crate) async fn show(session: &Session, id: &Digest) -> CliResult<()> {
     Ok(())
 }
 
-/// What an admin should know before approving a proposal.
+/// Returns the warnings that an administrator should read before approving a governance proposal.
 fn warnings(session: &Session, record: &ProposalRecord) -> Vec<String> {
     let mut warnings = Vec::new();
     for proposed in &record.proposal.changes {
         for key in super::labels::lost_labels(session, &proposed.change) {
             warnings.push(format!(
-                "tariffs that select by {key} would bill nothing any more. To agree, add --allow dropped-labels {key}"
+                "tariffs that select by {key} would bill nothing any more. To agree, add --allow dropped-labels"
             ));
         }
         if let Change::Chaincode(new) = &proposed.change
@@ -136,7 +136,8 @@ fn warnings(session: &Session, record: &ProposalRecord) -> Vec<String> {
     warnings
 }
 
-/// Breaks a proposer's text into lines that fit beside the names of the fields. If the terminal broke them, the text could imitate a field.
+/// Wraps a proposer's text into indented lines. If the terminal wrapped them, the text could imitate an
+/// output field.
 fn indented(text: &str) -> String {
     const INDENT: usize = 14;
     const WIDTH: usize = 80 - INDENT;
@@ -168,10 +169,10 @@ fn pieces(word: &str, width: usize) -> Vec<String> {
     pieces
 }
 
-/// Keys whose holders are looked up at the same time.
+/// Most keys whose holders are looked up concurrently.
 const KEYS_AT_ONCE: usize = 16;
 
-/// What there is to say of a change beyond its name.
+/// Returns the detail lines of a change. For a revocation it looks up each key's holders.
 async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) -> CliResult<Vec<String>> {
     let Change::Revoke(keys) = change else {
         return Ok(details(change, before));
@@ -199,7 +200,8 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
     Ok(lines)
 }
 
-/// The configuration that a proposal changes, has changed, or has failed to change.
+/// Returns the configuration that a governance proposal applies to: the current one if it is open, else the
+/// one before it took effect or failed.
 fn before(session: &Session, record: &ProposalRecord, height: u64) -> Option<Arc<InForce>> {
     match record.outcome {
         ProposalStatus::Active { from_height } => {
@@ -210,7 +212,7 @@ fn before(session: &Session, record: &ProposalRecord, height: u64) -> Option<Arc
     }
 }
 
-/// What a change says beyond its name, compared with what was in force before it.
+/// Returns the detail lines of a change, compared with the configuration `before` it.
 fn details(change: &Change, before: Option<&InForce>) -> Vec<String> {
     match (change, before) {
         (Change::Chaincode(definition), _) => {
@@ -240,7 +242,7 @@ fn details(change: &Change, before: Option<&InForce>) -> Vec<String> {
         (Change::Labels(keys), Some(config)) => config
             .labels
             .difference(keys)
-            .map(|key| format!("no longer by {key}"))
+            .map(|key| format!("drops the label {key}"))
             .collect(),
         _ => Vec::new(),
     }
@@ -250,7 +252,7 @@ fn signing_key(peer: &PeerPlace) -> String {
     format!("signing key {}", peer.signing_key)
 }
 
-/// Limits that differ: name, value now, value then.
+/// Lists the limits that differ, as name, old value and new value.
 pub(crate) fn changed_limits(now: &Limits, then: &Limits) -> Vec<(String, Value, Value)> {
     let fields = |limits: &Limits| serde_json::to_value(limits).unwrap_or_default();
     let (now, then) = (fields(now), fields(then));

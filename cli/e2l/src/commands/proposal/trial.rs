@@ -17,11 +17,11 @@ use e2l_usage::EVENTS_CONTRACT;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The life of the container that is tried.
+/// The actions of the trial's container, in order.
 const ACTIONS: [&str; 4] = ["create", "start", "die", "destroy"];
-/// The collector that records it.
+/// The name of the trial's collector.
 const RECORDER: &str = "collector-1";
-/// Its service, its project, and the value of each agreed label.
+/// The trial container's service and project, and the value of each agreed label.
 const OWNER: &str = "shop";
 
 /// Checks that a component can do its job under `name`.
@@ -56,7 +56,7 @@ pub(crate) fn check(session: &Session, component: &Component, name: &str) -> Cli
     ))
 }
 
-/// Whether a chaincode has ever had this version.
+/// Returns whether the contract `name` has ever been deployed with this version.
 pub(super) fn was_deployed(session: &Session, name: &str, version: &str) -> bool {
     let versions = session.anchor().versions();
     let mut deployed = versions
@@ -65,7 +65,8 @@ pub(super) fn was_deployed(session: &Session, name: &str, version: &str) -> bool
     deployed.any(|definition| definition.version == version)
 }
 
-/// A preparation first deletes the keys under its version, also if it fails later. The active contract may still use them.
+/// Refuses a version that was deployed before. A preparation first deletes the keys under its version, even
+/// if it fails later, and the active contract may still use them.
 fn check_unused_version(session: &Session, name: &str, version: &str) -> CliResult<()> {
     if !was_deployed(session, name, version) {
         return Ok(());
@@ -81,7 +82,7 @@ fn check_unused_version(session: &Session, name: &str, version: &str) -> CliResu
     ))
 }
 
-/// The first action that the component fails on, and why.
+/// Runs the trial. Returns the first action on which the component fails, with the reason.
 fn first_failure(
     session: &Session,
     component: &Component,
@@ -134,7 +135,7 @@ fn failure_of(outcome: &TestOutcome) -> Option<String> {
         .then(|| format!("{}: {}", outcome.code, String::from_utf8_lossy(&outcome.output)))
 }
 
-/// Names a log in which readers would look for a recorded event in vain.
+/// Returns an error message if the contract has skipped a log in which readers look for this event.
 fn missing_log(ledger: &TestLedger, actor: &str, event: &Event) -> Result<Option<String>, TestError> {
     let history = Recording::Container {
         actor,
@@ -158,7 +159,8 @@ fn missing_log(ledger: &TestLedger, actor: &str, event: &Event) -> Result<Option
     Ok(None)
 }
 
-/// What an answer of `record` loses of an event whose attributes are all needed for bills.
+/// Applies the collector component's `answer` to an event. Returns an error message if that drops the event
+/// or changes an attribute, all of which bills need.
 fn loss_by(answer: &[u8], mut event: Event) -> Option<String> {
     let needed = event.attributes.clone();
     match e2l_record::apply(answer, &mut event) {

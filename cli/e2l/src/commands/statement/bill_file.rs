@@ -13,7 +13,7 @@ use numbers::{DecimalMark, Number};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// What a bill says, with the column of FOCUS that says it.
+/// Each field of a bill's row, with the name of its column in the FOCUS format.
 const COLUMNS: [(&str, &str); 8] = [
     ("container", "ResourceId"),
     ("line", "ChargeDescription"),
@@ -24,20 +24,20 @@ const COLUMNS: [(&str, &str); 8] = [
     ("amount", "BilledCost"),
     ("currency", "BillingCurrency"),
 ];
-/// How files write that a cell has no value, in lower case.
+/// Cell texts that mean "no value", in lower case.
 const EMPTY: [&str; 8] = ["", "null", "none", "nan", "n/a", "#n/a", "-", "\\n"];
-/// A compressed bill may take this many bytes of memory, or [`MOST_PACKED`] times its size.
+/// A compressed bill may unpack to this many bytes, or to [`MOST_PACKED`] times its size if that is more.
 const UNPACKED_BYTES: usize = 256 << 20;
 const MOST_PACKED: usize = 200;
 
-/// How a bill is written.
+/// Options that describe the format of another system's bill.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct FormatArgs {
-    /// Which column has the container, line, started, ended, quantity, price, amount or currency; `WHAT=` for none [default: the
-    /// column of FOCUS, or one called WHAT]
+    /// The column that has a field (container, line, started, ended, quantity, price, amount or currency);
+    /// `WHAT=` ignores the field [default: the FOCUS column, or one named WHAT]
     #[arg(long, value_name = "WHAT=COLUMN", value_delimiter = ',', value_parser = column)]
     columns: Vec<(String, String)>,
-    /// The decimal mark, if the numbers do not show it
+    /// The bill's decimal mark [default: detected from its numbers]
     #[arg(long, value_enum, value_name = "MARK")]
     decimal: Option<DecimalMark>,
 }
@@ -55,22 +55,22 @@ fn column(text: &str) -> Result<(String, String), String> {
     }
 }
 
-/// What is wrong with a file, and what to do next.
+/// A parse error: the message, and the next step for the user.
 type Unreadable = (String, &'static str);
 
-/// A bill as it was read.
+/// Another system's bill, parsed from a file.
 pub struct BillFile {
-    /// Its rows.
+    /// The bill's rows and their precision.
     pub bill: Bill,
-    /// The codes and signs of currencies in its cells.
+    /// The currency codes and signs that occur in the bill's cells.
     pub currencies: BTreeSet<String>,
 }
 
 impl BillFile {
-    /// Reads a file.
+    /// Reads a bill from a CSV or Parquet file.
     ///
     /// # Errors
-    /// It cannot be read, lacks a column, or has a cell that is malformed or ambiguous.
+    /// The file cannot be read, lacks a column, or has a cell that is malformed or ambiguous.
     pub fn read(path: &Path, format: &FormatArgs) -> CliResult<Self> {
         let content = std::fs::read(path).map_err(|error| CliError::file("read", path, &error))?;
         Self::parse(content, format)
@@ -161,7 +161,7 @@ impl BillFile {
         Ok(())
     }
 
-    /// A currency of the bill that cannot be this one.
+    /// Returns a currency in the bill that cannot mean the currency `code`, if there is one.
     pub fn other_currency(&self, code: &str) -> Option<&String> {
         self.currencies
             .iter()
@@ -169,7 +169,7 @@ impl BillFile {
     }
 }
 
-/// The place of each column that is read. Case, spaces and punctuation in a name do not matter.
+/// Finds the column index of each field. Column names are compared without case, spaces and punctuation.
 fn places(
     header: &[String],
     named: &[(String, String)],
@@ -185,7 +185,10 @@ fn places(
     let find = |is_it: &dyn Fn(&str) -> bool| {
         Vec::from_iter((0..header.len()).filter(|place| is_it(&header[*place])))
     };
-    let (mut places, next) = (BTreeMap::new(), "--columns says which column has what");
+    let (mut places, next) = (
+        BTreeMap::new(),
+        "name the column with --columns WHAT=COLUMN, such as amount=Total",
+    );
     for (what, usual) in COLUMNS {
         let named = named
             .iter()
@@ -201,7 +204,7 @@ fn places(
         found.extend((named.is_none() && what == "currency").then(|| find(&|name| name.contains(what))));
         match found.iter().find(|found| !found.is_empty()).map(Vec::as_slice) {
             Some([place]) => drop(places.insert(what, *place)),
-            Some(_) => return Err((format!("several columns may have the {what}"), next)),
+            Some(_) => return Err((format!("several columns could hold the {what}"), next)),
             None if what == "amount" || named.is_some_and(|name| !name.is_empty()) => {
                 return Err((format!("there is no column `{}` for the {what}", names[0]), next));
             }
@@ -213,7 +216,7 @@ fn places(
 
 /// One row of a file.
 struct Cells<'a> {
-    /// The names of the columns are row 1.
+    /// The row's number, where the header is row 1.
     number: u64,
     cells: &'a [String],
     places: &'a BTreeMap<&'static str, usize>,

@@ -12,14 +12,14 @@ use e2l_reader::Verifier;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-/// A file whose ending says what it holds.
+/// The file that `--out` names for a statement. Its extension selects the format.
 #[derive(Debug, Clone)]
 pub enum OutFile {
     /// The statement with its proofs.
     Json(PathBuf),
-    /// An invoice with its proofs.
+    /// A bill: the invoice with its proofs.
     Html(PathBuf),
-    /// Rows of FOCUS.
+    /// The statement as rows in the FOCUS format.
     Csv(PathBuf),
 }
 
@@ -40,10 +40,11 @@ impl FromStr for OutFile {
 }
 
 impl OutFile {
-    /// Writes a statement that was computed with this verifier. Returns a sentence that says so.
+    /// Writes a statement, with the proofs that `verifier` has kept while computing it. Returns a note for
+    /// the user.
     ///
     /// # Errors
-    /// The file cannot be written, or the proofs are too large for one.
+    /// The file cannot be written, or the proofs are too large for a file.
     pub(super) async fn write(
         &self,
         session: &Session,
@@ -80,7 +81,7 @@ impl OutFile {
     }
 }
 
-/// A statement with all that it was computed from.
+/// Bundles a statement with all the proofs that it was computed from.
 ///
 /// # Errors
 /// The proofs are too large for a file, or no peer proves an agreement.
@@ -100,12 +101,12 @@ pub(super) async fn with_proofs(
     file.map_err(|bytes| {
         CliError::refused(
             format!("the proofs of this statement have {} MB, more than a file may have", bytes >> 20),
-            "bill a shorter period, or leave --out out: the customer checks it at its own peer with `e2l statement show`",
+            "bill a shorter period, or omit --out: the customer checks it at its own peer with `e2l statement show`",
         )
     })
 }
 
-/// Writes it; returns its size, bytes.
+/// Writes a statement with its proofs as JSON. Returns the file's size in bytes.
 ///
 /// # Errors
 /// The file cannot be written.

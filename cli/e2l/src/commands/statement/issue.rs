@@ -15,20 +15,21 @@ use e2l_billing::{Biller, BillingError, Draft, Record, Statement};
 use e2l_reader::{Keeping, Verifier};
 use e2l_usage::EVENTS_CONTRACT;
 
-/// A new statement.
+/// Arguments of `e2l statement draft` and `issue`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DraftArgs {
     #[command(flatten)]
     tariff: Wanted,
-    /// The tariff by who pays, where its issuer has one for each
+    /// Select the tariff by its customer instead
     #[arg(long, value_name = "ACTOR", conflicts_with_all = ["tariff", "tariff_option"])]
     customer: Option<String>,
     #[command(flatten)]
     end: EndArgs,
-    /// An amount before taxes that is not computed from the ledger, such as `Credit=-5.00`
+    /// Add an amount before taxes that is not computed from the ledger, such as `Credit=-5.00`; repeatable
     #[arg(long, value_name = "TEXT=AMOUNT", value_parser = extra)]
     add: Vec<Extra>,
-    /// Write it to FILE.html as an invoice with its proofs, to FILE.json as data with its proofs, or to FILE.csv as rows of FOCUS 1.4
+    /// Write the statement to a file: .html (a bill with proofs), .json (data with proofs) or .csv (FOCUS
+    /// 1.4)
     #[arg(long, value_name = "FILE")]
     out: Option<OutFile>,
 }
@@ -38,7 +39,7 @@ fn extra(text: &str) -> Result<Extra, String> {
         .rsplit_once('=')
         .ok_or("write TEXT=AMOUNT, such as `Credit=-5.00`")?;
     if amount.ends_with('%') {
-        return Err("write an amount; taxes belong into the tariff, as `taxes`".to_owned());
+        return Err("write an amount; taxes belong in the tariff, as `taxes`".to_owned());
     }
     let extra = Extra {
         text: text.to_owned(),
@@ -48,16 +49,16 @@ fn extra(text: &str) -> Result<Extra, String> {
     Ok(extra)
 }
 
-/// Peers, with all that they have proven: it goes into the statement's file.
+/// A client that keeps every proof that it receives, for the statement's file.
 pub(super) type Source = Keeping<e2l_client::LedgerClient>;
 
-/// Begins with the genesis alone, because that is all that the reader of the file has.
+/// Creates a verifier that keeps its proofs. It starts from the genesis alone, as the file's receiver will.
 pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
     let anchor = session.fresh_anchor();
     session.since_checkpoint(Verifier::new(Keeping::new(session.client().clone()), anchor))
 }
 
-/// What becomes of a new statement.
+/// Whether a new statement is only shown, or also issued.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Purpose {
     Draft,
@@ -99,7 +100,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
     warn_of_unconfirmed(session, &record, &statement).await.map(drop)
 }
 
-/// Checks that no collector is still awaited.
+/// Checks that all awaited collectors have reported up to the statement's end.
 fn check_reported(record: &Record, statement: &Statement) -> CliResult<()> {
     let awaited = Vec::from_iter(statement.awaited_at(unix_now_nano()));
     if awaited.is_empty() {
@@ -112,7 +113,7 @@ fn check_reported(record: &Record, statement: &Statement) -> CliResult<()> {
             statement.until,
             awaited.join(", ")
         ),
-        "wait for its next heartbeat, or leave --month and --until out: then it bills what is reported. \
+        "wait for its next heartbeat, or omit --month and --until to bill what is reported. \
          If the collector is gone for good, try again a day after that end",
     ))
 }
@@ -136,7 +137,8 @@ async fn issue(
         .issued()
         .ok_or_else(|| CliError::usage("the statement bills no time", "name a later end with --until"))?;
     let block = say(session, &name.tariff, Deed::Issue(issued)).await?.block;
-    // The file must prove that it was issued, and what the blocks between have brought.
+    // Drop the kept proofs that are out of date: the file must prove the issuing, and the blocks since the
+    // draft.
     verifier
         .source()
         .forget(&logs::exchange(&name.tariff.issuer, &name.tariff.name));
@@ -155,7 +157,7 @@ async fn issue(
             ),
             error => error.into(),
         })?;
-    // Whoever reads the output may go away: the file must be there by then.
+    // Write the file first, because printing fails if the reader of standard output has gone.
     if let Some(out) = out {
         session.note(&out.write(session, verifier, (&record, &again)).await?);
     }

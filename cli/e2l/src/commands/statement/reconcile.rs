@@ -1,4 +1,4 @@
-//! `e2l reconcile`: a bill of another system, compared with what the ledger gives.
+//! `e2l reconcile`: compares another system's bill with the statement that the ledger gives.
 
 use super::StatementName;
 use super::bill_file::{BillFile, FormatArgs};
@@ -19,18 +19,18 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
 
-/// Decimals that people see.
+/// Decimals shown for an amount below one cent.
 const DECIMALS: u8 = 6;
 
-/// What is compared.
+/// Arguments of `e2l reconcile`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ReconcileArgs {
-    /// The bill: CSV, also compressed, or Parquet
+    /// The bill: Parquet or CSV, which may be compressed with gzip, Zstandard or ZIP
     #[arg(value_name = "BILL")]
     bill: PathBuf,
     #[command(flatten)]
     tariff: Wanted,
-    /// Compare with this statement, as ISSUER/TARIFF/NUMBER [default: with the next one, which is not issued yet]
+    /// Compare with this statement, as ISSUER/TARIFF/NUMBER [default: a draft of the next one]
     #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["tariff", "tariff_option", "month", "until"])]
     statement: Option<StatementName>,
     #[command(flatten)]
@@ -40,7 +40,8 @@ pub struct ReconcileArgs {
     /// Allow for no rounding: every fraction of a second and of a cent is a difference
     #[arg(long)]
     exact: bool,
-    /// Write the bill, the statement and its proofs to this file: its receiver sees the same differences with `e2l verify`, without a peer
+    /// Write the bill, the statement and its proofs to this file; `e2l verify` shows the same differences
+    /// offline
     #[arg(long, value_name = "FILE.json", value_parser = json_file)]
     out: Option<PathBuf>,
 }
@@ -52,10 +53,10 @@ fn json_file(name: &str) -> Result<PathBuf, &'static str> {
     }
 }
 
-/// Runs the command.
+/// Runs `e2l reconcile`.
 ///
 /// # Errors
-/// The bill cannot be read, or it differs.
+/// The bill cannot be read, or differs from the statement.
 pub async fn run(session: &Session, args: &ReconcileArgs) -> CliResult<()> {
     let mut file = BillFile::read(&args.bill, &args.format)?;
     if args.exact {
@@ -141,7 +142,7 @@ fn check_comparable(
                 "{awaited} has not reported up to {} so far: what is missing would look like a difference",
                 statement.until
             ),
-            "wait for its next heartbeat, or leave --month and --until out",
+            "wait for its next heartbeat, or omit --month and --until",
         ));
     }
     match file.other_currency(&statement.currency) {
@@ -158,7 +159,7 @@ fn check_comparable(
     }
 }
 
-/// Says what was not compared, because the bill does not have it.
+/// Returns a warning that lists the fields which were not compared, because the bill has no column for them.
 fn unread(file: &BillFile, statement: &Statement) -> Option<String> {
     let rows = || file.bill.rows.iter();
     let has_lines = rows().any(|row| {
@@ -189,13 +190,14 @@ fn unread(file: &BillFile, statement: &Statement) -> Option<String> {
     );
     (!unread.is_empty()).then(|| {
         format!(
-            "NOT compared, because no column was found that says it: {}. --columns names one",
+            "NOT compared, because no column was found for: {}. --columns names one",
             unread.join(", ")
         )
     })
 }
 
-/// Says how much of a statement no event backs. A bill that repeats these amounts has no difference.
+/// Returns a note on the amounts that the issuer has added without events. A bill that repeats them shows no
+/// difference.
 fn extras_note(statement: &Statement) -> Option<String> {
     let amounts = statement
         .extras
@@ -227,7 +229,7 @@ fn differs(count: &str, args: &ReconcileArgs) -> CliError {
     )
 }
 
-/// Differences as objects, for programs.
+/// Converts differences to JSON objects.
 pub fn objects(found: &[Difference], currency: &str) -> Vec<Value> {
     let object = |one: &Difference| {
         json!({
@@ -239,10 +241,10 @@ pub fn objects(found: &[Difference], currency: &str) -> Vec<Value> {
     found.iter().map(object).collect()
 }
 
-/// Prints the differences, and what they and the bill's rounding come to.
+/// Prints the differences, their sum, and the effect of the bill's rounding.
 ///
 /// # Errors
-/// Nobody reads the output.
+/// Standard output cannot be written.
 pub fn show(comparison: &Comparison, currency: &str, format: Format) -> CliResult<()> {
     let found = &comparison.differences;
     let mut table = Table::new([
@@ -288,7 +290,7 @@ pub fn show(comparison: &Comparison, currency: &str, format: Format) -> CliResul
             .map_or(("much", &*sum), |sum| ("little", sum));
         say_wrapped(Style::Dim, &format!("too {how} in all: {sum} {currency}"));
     }
-    // Less than half a cent is no news.
+    // Rounding of less than half a cent is not reported.
     if shortened(&exact(&comparison.rounding), 2) != "0" {
         say_wrapped(
             Style::Dim,
@@ -301,7 +303,7 @@ pub fn show(comparison: &Comparison, currency: &str, format: Format) -> CliResul
     Ok(())
 }
 
-/// An amount in cents; with more decimals if it is less than one.
+/// Formats an amount with two decimals, or with more if it would round to zero.
 fn money(amount: &Exact) -> String {
     match shortened(&exact(amount), 2).as_str() {
         "0" => shortened(&exact(amount), DECIMALS),
@@ -313,7 +315,7 @@ fn money(amount: &Exact) -> String {
     }
 }
 
-/// `3`, `3, 7`, or `3 and 29 more`.
+/// Formats row numbers as `3`, `3, 7`, or `3 and 29 more`.
 fn rows_in_words(rows: &[u64]) -> String {
     match rows {
         [first, _, _, ..] => format!("{first} and {} more", rows.len() - 1),

@@ -1,4 +1,4 @@
-//! Statements for people and programs.
+//! Prints statements and their runs, as tables or as data.
 
 use crate::commands::billing::DATA_DECIMALS;
 use crate::commands::usage::note_unconfirmed;
@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::time::Duration;
 
-/// Decimals of a quantity that people see.
+/// Decimals of a quantity in a table.
 const DECIMALS: u8 = 6;
 
-/// Writes a statement, and what was said of it.
+/// Prints a statement with its state, and the issuer's and customer's messages about it.
 pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) -> CliResult<()> {
     let mut out = std::io::stdout().lock();
     let said = record
@@ -56,7 +56,7 @@ pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) 
     Ok(())
 }
 
-/// A statement as text.
+/// Formats a statement's title, lines and notes for a terminal.
 pub fn text(shown: &Statement, terminal: Terminal) -> String {
     let title = format!("Statement {} for {}", shown.name(), shown.customer);
     let mut table = Table::new([
@@ -100,7 +100,7 @@ pub fn text(shown: &Statement, terminal: Terminal) -> String {
     )
 }
 
-/// Writes the runs behind a line.
+/// Prints the runs that one line of a statement bills.
 pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     if parts.is_empty() && session.format() == Format::Table {
         session.note("no run adds to this line; a monthly fee is billed by the part of the month");
@@ -147,7 +147,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             json!({ "since": rfc3339(*since), "is_known": share.is_some(), "nano_cpus": cpus.map(|share| share.nano_cpus), "memory": memory.map(|share| share.memory),
                 "requested_nano_cpus": share.map(|share| share.requested_nano_cpus), "requested_memory": share.map(|share| share.requested_memory) })
         }));
-        // What a line counts by runs has no time of its own.
+        // A line that is priced for each run bills no interval, so show the run's own time.
         let time = part.time.or(part.run.as_ref().map(|run| run.time));
         let started = time.map_or_else(
             || "not known".to_owned(),
@@ -219,7 +219,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
     Ok(())
 }
 
-/// The events behind a run, for programs.
+/// Converts the events of a run to JSON objects.
 pub fn event_objects(events: &[EventRef]) -> Vec<Value> {
     let object = |event: &EventRef| json!({ "action": event.action, "time": rfc3339(event.time_nano), "tx_id": event.transaction });
     events.iter().map(object).collect()

@@ -7,12 +7,12 @@ use crate::output::stamp;
 use crate::session::Session;
 use e2l_billing::{Record, Statement};
 
-/// Without seconds.
+/// Formats nanoseconds since the Unix epoch as a UTC date and time, without seconds.
 pub(super) fn day_and_time(nano: i64) -> String {
     stamp(nano).chars().take(16).collect()
 }
 
-/// What was said of a tariff, and one of its statements as the ledger gives it.
+/// Reads a tariff's record, and recomputes one of its statements from the ledger.
 pub(super) async fn computed(session: &Session, name: &StatementName) -> CliResult<(Record, Statement)> {
     let live = biller(session)?;
     let biller = live.of(&name.tariff);
@@ -21,7 +21,8 @@ pub(super) async fn computed(session: &Session, name: &StatementName) -> CliResu
     Ok((record, statement))
 }
 
-/// Checks the statements between the last accepted one and this one. Accepting this one makes them permanent, and a false one may have dropped a credit.
+/// Checks the statements between the last accepted one and `name`. Accepting `name` makes them permanent, and
+/// a false one may have dropped a credit.
 pub(super) async fn check_earlier(session: &Session, name: &StatementName, record: &Record) -> CliResult<()> {
     let is_open = |number: &u32| record.state(*number).is_some_and(|state| !state.is_accepted);
     for number in record.valid_before(name.number).rev().take_while(is_open) {
@@ -41,7 +42,8 @@ pub(super) async fn check_earlier(session: &Session, name: &StatementName, recor
     Ok(())
 }
 
-/// Compares a statement that the ledger gives with what its issuer has put there.
+/// Checks that a recomputed statement equals what its issuer has signed, and that it waited for all
+/// collectors.
 pub(super) fn is_as_issued(name: &StatementName, (record, statement): &(Record, Statement)) -> CliResult<()> {
     if let Some(awaited) = record.not_waited_for(statement) {
         return Err(CliError::refused(

@@ -6,7 +6,7 @@ use crate::output::{sanitise, short_id};
 use crate::session::Session;
 use e2l_billing::{Record, Statement};
 
-/// Most containers that are named.
+/// Most unconfirmed containers that are listed.
 const SHOWN: usize = 20;
 
 /// Names the billed containers that no Swarm manager confirms. Returns whether there are any.
@@ -32,7 +32,7 @@ pub(super) async fn warn_of_unconfirmed(
     Ok(!unconfirmed.is_empty())
 }
 
-/// The error of `statement accept` if there are such containers.
+/// Returns the error of `e2l statement accept` for containers that no Swarm manager confirms.
 pub(super) fn not_accepted() -> CliError {
     CliError::refused(
         "not accepted: these containers may have forged the service's label",

@@ -17,10 +17,10 @@ pub(super) fn warn_of_unexcluded(session: &Session, record: &Record, statement: 
     !unapplied.is_empty()
 }
 
-/// Refuses such a statement.
+/// Refuses a statement that ignores the caller's exclusions, unless `--allow unexcluded` is given.
 ///
 /// # Errors
-/// It counts events that the caller's actor has asked to exclude.
+/// The statement counts events that the caller's actor has asked to exclude.
 pub(super) fn check_excluded(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
     if session.allows(Override::Unexcluded) || !warn_of_unexcluded(session, record, statement) {
         return Ok(());

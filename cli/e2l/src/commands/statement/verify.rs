@@ -1,4 +1,5 @@
-//! `e2l verify` for a statement's file: computes it again from its proofs, and says on whose keys that rests.
+//! `e2l verify` for a statement's file: recomputes the statement from its proofs, and reports who has signed
+//! them.
 
 use super::reconcile::{objects, show as show_comparison};
 use super::show::text;
@@ -16,8 +17,10 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Verifies a statement against a genesis, and prints the verdict. `html` is the bill that has carried the file, if one has.
-/// `caller` is the session of the user, if it has named a network or a profile.
+/// Verifies a statement against a genesis, and prints the verdict.
+///
+/// `html` is the bill's text, if the statement came as a bill. `caller` is the user's session, if a network
+/// or profile is named.
 ///
 /// # Errors
 /// The statement is false (exit 1), or nobody but its issuer vouches for it (exit 3).
@@ -43,7 +46,7 @@ pub fn verify_statement(
     {
         return Err(not_valid(
             file,
-            &NotValid::Unproven("it is of another chain than your checkpoint".to_owned()),
+            &NotValid::Unproven("it is from a different chain than your checkpoint".to_owned()),
         ));
     }
     customer
@@ -106,7 +109,8 @@ pub fn verify_statement(
     Ok(())
 }
 
-/// What the verdict rests on.
+/// Returns the labelled lines under the verdict: who has issued, agreed and signed, the checkpoint and the
+/// genesis.
 fn facts(
     file: &StatementFile,
     verified: &Verified,
@@ -154,8 +158,8 @@ fn facts(
     facts
 }
 
-/// Checks that the caller's own authority has certified the key of each agreement. That is the one which has issued the caller's
-/// certificate, or one that the caller's own genesis names.
+/// Checks that the customer's own authority has certified the key of each agreement. An authority is its own
+/// if it has issued the customer's certificate, or is named in the customer's copy of the genesis.
 fn check_agreements(verified: &Verified, anchor: &Anchor, customer: &Session) -> CliResult<()> {
     let own_genesis = &customer.genesis_file().genesis.config;
     let founded_with = Vec::from_iter(

@@ -1,4 +1,4 @@
-//! `e2l status collectors`: who watches the engines, and how each is.
+//! `e2l status collectors`: each collector's state, from its newest heartbeat.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Listing, Style, Table, sanitise, short_id, stamp};
@@ -35,10 +35,10 @@ const FIELDS: [&str; 23] = [
     "certificate_expires",
 ];
 
-/// Runs the command.
+/// Runs `e2l status collectors`.
 ///
 /// # Errors
-/// No peer answers, or it answers what cannot be read.
+/// No peer answers, or a heartbeat cannot be decoded.
 pub async fn run(session: &Session) -> CliResult<()> {
     let reply = session.client().collectors().await?;
     let mut table = Table::new([
@@ -84,7 +84,7 @@ pub async fn run(session: &Session) -> CliResult<()> {
         .chain(&limited)
         .for_each(|note| session.note(note));
     let count = match reply.collectors.len() {
-        0 => "no collector has brought anything yet".to_owned(),
+        0 => "no collector has sent a batch yet".to_owned(),
         1 => "1 collector".to_owned(),
         count => format!("{count} collectors"),
     };
@@ -93,7 +93,7 @@ pub async fn run(session: &Session) -> CliResult<()> {
         silent => format!(", {silent} of them SILENT"),
     };
     session.note(&format!(
-        "{count}{silent}, at height {}: this peer's word; `e2l history COLLECTOR` proves what one said",
+        "{count}{silent}, at height {}: not verified; `e2l history COLLECTOR` proves a collector's reports",
         reply.height
     ));
     troubles.iter().for_each(|trouble| session.note(trouble));
@@ -110,7 +110,7 @@ pub async fn objects(session: &Session) -> CliResult<Vec<Value>> {
     reply.collectors.iter().map(object).collect()
 }
 
-/// The newest heartbeat; an empty one if there is none.
+/// Decodes a collector's newest heartbeat. Returns an empty heartbeat if it has sent none.
 fn said(status: &CollectorStatus) -> CliResult<Heartbeat> {
     if status.heartbeat.is_empty() {
         return Ok(Heartbeat::default());
@@ -127,7 +127,7 @@ fn said(status: &CollectorStatus) -> CliResult<Heartbeat> {
     Ok(Heartbeat::from_attributes(&event.attributes))
 }
 
-/// What there is to say of a collector's certificate: it says itself when that should be replaced.
+/// Returns a note to renew a collector's certificate. A heartbeat names the expiry only when renewal is due.
 fn expiry(status: &CollectorStatus, said: &Heartbeat, now: i64) -> Option<String> {
     let ends = said.certificate_expires?;
     let when = EndsIn { ends, now };
@@ -140,10 +140,10 @@ fn expiry(status: &CollectorStatus, said: &Heartbeat, now: i64) -> Option<String
 fn state(status: &CollectorStatus, said: &Heartbeat) -> (&'static str, Style) {
     match (status.silent, status.heartbeat.is_empty()) {
         (true, _) => ("silent", Style::Bad),
-        // It is there, and does not see all that happens.
+        // The collector is running, but its heartbeat reports alarms.
         (false, false) if said.troubles.is_some() => ("in trouble", Style::Bad),
         (false, false) => ("heard", Style::Good),
-        // It has promised none yet, or its source is no engine.
+        // The collector has not announced heartbeats yet, or its source is not a container engine.
         (false, true) => ("no heartbeat", Style::Dim),
     }
 }
@@ -173,7 +173,7 @@ fn row(status: &CollectorStatus, said: &Heartbeat) -> Vec<Cell> {
     ]
 }
 
-/// A component's digest, shortened, or what stands in its place.
+/// Shortens a collector component's digest. Any other text is returned unchanged.
 fn code(component: &str) -> &str {
     match component.parse::<e2l_ledger::Digest>() {
         Ok(_) => short_id(component),

@@ -1,4 +1,4 @@
-//! `e2l status evidence`: who contradicted themselves.
+//! `e2l status evidence`: proofs that a member has signed contradictory messages.
 
 use crate::error::{CliError, CliResult};
 use crate::files::proof_output::ProofOutput;
@@ -11,24 +11,24 @@ use std::path::PathBuf;
 /// Arguments of `e2l status evidence`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct EvidenceArgs {
-    /// Write each piece to a file in this directory, for `e2l verify`
+    /// Write each piece of evidence to a file in this directory, for `e2l verify`
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
 }
 
 const FIELDS: [&str; 3] = ["guilty", "what", "statements"];
 
-/// Runs the command.
+/// Runs `e2l status evidence`.
 ///
 /// # Errors
-/// No peer answers, a piece does not hold, or a file cannot be written.
+/// No peer answers, a piece of evidence is not valid, or a file cannot be written.
 pub async fn run(session: &Session, args: &EvidenceArgs) -> CliResult<()> {
     let verifier = session.verifier()?;
     let found = verifier.evidence().await?;
     let mut table = Table::new([
         Column::new("GUILTY"),
         Column::new("WHAT").shrink(20),
-        Column::new("STATEMENTS"),
+        Column::new("MESSAGES"),
     ]);
     let mut items: Vec<Value> = Vec::new();
     for (number, (evidence, guilt)) in (1..).zip(&found) {

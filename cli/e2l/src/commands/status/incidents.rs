@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 /// Arguments of `e2l status incidents`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct IncidentsArgs {
-    /// Show this many, the newest ones; 0 means all
+    /// Show only the newest N incidents; 0 shows all
     #[arg(long, value_name = "N", default_value_t = 100)]
     pub limit: u32,
 }
@@ -41,7 +41,7 @@ fn object(incident: &wire::Incident) -> Value {
     })
 }
 
-/// The newest incidents as objects.
+/// Returns the newest `limit` incidents as JSON objects; 0 means all.
 ///
 /// # Errors
 /// No peer answers.

@@ -1,4 +1,4 @@
-//! `e2l status peer`: what a peer says of itself and of the others.
+//! `e2l status peer` and `peers`: the peers' own, unverified reports.
 
 use super::view::{FIELDS, StatusView};
 use crate::error::{CliError, CliResult};
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::time::Duration;
 
-/// Asks one peer.
+/// Prints the status of one peer.
 ///
 /// # Errors
 /// No peer answers.
@@ -25,7 +25,7 @@ pub(super) async fn one(session: &Session) -> CliResult<()> {
     let address = known.map(|peer| peer.address).unwrap_or_default();
     let view = StatusView::new(status, &address);
     if session.format() == Format::Table {
-        // A peer that cannot prove its changes still has a status.
+        // Show the status even if the peer cannot prove the current configuration.
         let epoch = session.current_config().await.map_or(0, |config| config.epoch);
         return print_people(&view, epoch);
     }
@@ -104,7 +104,7 @@ fn print_people(view: &StatusView, epoch: u64) -> CliResult<()> {
     Ok(())
 }
 
-/// Who leads, and whether that is of any use to this peer.
+/// Names the leader, and says so if this peer cannot reach it.
 fn leader(view: &StatusView) -> String {
     let Some(leader) = &view.leader else {
         return "none".to_owned();
@@ -121,7 +121,7 @@ fn leader(view: &StatusView) -> String {
     }
 }
 
-/// When the peer's certificate ends, and what to do about it.
+/// Describes when the peer's certificate expires, and advises renewal if it is due.
 fn certificate(view: &StatusView) -> String {
     let when = EndsIn {
         ends: view.certificate_expires,
@@ -135,11 +135,11 @@ fn certificate(view: &StatusView) -> String {
     format!("{when}{advice}")
 }
 
-/// How far the peer's check of its own records is.
+/// Describes the progress of the peer's background check of its database (scrubbing).
 fn scrubbed(view: &StatusView) -> String {
     let pass = match view.scrub_pass_nano {
-        Some(nano) => format!("all of it, without a finding, at {} UTC", stamp(nano)),
-        None => "not all of it yet since the peer's start".to_owned(),
+        Some(nano) => format!("last full pass found no damage, at {} UTC", stamp(nano)),
+        None => "no full pass yet since the peer's start".to_owned(),
     };
     format!("up to height {} now; {pass}", view.scrubbed_height)
 }
@@ -177,7 +177,7 @@ fn ago(nano: i64, now_nano: i64) -> String {
     format!("{} ago", span(Duration::from_secs(age / 1_000_000_000)))
 }
 
-/// One row of `status peers`: what a peer says, or why it says nothing.
+/// One row of `e2l status peers`: a peer's status, or the error of asking for it.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
 pub(super) enum Answer {
@@ -190,14 +190,14 @@ pub(super) enum Answer {
 }
 
 pub(super) async fn ask_all(session: &Session) -> Vec<Answer> {
-    // Where nobody answers those of the genesis are named.
+    // If no peer tells the current configuration, ask the peers of the genesis.
     let client = session.current_client().await;
     let client = client.unwrap_or_else(|_| session.client().clone());
     let peers: Vec<PeerAddress> = client.peers().collect();
     join_all(peers.iter().map(|peer| ask(&client, peer))).await
 }
 
-/// What every peer says of itself, as objects; with `error` where one does not answer.
+/// Returns every peer's status as a JSON object. A peer that does not answer has an `error` field.
 pub async fn objects(session: &Session) -> Vec<Value> {
     let answers = ask_all(session).await;
     answers.iter().map(|answer| json!(answer)).collect()
@@ -294,7 +294,8 @@ fn overview(answers: &[Answer]) -> Table {
     table
 }
 
-/// Peers at the same final height must have the same header.
+/// Prints the peers' alarms. Fails if a peer is silent, or two have different headers at the same final
+/// height.
 pub(super) fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
     let mut by_height: BTreeMap<u64, (&str, &str)> = BTreeMap::new();
     let mut silent = Vec::new();
@@ -312,7 +313,8 @@ pub(super) fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
                         certificate(view)
                     ));
                 }
-                // The header is that of the applied height: only where that is final may it be held against others.
+                // The reported header is that of the applied height, so it is comparable only if that height
+                // is final.
                 if view.applied_height != view.final_height {
                     continue;
                 }

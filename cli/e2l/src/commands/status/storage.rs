@@ -1,4 +1,4 @@
-//! `e2l status storage`: what the ledger takes on a peer's disk, and when that is full.
+//! `e2l status storage`: the ledger's size on a peer's disk, and when the disk will be full.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{Column, Format, Listing, Table, bytes, sanitise, stamp};
@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 const DAY_SECONDS: u64 = 86_400;
-/// A later day is not shown as a date.
+/// A disk that lasts this many days or more gets no forecast date.
 const HORIZON_DAYS: u64 = 3650;
 
-/// A [`Storage`] as JSON has it. Sizes are in bytes.
+/// The JSON form of a [`Storage`]. Sizes are in bytes.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct StorageView {
     kinds: BTreeMap<String, u64>,

@@ -1,11 +1,11 @@
-//! What a peer says of itself, as it is printed.
+//! The printed form of a peer's status.
 
 use super::storage::StorageView;
 use e2l_transport::wire;
 use serde::Serialize;
 use std::fmt;
 
-/// A peer's own word, as JSON has it. Times are nanoseconds since the Unix epoch.
+/// The JSON form of a peer's unverified status. Times are nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct StatusView {
     pub(super) network: String,
@@ -26,18 +26,18 @@ pub(super) struct StatusView {
     pub(super) transactions: u64,
     pub(super) pool_envelopes: u64,
     pub(super) pool_bytes: u64,
-    /// Height that the background check looked at last.
+    /// The height that the background check of the database has reached.
     pub(super) scrubbed_height: u64,
-    /// When it last came to the end and found no damage; null for never since the peer's start.
+    /// When the background check last finished without finding damage; `None` if not since the peer's start.
     pub(super) scrub_pass_nano: Option<i64>,
     pub(super) alarms: Vec<AlarmView>,
-    /// What the ledger does: moves, idle, or stands still.
+    /// The ledger's progress: moves, idle, or stands still.
     pub(super) ledger: String,
-    /// What keeps the peer from bringing work to the ledger.
+    /// The reason why the peer cannot bring envelopes to the ledger, if there is one.
     pub(super) trouble: Option<String>,
-    /// Last second of the validity of its certificate, since the Unix epoch.
+    /// When the peer's certificate expires, in seconds since the Unix epoch.
     pub(super) certificate_expires: i64,
-    /// Whether that should be replaced now.
+    /// Whether the peer's certificate should be renewed now.
     pub(super) certificate_is_due: bool,
     storage: Option<StorageView>,
     pub(super) peers: Vec<OtherView>,
@@ -58,7 +58,7 @@ impl fmt::Display for AlarmView {
     }
 }
 
-/// Another peer, as this one sees it.
+/// The reporting peer's view of another peer.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct OtherView {
     pub(super) actor: String,
@@ -69,7 +69,7 @@ pub(super) struct OtherView {
 }
 
 impl StatusView {
-    /// What `status` says, asked at `address`.
+    /// Converts the status reply of the peer at `address`.
     pub(super) fn new(status: wire::StatusReply, address: &str) -> Self {
         let alarms = status.alarms.into_iter().map(|alarm| AlarmView {
             code: alarm.code,
@@ -116,7 +116,7 @@ impl StatusView {
     }
 }
 
-/// Names of the fields, as a table's columns.
+/// The field names of [`StatusView`], as CSV columns.
 pub(super) const FIELDS: [&str; 27] = [
     "network",
     "network_hash",

@@ -12,7 +12,7 @@ use e2l_usage::{EVENTS_CONTRACT, Question};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Containers that a warning names.
+/// Most containers that a warning lists.
 const NAMED: usize = 3;
 
 /// The usage of one service, or of the containers of one name, that the same tariffs bill.
@@ -107,7 +107,7 @@ pub async fn run(session: &Session, period: &PeriodArgs) -> CliResult<()> {
     Ok(())
 }
 
-/// Warns about a version that is proposed or agreed to.
+/// Warns if a proposed tariff version has lines that match nothing, or overlaps the issuer's other tariffs.
 pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) -> CliResult<()> {
     let others = coverage(session, &name.issuer, Some(name)).await?;
     let height = session.status().await?.final_height;
@@ -135,7 +135,7 @@ pub async fn check_version(session: &Session, name: &TariffName, terms: &Terms) 
     Ok(())
 }
 
-/// Warns about a statement that is drafted or issued.
+/// Warns if a new statement has lines that match nothing, or overlaps the issuer's other tariffs.
 pub async fn check_statement(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
     let name = &record.name;
     let others = coverage(session, &name.issuer, Some(name)).await?;
@@ -175,7 +175,7 @@ fn warn(session: &Session, findings: &Findings, when: &str) {
     }
 }
 
-/// The first few names, and how many follow.
+/// Joins the first [`NAMED`] names, followed by the number of the rest.
 fn some_of<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
     let more = names.len().saturating_sub(NAMED);
     let mut shown = Vec::from_iter(names.take(NAMED).map(|name| sanitise(name).into_owned()));

@@ -11,19 +11,19 @@ use e2l_billing::{Biller, Preview, Record, TariffName, exact, shortened};
 use e2l_client::LedgerClient;
 use serde_json::json;
 
-/// Decimals of a container's cost that people see.
+/// Decimals of a container's cost in a table.
 const DECIMALS: u8 = 4;
 
-/// Which events are meant.
+/// Arguments that select the events of an exclusion.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ExclusionArgs {
     /// The tariff, as ISSUER/NAME
     #[arg(value_name = "TARIFF")]
     tariff: TariffName,
-    /// Whose events: ACTOR/COLLECTOR, or ACTOR for all of its collectors
+    /// The collector that recorded the events: ACTOR/NAME, or ACTOR for all of its collectors
     #[arg(value_name = "COLLECTOR", value_parser = collector_name)]
     recorded_by: String,
-    /// Heights of their blocks, such as 120-135 or 120. `e2l events` shows them
+    /// Heights of the events' blocks, such as 120-135 or 120; `e2l events` shows them
     #[arg(value_name = "HEIGHTS", value_parser = heights)]
     heights: (u64, u64),
 }
@@ -44,7 +44,7 @@ fn heights(text: &str) -> Result<(u64, u64), String> {
     heights.ok_or_else(|| "name a height or a range of heights, such as 120-135".to_owned())
 }
 
-/// Shows what an exclusion changes, and asks for it unless this is a dry run.
+/// Shows how an exclusion changes the cost, and requests it on the ledger unless this is a dry run.
 pub async fn exclude(
     session: &Session,
     args: &ExclusionArgs,
@@ -63,7 +63,11 @@ pub async fn exclude(
     if is_previewed {
         preview(session, &biller, &record, &exclusion)
             .await
-            .map_err(|error| error.and_next("nothing was sent; --no-preview excludes the events unseen"))?;
+            .map_err(|error| {
+                error.and_next(
+                    "nothing was sent; --no-preview excludes the events without computing their cost",
+                )
+            })?;
     }
     let record = if is_dry_run {
         session.note("dry run: nothing was sent");
@@ -148,7 +152,8 @@ fn show(session: &Session, preview: &Preview) -> CliResult<()> {
     .print(session.format())
 }
 
-/// Lines that name the exclusions which wait for the other side.
+/// Returns lines that show the exclusions which only one side has requested, with the command for the other
+/// side.
 pub fn requests(record: &Record) -> impl Iterator<Item = String> {
     record.requested_exclusions().flat_map(|(exclusion, awaited)| {
         let Exclusion {

@@ -1,4 +1,4 @@
-//! The period that is asked for: in UTC, as the ledger's times are, unless a time zone is named.
+//! Parses the options that select a period. Times are in UTC unless a time zone is named.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{from_local, parse_moment_in, stamp, to_local};
@@ -6,22 +6,22 @@ use e2l_ledger::event::Day;
 use e2l_usage::{DAY, Interval, time_of};
 use jiff::tz::TimeZone;
 
-/// How a period is given.
+/// Options that select a period.
 #[derive(Debug, Clone, clap::Args)]
 pub struct PeriodArgs {
-    /// From this moment on, as for `e2l events` [default: the beginning of today]
+    /// Start of the period, such as 2026-11-01, yesterday or 2h [default: the beginning of today]
     #[arg(long, value_name = "MOMENT", conflicts_with_all = ["month", "today"])]
     since: Option<String>,
-    /// Up to this moment [default: now]
+    /// End of the period, written as for --since [default: now]
     #[arg(long, value_name = "MOMENT", conflicts_with_all = ["month", "today"])]
     until: Option<String>,
-    /// A month, such as 2026-11
+    /// A whole month, such as 2026-11
     #[arg(long, value_name = "YEAR-MONTH", conflicts_with = "today")]
     month: Option<String>,
-    /// Today, up to now: the default
+    /// Today, up to now (the default)
     #[arg(long)]
     today: bool,
-    /// Whose clocks the period goes by, such as Europe/Zurich; what is shown stays in UTC [default: UTC]
+    /// Time zone of the period, such as Europe/Zurich; the output stays in UTC [default: UTC]
     #[arg(long, value_name = "ZONE", value_parser = time_zone)]
     time_zone: Option<TimeZone>,
 }
@@ -32,22 +32,21 @@ fn time_zone(name: &str) -> Result<TimeZone, String> {
     })
 }
 
-/// The day so far, in UTC.
+/// Returns the interval from the last midnight (UTC) to `now_nano`.
 fn today(now_nano: i64) -> Interval {
     Interval::new(now_nano.div_euclid(DAY) * DAY, now_nano)
 }
 
 impl PeriodArgs {
-    /// The period, as of now.
+    /// Resolves the options to an interval. Relative times count from `now_nano`.
     ///
     /// # Errors
-    /// It is empty, has not begun, or is no month.
+    /// A time or month is malformed, or the period is empty or has not begun.
     pub fn read(&self, now_nano: i64) -> CliResult<Interval> {
         let zone = self.time_zone.clone().unwrap_or(TimeZone::UTC);
         let local = |shown: i64| {
-            from_local(shown, &zone).ok_or_else(|| {
-                CliError::usage("the period lies too far away", "name years from 1678 to 2261")
-            })
+            from_local(shown, &zone)
+                .ok_or_else(|| CliError::usage("the period is out of range", "name years from 1678 to 2261"))
         };
         let typed = |text: &Option<String>| match text {
             Some(text) => parse_moment_in(text, now_nano, &zone)
@@ -71,7 +70,7 @@ impl PeriodArgs {
         };
         if from >= now_nano {
             return Err(CliError::usage(
-                format!("the period begins at {} UTC, which is still to come", stamp(from)),
+                format!("the period begins at {} UTC, which is in the future", stamp(from)),
                 "name one that has begun",
             ));
         }
@@ -85,10 +84,10 @@ impl PeriodArgs {
     }
 }
 
-/// Reads a month; returns the first moment after it.
+/// Parses a month such as `2026-11`. Returns its end (UTC), in nanoseconds since the Unix epoch.
 ///
 /// # Errors
-/// It is no month.
+/// The text is not a month.
 pub fn month(text: &str) -> Result<i64, String> {
     whole_month(text)
         .map(|(_, end)| end)
@@ -145,7 +144,7 @@ mod tests {
                 "{wrong}"
             );
         }
-        assert!(of("2027-01").unwrap_err().to_string().contains("still to come"));
+        assert!(of("2027-01").unwrap_err().to_string().contains("in the future"));
         let today = args().read(now).unwrap();
         assert_eq!((today.from % DAY, today.to), (0, now));
         let backwards = PeriodArgs {

@@ -1,4 +1,4 @@
-//! Usage for people and programs.
+//! Prints usage, runs and their events, as tables or as data.
 
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Style, Table, Terminal, print_list, sanitise, short_id, stamp};
@@ -18,13 +18,13 @@ const LONGEST_GROUP: usize = 512;
 
 /// Nanoseconds of a second.
 const SECOND: u128 = 1_000_000_000;
-/// Bytes of a GiB, times nanoseconds of an hour.
+/// One GiB-hour, in byte-nanoseconds.
 const GIB_HOUR: u128 = (1 << 30) * 3600 * SECOND;
-/// Billionths of a CPU, times nanoseconds of an hour.
+/// One CPU-hour, in nano-CPUs times nanoseconds.
 const CPU_HOUR: u128 = SECOND * 3600 * SECOND;
-/// Between the ends of a range.
+/// The separator between a lowest and a highest quantity.
 const RANGE: &str = " to ";
-/// Groups that are named together.
+/// Most groups or runs that a note lists.
 const NAMED: usize = 5;
 /// Width of the bar that shows a line's share.
 const BAR: usize = 10;
@@ -124,7 +124,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     Ok(())
 }
 
-/// The column's title.
+/// Returns the title of the column that names the groups.
 fn title(by: &Key) -> &'static str {
     match by {
         Key::Service => "SERVICE",
@@ -140,7 +140,7 @@ fn title(by: &Key) -> &'static str {
     }
 }
 
-/// Says what the table leaves open.
+/// Prints notes that explain who recorded the usage, and why some quantities are ranges.
 fn explain(session: &Session, lines: &[Line]) {
     let actors = BTreeSet::from_iter(
         lines
@@ -165,7 +165,9 @@ fn explain(session: &Session, lines: &[Line]) {
     }
     let contradicts = |line: &Line| line.reasons.iter().any(|why| matches!(why, Why::Contradicted(_)));
     if lines.iter().any(contradicts) {
-        session.note("collectors contradict each other: `--recorded-by ACTOR` says whom you believe");
+        session.note(
+            "collectors contradict each other: choose whose recordings count with `--recorded-by ACTOR`",
+        );
     }
     for (reasons, groups) in groups {
         let more = match groups.len().saturating_sub(NAMED) {
@@ -181,7 +183,7 @@ fn explain(session: &Session, lines: &[Line]) {
     }
 }
 
-/// Why lowest and highest differ, in words.
+/// Returns the reasons why a line's lowest and highest quantities differ.
 pub fn reasons(line: &Line) -> Vec<String> {
     let reasons = line.reasons.iter();
     reasons
@@ -214,7 +216,8 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
     Ok(())
 }
 
-/// Names the open runs that their collectors cannot confirm. Each is a container's name, and the start of the doubt in nanoseconds since the Unix epoch.
+/// Prints a note for each open run that its collector cannot confirm. Each item is a container's name, and
+/// the time since which the run is unconfirmed, in nanoseconds since the Unix epoch.
 pub fn note_unconfirmed<'a>(session: &Session, mut runs: impl Iterator<Item = (&'a str, i64)>) {
     for (name, since) in runs.by_ref().take(NAMED) {
         session.note(&format!(
@@ -316,23 +319,23 @@ fn range(range: Range, show: impl Fn(u128) -> String) -> String {
     }
 }
 
-/// Hours, minutes and seconds: 24 hours are `24:00:00`.
+/// Formats nanoseconds as hours, minutes and seconds. A day is `24:00:00`.
 pub fn clock(nano: u128) -> String {
     let seconds = (nano + SECOND / 2) / SECOND;
     format!("{}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
-/// A quantity in such units of hours, with a star where some of it had no limit.
+/// Formats a range in multiples of `unit`, such as [`CPU_HOUR`]. A star marks usage that had no limit.
 fn hours(amount: Range, unit: u128, without_limit: u128) -> String {
     let star = if without_limit > 0 { "*" } else { "" };
     range(amount, |amount| thousandths(amount, unit)) + star
 }
 
-/// A fraction with three decimals, rounded.
+/// Formats `amount / unit`, rounded to three decimals.
 fn thousandths(amount: u128, unit: u128) -> String {
     let unit = unit.max(1);
     let (whole, rest) = (amount / unit, amount % unit);
-    // The rest is below the unit, which is far from the highest number.
+    // This cannot overflow: `rest` is below `unit`, which is far below `u128::MAX`.
     let thousandths = (rest * 1000 + unit / 2) / unit;
     format!("{}.{:03}", whole + thousandths / 1000, thousandths % 1000)
 }

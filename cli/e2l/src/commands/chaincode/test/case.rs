@@ -1,4 +1,4 @@
-//! Test cases, as they are written.
+//! Reads and validates the TOML files of contract test cases.
 
 use super::case_name;
 use crate::commands::argument;
@@ -9,16 +9,15 @@ use serde::Deserialize;
 use std::path::Path;
 use std::time::Duration;
 
-/// Who calls, where a step does not say of which actor.
+/// The caller's actor if a step names none.
 const ACTOR: &str = "provider";
-/// What lies between two blocks, where a step does not say.
+/// The time between two blocks if a step has no `after`.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// A case.
+/// A test case: steps that run in order on an empty ledger.
 pub(super) struct Case {
-    /// Its name.
+    /// The case's file name, without the extension.
     pub name: String,
-    /// Its steps.
     pub steps: Vec<Step>,
 }
 
@@ -28,7 +27,7 @@ struct CaseFile {
     step: Vec<Step>,
 }
 
-/// A call, and what is expected of it.
+/// One step of a test case: a call and its expected outcome.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Step {
@@ -42,43 +41,43 @@ pub(super) struct Step {
     actor: Option<String>,
     sender: Option<String>,
     after: Option<String>,
-    /// Whether it goes into the block of the step before.
+    /// Whether the call shares the block of the previous step.
     #[serde(default)]
     pub same_block: bool,
-    /// What is expected.
+    /// The expected outcome.
     #[serde(default)]
     pub expect: Expectation,
 }
 
-/// What is expected of a call.
+/// The expected outcome of a test step.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Expectation {
-    /// Validation code; `VALID` if it is not said.
+    /// The validation code; `VALID` by default.
     pub code: Option<ValidationCode>,
-    /// The output, as it is shown.
+    /// The whole output, as text. Bytes that are not UTF-8 are compared in hexadecimal.
     pub text: Option<String>,
-    /// The output, as JSON.
+    /// The whole output, as JSON.
     pub json: Option<serde_json::Value>,
-    /// Part of the output, as it is shown.
+    /// A substring of the output.
     pub contains: Option<String>,
-    /// Most fuel.
+    /// The most fuel that the call may use.
     pub max_fuel: Option<u64>,
 }
 
 /// Whether a call changes the ledger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// It does.
+    /// A transaction, which may change the state.
     Invoke,
-    /// It does not.
+    /// A query, which only reads.
     Query,
 }
 
-/// The cases in a file, or in the `.toml` files of a directory, in the order of their names.
+/// Reads one test case file, or all `.toml` files of a directory in the order of their names.
 ///
 /// # Errors
-/// A file cannot be read, or is no case.
+/// A file cannot be read, or is not a valid test case.
 pub(super) fn cases_in(path: &Path) -> CliResult<Vec<Case>> {
     let read =
         |path: &Path| std::fs::read(path).map_err(|error| CliError::file("read the case", path, &error));
@@ -98,10 +97,10 @@ pub(super) fn cases_in(path: &Path) -> CliResult<Vec<Case>> {
     cases.collect()
 }
 
-/// The cases among the files of a source.
+/// Parses the `.toml` files among these pairs of file name and content as test cases.
 ///
 /// # Errors
-/// A file is no case.
+/// A file is not a valid test case.
 pub(super) fn cases_of<'a>(files: impl Iterator<Item = (&'a str, &'a [u8])>) -> CliResult<Vec<Case>> {
     let cases = files.filter_map(|(file, content)| Some((file.strip_suffix(".toml")?, content)));
     cases
@@ -128,14 +127,14 @@ impl Case {
         })
     }
 
-    /// Actors that call.
+    /// Lists the calling actor of each step.
     pub fn actors(&self) -> impl Iterator<Item = &str> {
         self.steps.iter().map(Step::actor)
     }
 }
 
 impl Step {
-    /// Whether it makes sense after a step of the kind `before`.
+    /// Validates the step's fields. `before` is the kind of the previous step.
     fn check(&self, before: Option<Kind>) -> Result<(), String> {
         if self.invoke.is_some() == self.query.is_some() {
             return Err("it needs either `invoke` or `query`".to_owned());
@@ -166,7 +165,7 @@ impl Step {
         Ok(())
     }
 
-    /// Whether it changes the ledger.
+    /// Returns whether the step is a transaction or a query.
     pub fn kind(&self) -> Kind {
         if self.query.is_some() {
             Kind::Query
@@ -175,7 +174,7 @@ impl Step {
         }
     }
 
-    /// The function.
+    /// Returns the name of the called function.
     pub fn function(&self) -> &str {
         let function = self.invoke.as_ref().or(self.query.as_ref());
         function.map_or("", String::as_str)
@@ -185,7 +184,7 @@ impl Step {
         self.actor.as_deref().unwrap_or(ACTOR)
     }
 
-    /// Who calls.
+    /// Returns the calling member, with defaults for actor, role and name.
     pub fn member(&self) -> Member {
         let role = self.role.unwrap_or(match self.kind() {
             Kind::Query => Role::Client,
@@ -199,12 +198,12 @@ impl Step {
         }
     }
 
-    /// How long after the block before.
+    /// Returns the time between the previous block and this step's block.
     pub fn after(&self) -> Result<Duration, String> {
         self.after.as_deref().map_or(Ok(PAUSE), parse_duration)
     }
 
-    /// The argument's bytes. An event without a time happens at `now_nano`.
+    /// Encodes the step's argument. An event without a time gets `now_nano`.
     pub fn argument(&self, now_nano: i64) -> Result<Vec<u8>, String> {
         if let Some(event) = &self.event {
             let event = argument::event(&event.to_string(), now_nano).map_err(|error| error.to_string())?;

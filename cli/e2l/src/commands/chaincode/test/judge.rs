@@ -1,4 +1,4 @@
-//! Whether a call ended as expected.
+//! Compares a test step's outcome with its expectation.
 
 use super::case::Expectation;
 use crate::commands::chaincode::shown;
@@ -6,18 +6,16 @@ use e2l_chaincode_tester::TestOutcome;
 use e2l_ledger::ValidationCode;
 use serde::Serialize;
 
-/// Something that is not as expected.
+/// One way in which a test step's outcome differs from its expectation.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Difference {
-    /// `code`, `output` or `fuel`.
+    /// The field that differs: `code`, `output` or `fuel`.
     pub what: &'static str,
-    /// What was expected.
     pub expected: String,
-    /// What there was.
     pub found: String,
 }
 
-/// Everything that is not as expected.
+/// Lists the differences between an outcome and its expectation. The step passes if there are none.
 pub(super) fn judge(expect: &Expectation, outcome: &TestOutcome) -> Vec<Difference> {
     let mut differences = Vec::new();
     let mut differ = |what, expected: String, found: &str| {
@@ -30,7 +28,7 @@ pub(super) fn judge(expect: &Expectation, outcome: &TestOutcome) -> Vec<Differen
     let output = shown(&outcome.output);
     let code = expect.code.unwrap_or(ValidationCode::Valid);
     if outcome.code != code {
-        // The output says why.
+        // The output holds the error message.
         differ("code", code.to_string(), &format!("{}: {output}", outcome.code));
     }
     if let Some(text) = expect.text.as_ref().filter(|text| **text != output) {
@@ -40,7 +38,7 @@ pub(super) fn judge(expect: &Expectation, outcome: &TestOutcome) -> Vec<Differen
         match serde_json::from_slice::<serde_json::Value>(&outcome.output) {
             Ok(found) if found == *json => {}
             Ok(found) => differ("output", json.to_string(), &found.to_string()),
-            Err(_) => differ("output", json.to_string(), &format!("no JSON: {output}")),
+            Err(_) => differ("output", json.to_string(), &format!("not JSON: {output}")),
         }
     }
     if let Some(part) = expect.contains.as_ref().filter(|part| !output.contains(*part)) {

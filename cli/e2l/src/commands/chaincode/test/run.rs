@@ -1,4 +1,4 @@
-//! One case, on a ledger of its own.
+//! Runs one test case on a new ledger.
 
 use super::case::{Case, Kind, Step};
 use super::judge::{Difference, judge};
@@ -9,7 +9,7 @@ use e2l_chaincode_tester::{Contract, TestCall, TestError, TestLedger, TestOutcom
 use serde::Serialize;
 use std::collections::BTreeSet;
 
-/// What became of a step.
+/// The result of one test step, as it is printed.
 #[derive(Debug, Serialize)]
 pub(super) struct StepView {
     pub case: String,
@@ -19,11 +19,11 @@ pub(super) struct StepView {
     pub code: String,
     pub fuel: Option<u64>,
     pub output: String,
-    /// Empty if all is as expected.
+    /// Empty if the step has passed.
     pub differences: Vec<Difference>,
 }
 
-/// Runs the steps of a case in order. One that ends otherwise than expected does not stop those after it.
+/// Runs the steps of a test case in order. A failed step does not stop the later ones.
 ///
 /// # Errors
 /// A step cannot be executed at all.
@@ -55,7 +55,7 @@ pub(super) fn run_case(component: &Component, case: &Case) -> CliResult<Vec<Step
     Ok(views)
 }
 
-/// The next step with those in the same block, and what comes after.
+/// Splits off the steps of the next block. Returns them and the remaining steps.
 fn next_block(steps: &[Step]) -> Option<(&[Step], &[Step])> {
     let after = steps.get(1..)?;
     let more = after.iter().take_while(|step| step.same_block).count();

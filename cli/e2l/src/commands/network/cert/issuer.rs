@@ -1,7 +1,7 @@
-//! Chooses the certificate authority that signs.
+//! Chooses the certificate authority that signs a new certificate.
 //!
-//! An actor that has changed its authority may still have the retired one on disk. These commands run offline and cannot ask the
-//! network which one it trusts. So they choose one themselves only if there is no doubt.
+//! An actor that has changed its authority may still have the retired one on disk. These commands run offline
+//! and cannot ask the network which one it trusts. So they choose an authority only if it is unambiguous.
 
 use super::network;
 use crate::error::{CliError, CliResult};
@@ -10,10 +10,11 @@ use e2l_identity::{Authority, Issued, read_certificate};
 use e2l_ledger::Certificate;
 use std::path::{Path, PathBuf};
 
-/// Loads the authority in `directory`. Without one, it loads the actor's only authority, which must have issued `in_use`.
+/// Loads the authority in `directory`. By default it loads the actor's only authority, which must have issued
+/// `in_use`.
 ///
 /// # Errors
-/// The choice is in doubt, or its key cannot be read.
+/// The choice is ambiguous, or the authority's key cannot be read.
 pub(super) fn authority(
     settings: &Settings,
     actor: &str,
@@ -42,10 +43,10 @@ pub(super) fn authority(
     })
 }
 
-/// Checks that a new certificate verifies against its authority. It does not if the authority belongs to another actor.
+/// Checks that a new certificate verifies against its authority.
 ///
 /// # Errors
-/// It does not verify.
+/// The authority belongs to another actor, or was not created by `e2l`.
 pub(super) fn check(issued: &Issued, authority: &Authority, actor: &str) -> CliResult<()> {
     let certificate = Certificate::parse(&issued.certificate_der);
     if certificate.is_ok_and(|certificate| certificate.is_issued_by(authority.certificate_der())) {
@@ -57,7 +58,7 @@ pub(super) fn check(issued: &Issued, authority: &Authority, actor: &str) -> CliR
     ))
 }
 
-/// The only subdirectory of `home` that has a ca.pem.
+/// Returns the only subdirectory of `home` that has a `ca.pem`. That authority must have issued `in_use`.
 fn sole_authority(home: &Path, in_use: Option<&Certificate>) -> CliResult<PathBuf> {
     let entries = std::fs::read_dir(home).map_err(|error| CliError::file("read", home, &error))?;
     let mut found = Vec::from_iter(entries.filter_map(|entry| Some(entry.ok()?.path())));

@@ -1,4 +1,4 @@
-//! `e2l network cert renew`.
+//! `e2l network cert renew`: replaces certificates and keys in place.
 
 use super::{MadeTable, issuer};
 use crate::error::{CliError, CliResult};
@@ -10,21 +10,22 @@ use e2l_ledger::{Certificate, Digest, Member};
 use std::path::{Path, PathBuf};
 use time::OffsetDateTime;
 
-/// Certificates that get a successor.
+/// Arguments of `e2l network cert renew`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct RenewArgs {
-    /// Certificates (PEM files), each with its key beside it under the same name, ending in `.key`. Authorities are skipped
+    /// Certificate files (NAME.pem), each with its NAME.key beside it. Authorities are skipped
     #[arg(required = true, value_name = "CERTIFICATE")]
     pub certificates: Vec<PathBuf>,
-    /// How long they hold, days [default: as long as the old ones did]
+    /// Days that the new certificates are valid [default: as long as the old ones]
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(i64).range(1..=3650))]
     pub days: Option<i64>,
-    /// Directory of the authority that issues them: ca.pem and ca.key [default: the only one in actors/NAME]
+    /// Directory with the issuing authority's ca.pem and ca.key [default: the only one in actors/NAME]
     #[arg(long, value_name = "DIR")]
     pub authority: Option<PathBuf>,
 }
 
-/// Shown when the issuer changes. This command runs offline, so it cannot check that itself.
+/// The warning for a change of the authority. This command runs offline, so it cannot check that the network
+/// trusts the new authority.
 const NEW_ISSUER: &str = "the new certificates are from another authority than the old ones. They work only if the network \
     trusts that authority. If it does not, run this command again with the right --authority before you restart a daemon";
 
@@ -102,7 +103,7 @@ fn issue<'a>(path: &'a Path, args: &RenewArgs, settings: &Settings) -> CliResult
     })
 }
 
-/// How long a certificate holds in all, whole days.
+/// Returns a certificate's total lifetime in whole days, at least 1.
 fn days_of(certificate: &Certificate) -> i64 {
     certificate
         .not_after()

@@ -1,7 +1,8 @@
-//! From the signers' reports to the resume. It depends on no clock and on no order, so all signers get the same one.
+//! Computes a resume from the signers' reports. The result depends on no clock and no order, so all signers
+//! get the same resume.
 //!
-//! A report has only its newest headers. Those that share a block with the chain of the highest certified block take part in the
-//! choice of the base. Any other report counts like a lost ledger.
+//! A report has only its peer's newest headers. It takes part in the choice of the base if it shares a block
+//! with the chain of the highest certified block. Any other report counts as a lost ledger.
 
 use super::files::ReportFile;
 use crate::error::{CliError, CliResult};
@@ -20,24 +21,25 @@ pub struct Draft {
     pub resume: Resume,
     /// All reported headers up to the base, the lowest first, without the genesis.
     pub headers: Vec<Header>,
-    /// The configuration after the base.
+    /// The configuration in force after the base, before the resume changes it.
     pub before: Arc<InForce>,
-    /// The configuration that the resume brings.
+    /// The configuration in force after the resume.
     pub next: InForce,
     /// For each signer: the highest block up to the base that its peer has. `None` if its report shows none.
     pub shared: BTreeMap<String, Option<u64>>,
     /// The highest block with a quorum certificate, or the genesis.
     pub certified: Header,
-    /// The configuration after that block. Verifiers that know it demand approvals which hold under it too.
+    /// The configuration after `certified`. The approvals must be valid under it too, because verifiers that
+    /// know it demand that.
     pub certified_config: Arc<InForce>,
 }
 
-/// A report that is verified.
+/// A signer's report, after verification.
 struct Verified<'a> {
     file: &'a ReportFile,
     report: &'a Report,
     anchor: Anchor,
-    /// Its headers, and the genesis if they begin there.
+    /// The report's headers, and the genesis if they start from it.
     chain: BTreeMap<BlockId, &'a Header>,
 }
 
@@ -68,7 +70,7 @@ impl<'a> Verified<'a> {
         self.report.finality.as_ref().map(|proof| &proof.header)
     }
 
-    /// The configuration after its certified block.
+    /// Returns the configuration after the report's highest certified block.
     fn final_config(&self) -> Arc<InForce> {
         let height = self.certified().map_or(0, |header| header.height);
         self.anchor.config_at(height.saturating_add(1))
@@ -176,8 +178,11 @@ impl Draft {
         })
     }
 
-    /// Refuses a resume that would move the ledger's time into the future, or leave no epoch for the next attempt. One false report is
-    /// enough for either. The clock, in seconds, bounds the epoch: it is the same for all signers, and it always leaves room later.
+    /// Refuses a resume whose time is in the future, or whose epoch is so high that no later resume could
+    /// follow.
+    ///
+    /// One false report could cause either. The epoch is bounded by the Unix time in seconds: that bound is
+    /// the same for all signers, and keeps growing.
     pub fn check_time(&self, now_nano: i64) -> CliResult<()> {
         if i128::from(self.resume.epoch) > i128::from(now_nano / 1_000_000_000) {
             return Err(CliError::refused(
@@ -202,7 +207,8 @@ impl Draft {
     }
 }
 
-/// Whether a member was its actor's peer before the base, and is not any more. Its certificate is probably revoked.
+/// Returns whether a member was its actor's peer, but has been replaced before the base. Its certificate is
+/// probably revoked.
 fn was_replaced(peer: &Member, before: &InForce, configs: &Anchor) -> bool {
     let mut earlier = configs
         .versions()
@@ -232,7 +238,8 @@ fn verify_all<'a>(files: &'a [ReportFile], genesis: (&'a Header, &Anchor)) -> Cl
 /// configuration counts only if two signers report it.
 fn base_of(reports: &[Verified<'_>], known: &Known<'_>, certified: BlockId) -> CliResult<BlockId> {
     let chain = ancestors(known, certified);
-    // No signer's peer may have executed the base. A liar's false change could then make its own keys the quorum.
+    // A block that only one signer reports may be invented, and its configuration could make the liar's keys
+    // the quorum.
     let is_confirmed = |block: &BlockId| {
         let holders = reports.iter().filter(|one| one.chain.contains_key(block));
         holders.count() >= reports.len().min(2)
@@ -255,7 +262,7 @@ fn base_of(reports: &[Verified<'_>], known: &Known<'_>, certified: BlockId) -> C
     Ok(base.id)
 }
 
-/// A block and its ancestors, as far as they are reported.
+/// Returns a block and its ancestors, as far back as they are reported.
 fn ancestors<'a>(known: &Known<'a>, block: BlockId) -> BTreeMap<BlockId, &'a Header> {
     let find = |block: BlockId| known.get(&block).map(|(header, _)| (block, *header));
     let chain = successors(find(block), |(_, header)| {
@@ -267,7 +274,7 @@ fn ancestors<'a>(known: &Known<'a>, block: BlockId) -> BTreeMap<BlockId, &'a Hea
     chain.collect()
 }
 
-/// A header in the core's terms.
+/// Converts a ledger header to the header type of `e2l_core`.
 fn describe(header: &Header, anchor: &Anchor) -> e2l_core::Header {
     let voters = |config: Arc<InForce>| {
         let keys = config

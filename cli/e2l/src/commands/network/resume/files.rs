@@ -32,14 +32,14 @@ impl<'de, T: Canonical> Deserialize<'de> for Hex<T> {
     }
 }
 
-/// What `e2l network resume report` writes.
+/// The file that `e2l network resume report` writes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReportFile {
     pub version: u32,
     /// The actor that reports.
     pub actor: String,
-    /// Its peer's address after the resume, if that changes.
+    /// The address of the actor's peer after the resume, if it changes.
     pub address: Option<String>,
     pub report: Hex<Report>,
 }
@@ -49,7 +49,8 @@ impl ReportFile {
         read(path, "report")
     }
 
-    /// Returns an anchor with the configurations of its headers, or says what is wrong with it.
+    /// Verifies the report against the genesis. Returns an anchor with the configurations of its headers, or
+    /// an error message.
     pub fn verify(&self, genesis: &Anchor) -> Result<Anchor, String> {
         validate_name(&self.actor).map_err(quoted)?;
         let (actor, Hex(report)) = (&self.actor, &self.report);
@@ -61,7 +62,7 @@ impl ReportFile {
     }
 }
 
-/// What `e2l network resume sign` writes.
+/// The file that `e2l network resume sign` writes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SignedFile {
@@ -69,7 +70,7 @@ pub struct SignedFile {
     resume: Hex<Resume>,
     /// The administrator's approval.
     request: Hex<SignedRequest>,
-    /// DER of its certificate, in hexadecimal.
+    /// The administrator's certificate: DER, in hexadecimal.
     certificate: String,
     /// The headers up to the base.
     headers: Vec<Hex<Header>>,
@@ -118,7 +119,7 @@ impl SignedFile {
         read(path, "sign")
     }
 
-    /// A digest of the resume, which is the same for all its signers.
+    /// Returns the resume's digest, which is the same for all signers.
     pub fn digest(&self) -> Digest {
         self.request.0.header.call
     }
@@ -128,7 +129,8 @@ impl SignedFile {
     }
 }
 
-/// Puts the signers' approvals together, and verifies them. The resume and its headers are taken from the own actor's file.
+/// Combines and verifies the signers' approvals. The resume and its headers are taken from the file of
+/// `own_actor`.
 pub fn approve(genesis: &Genesis, own_actor: &str, files: &[SignedFile]) -> CliResult<ApprovedResume> {
     let own = files.iter().find(|file| file.actor() == own_actor);
     let own = own.ok_or_else(|| missing(own_actor))?;
@@ -136,7 +138,7 @@ pub fn approve(genesis: &Genesis, own_actor: &str, files: &[SignedFile]) -> CliR
     if let Some(other) = files.iter().find(|file| file.resume.0 != *resume) {
         return Err(CliError::refused(
             format!(
-                "{} has signed another resume than {own_actor}, probably with other reports or options",
+                "{} has signed a different resume from {own_actor}, probably with other reports or options",
                 quoted(other.actor())
             ),
             "all run `e2l network resume sign` again, with the same reports, --drop and --revoke",
@@ -183,7 +185,7 @@ fn invalid(why: impl std::fmt::Display) -> CliError {
     )
 }
 
-/// Reads a file that this step of the command has written.
+/// Reads a file that `e2l network resume STEP` has written, and checks its version.
 fn read<T: DeserializeOwned + Serialize>(path: &Path, step: &str) -> CliResult<T> {
     let text = std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))?;
     let read = strict_json::parse(&text).and_then(|json| match json["version"].as_u64() {

@@ -1,4 +1,4 @@
-//! Tells an administrator what a resume does.
+//! Summarises a resume for the administrator who signs it.
 
 use super::draft::Draft;
 use crate::output::{sanitise, stamp, wrapped};
@@ -6,7 +6,7 @@ use e2l_ledger::Digest;
 
 const WIDTH: usize = 80;
 
-/// The whole resume as an actor needs to see it, in lines of at most 80 columns.
+/// Formats the resume's base, signers, removals and revocations, in lines of at most 80 columns.
 pub fn of(draft: &Draft, digest: Digest) -> String {
     let (resume, base) = (&draft.resume, &draft.resume.base);
     let mut lines = vec![
@@ -43,7 +43,8 @@ pub fn of(draft: &Draft, digest: Digest) -> String {
     lines.collect()
 }
 
-/// What becomes of a signer's ledger. The arguments are heights: its newest block, and its highest one up to the base.
+/// Describes which blocks a signer's peer must fetch and drop. `newest` is the height of its newest block,
+/// and `shared` that of its highest block on the base's chain.
 fn fate(newest: Option<u64>, shared: Option<u64>, base: u64) -> String {
     match (newest, shared) {
         (None, _) => "its ledger is lost or empty; it fetches all blocks".to_owned(),

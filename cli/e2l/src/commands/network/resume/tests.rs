@@ -332,7 +332,7 @@ fn finishing_needs_each_signers_approval_of_the_same_resume() {
     assert_eq!(finish(&signed).unwrap().resume().unwrap(), of_all.resume);
     assert_fails(finish(&signed[..2]), "of user is missing");
     signed[1] = sign(&of_two, "provider").unwrap();
-    assert_fails(finish(&signed), "provider has signed another resume");
+    assert_fails(finish(&signed), "provider has signed a different resume");
 
     assert_fails(sign(&of_two, "user"), "none of the reports");
     let revoked = BTreeSet::from([network.admin("user").certificate().key_digest()]);

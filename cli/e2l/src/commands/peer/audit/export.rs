@@ -1,4 +1,4 @@
-//! A ledger as files, for a verifier that shares no code with this one.
+//! `e2l peer audit --export`: writes a ledger as files, for an independent verifier.
 
 use super::{AT_ONCE, Finding};
 use crate::error::{CliError, CliResult};
@@ -9,7 +9,8 @@ use futures::TryStreamExt;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Most bytes of a proposal's record that are written. Its error message can quote the proposal, with escapes.
+/// Largest record of a governance proposal that is written, in bytes. Its error message can quote the
+/// proposal, with escapes.
 const RECORD_MAX_BYTES: u64 = 16 * PROPOSAL_MAX_BYTES;
 
 /// Writes the files that docs/spec/proofs.md lists under "Exports".
@@ -21,10 +22,11 @@ pub struct Export {
 }
 
 impl Export {
-    /// Makes the directory and writes the genesis, with the components of it that lie in `components`.
+    /// Creates the directory, and writes the genesis and those of its components that the directory
+    /// `components` has.
     ///
     /// # Errors
-    /// There are files in it: blocks of two ledgers must not be mixed. It cannot be written.
+    /// The directory is not empty, so two ledgers could be mixed, or it cannot be written.
     pub fn begin(directory: &Path, genesis: &GenesisFile, components: Option<&Path>) -> CliResult<Self> {
         let failed = |error: std::io::Error| CliError::file("write", directory, &error);
         std::fs::create_dir_all(directory).map_err(failed)?;
@@ -71,8 +73,11 @@ impl Export {
         self.write(&format!("{height:010}.final"), proof)
     }
 
-    /// Writes the records of the proposals that have failed. A verifier needs their error messages to compute state roots, and no block
-    /// has them. Those roots check the records. They are read without proofs, which a peer lacks while a block waits for finality.
+    /// Writes the records of the governance proposals that have failed.
+    ///
+    /// A verifier needs their error messages to compute state roots, and no block has them. The state roots
+    /// also verify the records. They are read without proofs, which a peer lacks while a block waits for
+    /// finality.
     ///
     /// # Errors
     /// The peer does not answer, or a file cannot be written.

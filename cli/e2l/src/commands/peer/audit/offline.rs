@@ -1,5 +1,5 @@
-//! Processes that an audit starts: one reads a stopped peer's files, one executes blocks again. Both are `e2l-peer`, so
-//! that `e2l` itself needs neither database nor engine.
+//! The `e2l-peer` child processes of an audit: one reads a stopped peer's database, and one executes blocks
+//! again.
 
 use super::Finding;
 use crate::error::{CliError, CliResult};
@@ -15,29 +15,29 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use tempfile::TempDir;
 
-/// Starts the processes.
+/// Starts the audit's `e2l-peer` child processes.
 pub struct Offline {
     program: PathBuf,
     chaincode_dir: Option<PathBuf>,
-    /// Holds the genesis.
+    /// A temporary directory with the genesis file for the child processes.
     directory: TempDir,
 }
 
-/// A started process, killed when it is dropped.
+/// An `e2l-peer` child process, which is killed on drop.
 struct Tool {
     child: Child,
     output: BufReader<ChildStdout>,
-    /// Its temporary directory, which may hold a whole ledger.
+    /// The process's temporary directory, which may hold a whole ledger.
     _scratch: TempDir,
 }
 
-/// The blocks in a peer's files.
+/// Reads the blocks of a stopped peer's database, through a child process.
 pub struct LedgerFiles(Tool);
 
 /// Canonical bytes of a block, and of the proof that it is final.
 pub type EncodedBlock = (Vec<u8>, Vec<u8>);
 
-/// Executes blocks again.
+/// Executes blocks again in a child process, and compares their results.
 pub struct Replayer {
     tool: Tool,
     input: ChildStdin,
@@ -48,7 +48,7 @@ fn temporary(error: std::io::Error) -> CliError {
 }
 
 impl Offline {
-    /// Prepares them for a session's network.
+    /// Writes the session's genesis to a temporary directory, and locates `e2l-peer`.
     ///
     /// # Errors
     /// `e2l-peer` is not beside `e2l`, or the genesis cannot be written to a temporary directory.
@@ -65,7 +65,7 @@ impl Offline {
         })
     }
 
-    /// The ledger in a data directory.
+    /// Starts reading the ledger in a stopped peer's data directory.
     ///
     /// # Errors
     /// The process does not start.
@@ -75,14 +75,14 @@ impl Offline {
         Ok(LedgerFiles(tool))
     }
 
-    /// Starts executing from the genesis on.
+    /// Starts a replay from the genesis.
     ///
     /// # Errors
-    /// It is not known where the components are; the process does not start.
+    /// The directory of the components is unknown, or the process does not start.
     pub fn replayer(&self) -> CliResult<Replayer> {
         let directory = self.chaincode_dir.as_ref().ok_or_else(|| {
             CliError::usage(
-                "it is not known where the chaincodes' components are",
+                "--replay needs the contracts' components, and their directory is not known",
                 "name the directory of `<digest>.wasm` files with --chaincode-dir",
             )
         })?;
@@ -100,7 +100,7 @@ impl Offline {
             .args(arguments)
             // The process is killed in the end, so it cannot remove its own files.
             .env("TMPDIR", scratch.path())
-            // Ctrl-C must not reach it. It then sees its pipes close, and removes its files itself.
+            // Keep Ctrl-C from the child. It then sees its pipes close, and removes its own files.
             .process_group(0)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -136,16 +136,16 @@ impl Tool {
         }
     }
 
-    /// What the process said when it ended.
+    /// Returns the standard error of the exited process as a finding.
     fn died(&mut self) -> Finding {
         let mut said = String::new();
         if let Some(errors) = &mut self.child.stderr {
-            // What cannot be read is not shown.
+            // If the read fails, show what has been read.
             let _ = errors.read_to_string(&mut said);
         }
         let said = said.trim().trim_start_matches("error: ");
         Finding::Unreachable(if said.is_empty() {
-            "e2l-peer ended without a word".to_owned()
+            "e2l-peer exited without an error message".to_owned()
         } else {
             said.to_owned()
         })
@@ -154,20 +154,20 @@ impl Tool {
 
 impl Drop for Tool {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The process may already have exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
 impl LedgerFiles {
-    /// The next block with its proof, encoded; `None` at the end. Learns the newest height, and changes of the
-    /// configuration.
+    /// Returns the next encoded block with its proof, or `None` at the end. On the way it sets `newest` to
+    /// the ledger's height, and adds configuration changes to `anchor`.
     ///
     /// # Errors
-    /// What does not hold, or why it cannot be said.
+    /// The ledger fails a check, or the child process fails.
     pub fn next(&mut self, newest: &mut u64, anchor: &Anchor) -> Result<Option<EncodedBlock>, Finding> {
-        let out_of_turn = || Finding::Unreachable("e2l-peer is of another release than e2l".to_owned());
+        let out_of_turn = || Finding::Unreachable("e2l-peer and e2l are from different releases".to_owned());
         loop {
             match self.0.answer()? {
                 Frame::Height(height) => *newest = height,
@@ -194,11 +194,11 @@ impl Replayer {
     /// Executes the next block.
     ///
     /// # Errors
-    /// Execution gives something else, or cannot be done.
+    /// The results differ from the block's, or the child process fails.
     pub fn execute(&mut self, block: &[u8]) -> Result<(), Finding> {
         let sent =
             write_frame(&mut self.input, &Frame::Block(block.to_vec())).and_then(|()| self.input.flush());
-        // Whoever does not listen any more has said why.
+        // If the write fails, the child has exited, and `answer` reports its error.
         drop(sent);
         self.tool.answer().map(|_| ())
     }

@@ -1,23 +1,24 @@
-//! The cells of a CSV file, whatever its compression, encoding and separator.
+//! Reads a bill in CSV, and detects its compression, encoding and separator.
 
 use super::{MOST_PACKED, UNPACKED_BYTES};
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use std::io::{Cursor, Read};
 
-/// The rows, beginning with the names of the columns. Each has as many cells as the first: nothing in a row may hide another.
+/// Returns all rows, beginning with the header. Each must have as many cells as the header, so that a
+/// malformed row cannot hide another.
 ///
 /// # Errors
-/// The file is damaged, too large, or no CSV.
+/// The file is damaged, too large, or not CSV.
 pub fn records(content: Vec<u8>) -> Result<Vec<Vec<String>>, String> {
     let content = unpacked(content).map_err(|error| error.to_string())?;
-    // Without a byte order mark, what is not UTF-8 comes from a spreadsheet on Windows.
+    // Without a byte order mark, assume that text other than UTF-8 comes from a spreadsheet on Windows.
     let usual: &Encoding = if std::str::from_utf8(&content).is_ok() {
         UTF_8
     } else {
         WINDOWS_1252
     };
     let (text, ..) = usual.decode(&content);
-    // Excel's hint names the separator that the next line has too.
+    // Skip Excel's `sep=` line, because the separator is detected from the header.
     let text = text
         .strip_prefix("sep=")
         .and_then(|rest| rest.split_once('\n'))
@@ -43,7 +44,7 @@ pub fn records(content: Vec<u8>) -> Result<Vec<Vec<String>>, String> {
         .map_err(|error| error.to_string())
 }
 
-/// The content of a file in gzip, Zstandard or ZIP; any other file as it is.
+/// Decompresses gzip, Zstandard or ZIP. Returns any other content unchanged.
 fn unpacked(content: Vec<u8>) -> std::io::Result<Vec<u8>> {
     let limit = UNPACKED_BYTES.max(content.len().saturating_mul(MOST_PACKED));
     let read = |reader: &mut dyn Read| {

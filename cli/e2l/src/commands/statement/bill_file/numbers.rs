@@ -15,7 +15,7 @@ const SIGNS: [(&str, &str); 7] = [
 /// Separators of thousands that are never a decimal mark.
 const SPACES: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
 
-/// What stands between a number's whole part and its fraction. The other mark then separates thousands.
+/// The character between a number's whole part and its fraction. The other of the two separates thousands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum DecimalMark {
     /// 1,234.50
@@ -25,10 +25,11 @@ pub enum DecimalMark {
 }
 
 impl DecimalMark {
-    /// The mark that all of a file's numbers can be read with.
+    /// Detects the decimal mark from the first number that parses with only one mark. The default is the
+    /// point.
     ///
     /// # Errors
-    /// They can be read with both, and the one that is returned differs then.
+    /// No number decides. Returns a number whose value depends on the mark.
     pub fn of<'a>(numbers: impl Iterator<Item = &'a str>) -> Result<Self, &'a str> {
         let mut ambiguous = None;
         for text in numbers {
@@ -49,12 +50,12 @@ pub struct Number {
     pub value: Exact,
     /// How many decimals it is written with.
     pub decimals: u8,
-    /// The sign or code of a currency beside it.
+    /// The currency sign or code written beside the number.
     pub currency: Option<String>,
 }
 
 impl Number {
-    /// `None` if the text is no number with this decimal mark.
+    /// Parses a number with this decimal mark, or returns `None`.
     pub fn parse(text: &str, mark: DecimalMark) -> Option<Self> {
         let (point, group) = match mark {
             DecimalMark::Point => ('.', ','),
@@ -100,7 +101,7 @@ impl Number {
     }
 }
 
-/// Whether a code or sign can stand for the currency with this code.
+/// Returns whether the currency code or sign `written` can mean the currency `code`.
 pub fn is_currency(written: &str, code: &str) -> bool {
     written.eq_ignore_ascii_case(code)
         || SIGNS

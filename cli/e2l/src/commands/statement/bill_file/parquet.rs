@@ -1,4 +1,4 @@
-//! The cells of a Parquet file.
+//! Reads a bill in Parquet as rows of text.
 
 use super::MOST_PACKED;
 use bytes::Bytes;
@@ -10,7 +10,8 @@ use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::Field;
 use parquet::schema::types::Type;
 
-/// Rows of a Parquet file, after the names of its columns. They may take `allowed` bytes of memory, or more if the file is large.
+/// Returns all rows, beginning with the column names. They may take `allowed` bytes of memory, or
+/// [`MOST_PACKED`] times the file's size if that is more.
 pub fn parquet_records(content: Vec<u8>, allowed: usize) -> Result<Vec<Vec<String>>, ParquetError> {
     // The library panics on some damaged files. The user gets an error instead of a report of that panic.
     let report = std::panic::take_hook();
@@ -50,7 +51,7 @@ fn decode_parquet(content: Vec<u8>, allowed: usize) -> Result<Vec<Vec<String>>, 
     Ok(rows)
 }
 
-/// A value as a CSV would have it.
+/// Formats a Parquet value as the text of a CSV cell.
 fn text_of(field: &Field) -> String {
     match field {
         Field::Null => String::new(),
