@@ -2,26 +2,6 @@
 //! here, to fuzz a few hundred lines.
 #![allow(dead_code)]
 
-/// The errors of the modules for packages.
-pub mod error {
-    pub use super::build_error::BuildError;
-}
-
-/// What the modules of packages need of those that build: how they fail.
-#[path = "../../../cli/contract-tools/builder/src/error.rs"]
-mod build_error;
-#[path = "../../../cli/contract-tools/builder/src/built.rs"]
-pub mod built;
-#[path = "../../../cli/contract-tools/builder/src/package.rs"]
-pub mod package;
-#[path = "../../../cli/contract-tools/builder/src/source_tree.rs"]
-pub mod source_tree;
-#[path = "../../../cli/contract-tools/builder/src/tar.rs"]
-pub mod tar;
-#[path = "../../../cli/contract-tools/builder/src/toolchain.rs"]
-pub mod toolchain;
-
-
 #[path = "../../../collector/src/source/engine_event.rs"]
 pub mod engine_event;
 #[path = "../../../collector/src/spool/frame.rs"]

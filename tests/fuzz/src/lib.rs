@@ -14,12 +14,7 @@ mod targets;
 mod truth;
 
 // Where the borrowed modules look for each other.
-#[cfg(test)]
-use borrowed::proof_file;
-use borrowed::{
-    built, error, gap, labels, recent, source_tree, statement,
-    tar, toolchain,
-};
+use borrowed::{gap, labels, recent, statement};
 
 pub use seeds::{Seed, seeds};
 pub use targets::collector::{engine_event, spool};

@@ -50,9 +50,9 @@ pub fn build_tree(source: &SourceTree, target: Option<&Path>) -> Result<Built, B
 pub fn build_watched(
     source: &SourceTree,
     target: Option<&Path>,
-    onlooker: &mut Onlooker<'_>,
+    observer: &mut Onlooker<'_>,
 ) -> Result<Built, BuildError> {
-    build_in(source, target, Some(onlooker))
+    build_in(source, target, Some(observer))
 }
 
 impl Package {
@@ -71,7 +71,7 @@ impl Package {
 fn build_in(
     source: &SourceTree,
     target: Option<&Path>,
-    onlooker: Option<&mut Onlooker<'_>>,
+    observer: Option<&mut Onlooker<'_>>,
 ) -> Result<Built, BuildError> {
     let place = Path::new(BUILD_DIRECTORY);
     std::fs::create_dir_all(place).map_err(fail(place))?;
@@ -85,7 +85,7 @@ fn build_in(
     };
     let built = source
         .write_to(&work)
-        .and_then(|staged| build_staged(source, &staged, &work, &target, onlooker));
+        .and_then(|staged| build_staged(source, &staged, &work, &target, observer));
     // A failure is harmless: the next build removes this directory too.
     let _ = std::fs::remove_dir_all(&work);
     built
@@ -120,7 +120,7 @@ fn build_staged(
     staged: &Path,
     work: &Path,
     target: &Path,
-    onlooker: Option<&mut Onlooker<'_>>,
+    observer: Option<&mut Onlooker<'_>>,
 ) -> Result<Built, BuildError> {
     let toolchain = toolchain(source, staged)?;
     let release = target.join(TARGET).join("release");
@@ -128,7 +128,7 @@ fn build_staged(
     for module in modules(&release) {
         std::fs::remove_file(&module).map_err(fail(&module))?;
     }
-    compile(source, staged, work, target, onlooker)?;
+    compile(source, staged, work, target, observer)?;
     let module = modules(&release).next().ok_or(BuildError::NoModule)?;
     let module = std::fs::read(&module).map_err(fail(&module))?;
     let component = ComponentEncoder::default()
@@ -149,7 +149,7 @@ fn compile(
     staged: &Path,
     work: &Path,
     target: &Path,
-    onlooker: Option<&mut Onlooker<'_>>,
+    observer: Option<&mut Onlooker<'_>>,
 ) -> Result<(), BuildError> {
     // Not `$CARGO`, which belongs to one toolchain: rustup's proxy must select the toolchain.
     let mut command = Command::new("cargo");
@@ -183,15 +183,15 @@ fn compile(
     command
         .env("CARGO_INCREMENTAL", "0")
         .env("CARGO_ENCODED_RUSTFLAGS", remap_flags(work));
-    let said = run(command, onlooker)?;
-    if said.status.success() {
+    let output = run(command, observer)?;
+    if output.status.success() {
         return Ok(());
     }
-    let lacks = |library: &str| said.text.contains(&format!("can't find crate for `{library}`"));
+    let lacks = |library: &str| output.text.contains(&format!("can't find crate for `{library}`"));
     if lacks("core") || lacks("std") {
         return Err(BuildError::NoTarget);
     }
-    Err(BuildError::Compile(said.text))
+    Err(BuildError::Compile(output.text))
 }
 
 /// Returns rustc flags that keep this machine's directories out of the paths in panic messages.

@@ -1,4 +1,4 @@
-//! What comes of a build.
+//! The result of a build.
 
 use crate::toolchain::Toolchain;
 use e2l_ledger::Digest;

@@ -10,7 +10,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
 
 /// How often a running build checks for cancellation.
-const EVERY: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Callbacks and options with which a caller follows a build's output and cancels the build.
 pub struct Onlooker<'a> {
@@ -25,7 +25,7 @@ pub struct Onlooker<'a> {
 }
 
 /// Cargo's exit status and standard error.
-pub(crate) struct Said {
+pub(crate) struct CargoOutput {
     pub status: ExitStatus,
     pub text: String,
 }
@@ -34,11 +34,14 @@ pub(crate) struct Said {
 ///
 /// # Errors
 /// Cargo cannot be started, or the caller cancels the build.
-pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> Result<Said, BuildError> {
-    let Some(onlooker) = onlooker else {
+pub(crate) fn run(
+    mut command: Command,
+    observer: Option<&mut Onlooker<'_>>,
+) -> Result<CargoOutput, BuildError> {
+    let Some(observer) = observer else {
         let output = command.output().map_err(BuildError::NoCargo)?;
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
-        return Ok(Said {
+        return Ok(CargoOutput {
             status: output.status,
             text,
         });
@@ -46,9 +49,9 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
     // Cargo would disable colours, because it writes to a pipe.
     command.env(
         "CARGO_TERM_COLOR",
-        if onlooker.colour { "always" } else { "never" },
+        if observer.colour { "always" } else { "never" },
     );
-    if onlooker.quiet {
+    if observer.quiet {
         command.arg("--quiet");
     }
     // In their own process group, cargo and its compilers are stopped together, and only on cancellation.
@@ -60,17 +63,17 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
     let mut child = command.spawn().map_err(BuildError::NoCargo)?;
     let group = i32::try_from(child.id()).map(Pid::from_raw);
     let (read, ended) = channel::<()>();
-    let stopped = onlooker.stopped;
+    let stopped = observer.stopped;
     let text = std::thread::scope(|scope| {
         scope.spawn(move || {
             if let Ok(group) = group {
-                stop_when_told(group, stopped, &ended);
+                kill_on_cancel(group, stopped, &ended);
             }
         });
         let text = child
             .stderr
             .take()
-            .map(|output| listen(output, &mut *onlooker.line));
+            .map(|output| forward_lines(output, &mut *observer.line));
         // End the polling thread before the child is reaped, or it could signal a reused process id.
         drop(read);
         text.unwrap_or_default()
@@ -79,24 +82,24 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
     if stopped() && !status.success() {
         return Err(BuildError::Stopped);
     }
-    Ok(Said { status, text })
+    Ok(CargoOutput { status, text })
 }
 
 /// Passes each line to `line` until all writers have closed the pipe. Returns the whole text.
-fn listen(output: impl Read, line: &mut dyn FnMut(&str)) -> String {
+fn forward_lines(output: impl Read, line: &mut dyn FnMut(&str)) -> String {
     let (mut text, mut bytes) = (String::new(), Vec::new());
     let mut reader = BufReader::new(output);
     while reader.read_until(b'\n', &mut bytes).is_ok_and(|count| count > 0) {
-        let said = String::from_utf8_lossy(&bytes);
-        line(said.trim_end_matches('\n'));
-        text.push_str(&said);
+        let decoded = String::from_utf8_lossy(&bytes);
+        line(decoded.trim_end_matches('\n'));
+        text.push_str(&decoded);
         bytes.clear();
     }
     text
 }
 
-fn stop_when_told(group: Pid, stopped: &(dyn Fn() -> bool + Sync), ended: &Receiver<()>) {
-    while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
+fn kill_on_cancel(group: Pid, stopped: &(dyn Fn() -> bool + Sync), ended: &Receiver<()>) {
+    while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         if stopped() {
             // This fails only if the process group has just ended, which is the goal.
             let _ = killpg(group, Signal::SIGTERM);

@@ -10,7 +10,7 @@ const MAX_DEPTH: usize = 3;
 /// Depth of a crate in the tree if it has its own `wit`. The value is arbitrary, but changes the built bytes.
 const OWN_DEPTH: usize = 2;
 /// Directories that are never part of a source.
-const PASSED_OVER: [&str; 2] = ["target", ".git"];
+const IGNORED: [&str; 2] = ["target", ".git"];
 /// Largest source, in bytes. A larger one probably includes files by accident.
 pub(crate) const MAX_SOURCE_BYTES: u64 = 64 << 20;
 /// The files with which a crate pins its toolchain for rustup.
@@ -128,7 +128,7 @@ impl SourceTree {
             let Ok(own) = entry.file_name().into_string() else {
                 return Err(BuildError::Name(path));
             };
-            if PASSED_OVER.contains(&own.as_str()) {
+            if IGNORED.contains(&own.as_str()) {
                 continue;
             }
             let name = format!("{name}/{own}");

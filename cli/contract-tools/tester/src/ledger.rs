@@ -3,7 +3,7 @@
 use crate::call::{TestCall, TestOutcome};
 use crate::error::TestError;
 use crate::members::Members;
-use crate::orderer::{Orderer, Place};
+use crate::orderer::{BlockPosition, Orderer};
 use e2l_execution::{
     ChainTip, Components, Executor, QueryCall, QueryError, QueryRunner, SignatureCache, check_chain,
     check_proposal,
@@ -39,9 +39,9 @@ pub struct Contract {
 }
 
 /// A component store that holds only the contract under test.
-struct Shelf(Digest, Vec<u8>);
+struct SingleComponent(Digest, Vec<u8>);
 
-impl Components for Shelf {
+impl Components for SingleComponent {
     fn component(&self, digest: &Digest) -> std::io::Result<Option<Vec<u8>>> {
         Ok((*digest == self.0).then(|| self.1.clone()))
     }
@@ -76,19 +76,19 @@ impl TestLedger {
         let now = OffsetDateTime::UNIX_EPOCH + time::Duration::nanoseconds(CREATED);
         let named = actors.iter().map(String::as_str).chain([HOST]);
         let members = Members::new(NETWORK, named, now, keys)?;
-        let shelf = Arc::new(Shelf(
+        let components = Arc::new(SingleComponent(
             Domain::Chaincode.hash(&contract.component),
             contract.component,
         ));
         let genesis = Genesis {
             created_nano: CREATED,
-            config: config(&members, &contract.name, contract.version, shelf.0),
+            config: config(&members, &contract.name, contract.version, components.0),
         };
         genesis.config.check()?;
         let store = LedgerStore::open(&directory.path().join("ledger"), &StoreOptions::default())?;
         store.initialize(&genesis)?;
         let (runtime, signatures) = (Arc::new(Runtime::new()?), Arc::new(SignatureCache::default()));
-        let mut executor = Executor::new(runtime, shelf, signatures.clone());
+        let mut executor = Executor::new(runtime, components, signatures.clone());
         executor.prepare(&genesis.config, &store.view())?;
         Ok(Self {
             store,
@@ -131,13 +131,13 @@ impl TestLedger {
     pub fn invoke(&mut self, calls: &[TestCall], after: Duration) -> Result<Vec<TestOutcome>, TestError> {
         let tip = self.store.tip()?;
         let after = i64::try_from(after.as_nanos()).unwrap_or(i64::MAX);
-        let place = Place {
+        let position = BlockPosition {
             network: self.network,
             height: tip.height + 1,
             previous: tip.proposal_digest,
             time_nano: tip.header.time_nano.saturating_add(after),
         };
-        let (proposal, leader) = self.orderer.propose(&place, &self.chaincode, calls)?;
+        let (proposal, leader) = self.orderer.propose(&position, &self.chaincode, calls)?;
         check_proposal(&proposal, &leader, &self.network, &self.config, &self.signatures)?;
         let chain = ChainTip {
             height: tip.height,

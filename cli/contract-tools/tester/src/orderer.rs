@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 const REQUEST_LIFE: u64 = 100;
 
 /// The position of a new block in the chain.
-pub(crate) struct Place {
+pub(crate) struct BlockPosition {
     pub network: Digest,
     pub height: u64,
     pub previous: Digest,
@@ -43,7 +43,7 @@ impl Orderer {
     /// Returns a block proposal with one envelope for each call, and the leader's certificate.
     pub fn propose(
         &mut self,
-        place: &Place,
+        position: &BlockPosition,
         chaincode: &str,
         calls: &[TestCall],
     ) -> Result<(SignedProposal, e2l_ledger::Certificate), TestError> {
@@ -59,16 +59,16 @@ impl Orderer {
                 function: call.function.clone(),
                 argument: call.argument.clone(),
             };
-            envelopes.push(self.envelope(place, own, &*signer));
+            envelopes.push(self.envelope(position, own, &*signer));
         }
         let header = ProposalHeader {
-            network: place.network,
+            network: position.network,
             leader: self.leader.clone(),
             term: 1,
-            raft_index: place.height,
-            height: place.height,
-            previous: place.previous,
-            time_nano: place.time_nano,
+            raft_index: position.height,
+            height: position.height,
+            previous: position.previous,
+            time_nano: position.time_nano,
             certificates_root: Digest::ZERO,
             envelopes_root: Digest::ZERO,
             envelopes: 0,
@@ -79,13 +79,13 @@ impl Orderer {
     }
 
     /// Signs a collector's call as a batch, and any other call as a request. Execution checks the role.
-    fn envelope(&mut self, place: &Place, call: Call, signer: &dyn Signer) -> Envelope {
+    fn envelope(&mut self, position: &BlockPosition, call: Call, signer: &dyn Signer) -> Envelope {
         let sender = signer.certificate().member();
         if sender.role != Role::Collector {
             self.requests += 1;
-            let (nonce, expires) = (self.requests.to_be_bytes(), place.height + REQUEST_LIFE);
+            let (nonce, expires) = (self.requests.to_be_bytes(), position.height + REQUEST_LIFE);
             return Envelope::Request(SignedRequest::sign(
-                place.network,
+                position.network,
                 0,
                 nonce,
                 expires,
@@ -96,12 +96,12 @@ impl Orderer {
         let calls = vec![call];
         let (sequence, previous) = self.batches.get(sender).copied().unwrap_or((0, Digest::ZERO));
         let header = BatchHeader {
-            network: place.network,
+            network: position.network,
             sender: sender.clone(),
             incarnation: 1,
             sequence: sequence + 1,
             previous,
-            created_nano: place.time_nano,
+            created_nano: position.time_nano,
             count: 1,
             calls_root: SignedBatch::calls_root(&calls),
             component: None,

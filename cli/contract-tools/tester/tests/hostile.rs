@@ -1,4 +1,5 @@
-//! The hostile contract of the other suites, called through the tester: codes and fuel are those that peers give.
+//! The hostile contract of the other suites, called through the tester: codes and fuel are those that peers
+//! give.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use e2l_chaincode_builder::build_once;

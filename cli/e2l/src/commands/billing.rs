@@ -137,7 +137,7 @@ impl EndArgs {
 
 /// Arguments that select a tariff.
 #[derive(Debug, Clone, clap::Args)]
-pub struct Wanted {
+pub struct TariffArgs {
     /// The tariff, as ISSUER/NAME [default: the only one that you issue or pay]
     #[arg(value_name = "TARIFF")]
     tariff: Option<TariffName>,
@@ -146,7 +146,7 @@ pub struct Wanted {
     tariff_option: Option<TariffName>,
 }
 
-impl Wanted {
+impl TariffArgs {
     /// Returns the tariff that the command line names, if any.
     pub fn named(&self) -> Option<&TariffName> {
         self.tariff.as_ref().or(self.tariff_option.as_ref())
@@ -186,7 +186,7 @@ pub async fn only(session: &Session, customer: Option<&str>) -> CliResult<Tariff
 
 /// The option that selects whose tariffs or statements are listed.
 #[derive(Debug, Clone, Copy, clap::Args)]
-pub struct Whose {
+pub struct ScopeArgs {
     /// Also list those between other actors
     #[arg(long)]
     pub all: bool,
@@ -201,7 +201,7 @@ pub async fn tariffs(
     is_meant: impl Fn(&TariffName, &Exchange) -> bool,
 ) -> CliResult<Vec<TariffName>> {
     let mut found = Vec::new();
-    for name in tariff_names(session, Whose { all: false }).await? {
+    for name in tariff_names(session, ScopeArgs { all: false }).await? {
         if is_meant(&name, &exchange_of(session, &name).await?) {
             found.push(name);
         }
@@ -258,9 +258,9 @@ pub fn sole(
 ///
 /// # Errors
 /// No peer answers, or an answer is not proven.
-pub async fn tariff_names(session: &Session, whose: Whose) -> CliResult<Vec<TariffName>> {
+pub async fn tariff_names(session: &Session, scope: ScopeArgs) -> CliResult<Vec<TariffName>> {
     session.current_config().await?;
-    let actors = match whose.all {
+    let actors = match scope.all {
         true => session.actors(),
         false => BTreeSet::from([caller(session)]),
     };
@@ -303,7 +303,11 @@ async fn has_contract(session: &Session) -> CliResult<()> {
 ///
 /// # Errors
 /// The contract rejects the message, or the transaction does not become final.
-pub async fn say(session: &Session, name: &TariffName, deed: Deed) -> CliResult<VerifiedTransaction> {
+pub async fn send_message(
+    session: &Session,
+    name: &TariffName,
+    deed: Deed,
+) -> CliResult<VerifiedTransaction> {
     has_contract(session).await?;
     let message = Message {
         issuer: name.issuer.clone(),

@@ -1,4 +1,5 @@
-//! `e2l doctor`: checks the caller's own access to the network, and has each daemon on this machine check itself.
+//! `e2l doctor`: checks the caller's own access to the network, and has each daemon on this machine check
+//! itself.
 
 use crate::error::{CliError, CliResult};
 use crate::process::daemon::sibling;

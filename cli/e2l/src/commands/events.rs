@@ -1,8 +1,8 @@
 //! `e2l events`: lists and follows the ledger's events.
 
 mod first_block;
+mod id_prefix;
 mod of_container;
-mod sole;
 
 use crate::error::{CliError, CliResult};
 use crate::output::{Terminal, parse_moment, stamp};
@@ -21,7 +21,7 @@ use e2l_transport::wire;
 use first_block::first_block;
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use sole::{Sole, Start};
+use id_prefix::{IdKind, UniquePrefix};
 use std::io::{BufWriter, Write};
 use std::time::Duration;
 
@@ -155,17 +155,21 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
     }
     let listed_up_to = of_container::height(session, args).await?;
     let mut request = args.request();
-    let mut soles = Vec::new();
+    let mut prefixes = Vec::new();
     if let Some(filter) = &mut request.filter {
         (filter.container, filter.container_ids) = ids(session, args, &filter.container, "container").await?;
         (filter.service, filter.service_ids) = ids(session, args, &filter.service, "service").await?;
         let starts = [
-            (&args.container, filter.container_ids.is_empty(), Start::Container),
-            (&args.service, filter.service_ids.is_empty(), Start::Service),
-            (&args.node, true, Start::Node),
+            (
+                &args.container,
+                filter.container_ids.is_empty(),
+                IdKind::Container,
+            ),
+            (&args.service, filter.service_ids.is_empty(), IdKind::Service),
+            (&args.node, true, IdKind::Node),
         ];
         let starts = starts.into_iter().filter(|(_, is_unnamed, _)| *is_unnamed);
-        soles.extend(starts.filter_map(|(text, _, start)| Some(Sole::new(text.as_ref()?, start))));
+        prefixes.extend(starts.filter_map(|(text, _, start)| Some(UniquePrefix::new(text.as_ref()?, start))));
     }
     if let Some(since) = args.since {
         request.from_height = first_block(session, since, !args.no_verify).await?;
@@ -192,7 +196,7 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
         session,
         stream,
         args,
-        (soles.as_mut_slice(), &mut sink, &mut gaps),
+        (prefixes.as_mut_slice(), &mut sink, &mut gaps),
     )
     .await?;
     let count = sink.finish()?;
@@ -279,7 +283,7 @@ async fn pump<W: Write>(
     session: &Session,
     mut stream: BoxStream<'_, CliResult<wire::EventsReply>>,
     args: &EventsArgs,
-    (soles, sink, gaps): (&mut [Sole<'_>], &mut EventSink<W>, &mut Gaps),
+    (prefixes, sink, gaps): (&mut [UniquePrefix<'_>], &mut EventSink<W>, &mut Gaps),
 ) -> CliResult<Option<(u64, i64)>> {
     let follow = args.follow;
     let mut check = swarm_check(session, None, !args.no_verify);
@@ -305,8 +309,8 @@ async fn pump<W: Write>(
             let mut records = read_some(&mut events)?;
             check.mark(&mut records).await?;
             for record in &records {
-                for sole in soles.iter_mut() {
-                    sole.check(record)?;
+                for prefix in prefixes.iter_mut() {
+                    prefix.check(record)?;
                 }
                 sink.push(record)?;
             }

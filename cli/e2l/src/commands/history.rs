@@ -215,11 +215,11 @@ async fn note_gaps(session: &Session, of: Option<(&str, &[History])>) {
         _ => true,
     };
     for status in reply.collectors.iter().filter(|one| matters(&one.member)) {
-        let said = Event::decode(&status.heartbeat)
+        let heartbeat = Event::decode(&status.heartbeat)
             .ok()
             .and_then(|event| Heartbeat::of(&event))
             .unwrap_or_default();
-        if let (Some(gaps @ 1..), Some(started)) = (said.gaps, said.started_nano) {
+        if let (Some(gaps @ 1..), Some(started)) = (heartbeat.gaps, heartbeat.started_nano) {
             session.note(&format!(
                 "gaps of {} since its start at {} UTC: {gaps}. Events of any container may be missing there. `e2l \
                  events --action gap --collector {}` lists them",

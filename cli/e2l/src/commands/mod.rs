@@ -1,4 +1,11 @@
 //! One module for each command, and what several of them share.
+//!
+//! A command's module has its clap arguments, whose doc comments are the `--help` text, and a `run` function.
+//! That function reads through a `Session`, lets the libraries verify and compute, and prints. Data goes to
+//! standard output; notes and errors go to standard error.
+//!
+//! Imports between commands point one way: `statement` uses `tariff`, and both use `billing` and `usage`;
+//! `chaincode`, `network` and `peer` use `proposal`.
 
 pub mod argument;
 pub mod bench;

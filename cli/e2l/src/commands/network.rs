@@ -146,7 +146,7 @@ fn count(text: &str) -> Result<(String, u32), String> {
 }
 
 #[derive(Debug, Serialize)]
-struct Made {
+struct ActorRow {
     actor: String,
     address: String,
     collectors: usize,
@@ -276,7 +276,7 @@ fn print(network: &NetworkDir, format: Format) -> CliResult<()> {
     ]);
     for actor in network.actors() {
         let peer = config.actor(actor).and_then(|actor| actor.peer.as_ref());
-        let made = Made {
+        let made = ActorRow {
             actor: actor.clone(),
             address: peer.map(|peer| peer.address.clone()).unwrap_or_default(),
             collectors: network.collector_dirs(actor)?.len(),

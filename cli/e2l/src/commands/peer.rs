@@ -5,8 +5,6 @@ mod backup;
 mod relocate;
 mod replace;
 
-pub(crate) use relocate::answers;
-
 use crate::commands::proposal::{Lifetime, authority_digest, propose, propose_removal};
 use crate::error::{CliError, CliResult};
 use crate::network::directory::ActorFile;

@@ -4,35 +4,34 @@
 //! proven events, and compares it with what the issuer has signed.
 
 mod bill_file;
+mod checks;
 mod file;
 mod issue;
 mod list;
 mod reconcile;
 mod show;
-mod state;
-mod tasks;
-mod unexcluded;
 mod verify;
 
 pub use reconcile::{ReconcileArgs, run as reconcile};
 pub use verify::verify_statement;
 
-use crate::commands::billing::{Whose, biller, say};
+use crate::commands::billing::{ScopeArgs, biller, send_message};
 use crate::error::{CliError, CliResult};
 use crate::output::{quoted, sanitise, short_id};
 use crate::session::Session;
 use crate::values::overrides::Override;
+use checks::{
+    check_as_issued, check_earlier, check_excluded, not_accepted, recompute, warn_of_unconfirmed,
+    warn_of_unexcluded,
+};
 use e2l_billing::contract::Deed;
 use e2l_billing::{Biller, BillingError, Record, State, Statement, TariffName, shortened, sort_by_container};
 use e2l_ledger::Role;
 use e2l_usage::EVENTS_CONTRACT;
-use file::OutFile;
-use issue::{DraftArgs, Purpose, draft, reader};
+use file::{OutFile, reader};
+use issue::{DraftArgs, Purpose, draft};
 use list::list;
-use state::{check_earlier, computed, is_as_issued};
 use std::str::FromStr;
-use tasks::{not_accepted, warn_of_unconfirmed};
-use unexcluded::{check_excluded, warn_of_unexcluded};
 
 /// Subcommands of `e2l statement`.
 #[derive(Debug, Clone, clap::Subcommand)]
@@ -44,7 +43,7 @@ pub enum StatementCommand {
     /// Recompute a statement from the ledger, and show it with its disputes and answers
     Show(ShowArgs),
     /// List the statements that you have issued or must pay, with their states
-    List(Whose),
+    List(ScopeArgs),
     /// Cancel the last statement before it is accepted, as the issuer; the next one covers its period
     Cancel {
         /// The statement, as ISSUER/TARIFF/NUMBER
@@ -144,7 +143,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
         StatementCommand::Draft(args) => return draft(session, args, Purpose::Draft).await,
         StatementCommand::Issue(args) => return draft(session, args, Purpose::Issue).await,
         StatementCommand::Show(args) => return show_one(session, args).await,
-        StatementCommand::List(whose) => return list(session, *whose).await,
+        StatementCommand::List(scope) => return list(session, *scope).await,
         StatementCommand::Cancel { statement } => (
             statement,
             Deed::Cancel {
@@ -177,7 +176,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
             (&line.statement, deed)
         }
     };
-    say(session, &name.tariff, deed).await?;
+    send_message(session, &name.tariff, deed).await?;
     note_state(session, name, "").await
 }
 
@@ -210,9 +209,9 @@ async fn check_witnesses(session: &Session, record: &Record, statement: &Stateme
 
 /// Recomputes and checks a statement, withdraws its answered disputes, and accepts it.
 async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
-    let computed = computed(session, name).await?;
-    is_as_issued(name, &computed)?;
-    let (record, statement) = &computed;
+    let recomputed = recompute(session, name).await?;
+    check_as_issued(name, &recomputed)?;
+    let (record, statement) = &recomputed;
     check_earlier(session, name, record).await?;
     if !session.allows(Override::Contradicted) {
         check_witnesses(session, record, statement).await?;
@@ -224,7 +223,7 @@ async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
     if let Some(State::Answered(lines)) = record.state_of(name.number) {
         for line in lines {
             let statement = name.number;
-            say(session, &name.tariff, Deed::Withdraw { statement, line }).await?;
+            send_message(session, &name.tariff, Deed::Withdraw { statement, line }).await?;
             session.note(&format!("the dispute of line {line} is withdrawn"));
         }
     }
@@ -233,7 +232,7 @@ async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
         statement: name.number,
         digest: digest.unwrap_or_default(),
     };
-    say(session, &name.tariff, deed).await?;
+    send_message(session, &name.tariff, deed).await?;
     note_state(session, name, &format!(": {}", amounts(statement))).await
 }
 
@@ -258,14 +257,14 @@ async fn check_line(session: &Session, name: &StatementName, line: u32) -> CliRe
     if signed == 0 || (1..=signed).contains(&line) {
         return Ok(());
     }
-    let computed = match biller.again(&record, name.number).await {
+    let recomputed = match biller.again(&record, name.number).await {
         Err(BillingError::Source(error)) => return Err(error.into()),
         other => other.ok(),
     };
-    let Some(computed) = computed.and_then(|statement| statement.issued()) else {
+    let Some(recomputed) = recomputed.and_then(|statement| statement.issued()) else {
         return Ok(());
     };
-    let lines = signed.max(computed.lines);
+    let lines = signed.max(recomputed.lines);
     if (1..=lines).contains(&line) {
         return Ok(());
     }
@@ -308,7 +307,7 @@ pub async fn bill_html(session: &Session, name: &StatementName) -> CliResult<Str
     let html = file::with_proofs(&verifier, (&record, &statement))
         .await?
         .to_html(&record);
-    is_as_issued(name, &(record, statement)).map(|()| html)
+    check_as_issued(name, &(record, statement)).map(|()| html)
 }
 
 async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
@@ -337,5 +336,5 @@ async fn show_one(session: &Session, args: &ShowArgs) -> CliResult<()> {
     if let Some(later) = record.corrected_by(name.number) {
         session.note(&format!("{name} is corrected by statement {later}"));
     }
-    is_as_issued(name, &(record, statement))
+    check_as_issued(name, &(record, statement))
 }

@@ -56,7 +56,8 @@ pub async fn run(session: &Session, args: &StatusArgs) -> CliResult<()> {
     }
 }
 
-/// Shows all peers and collectors, and counts incidents and evidence. The exit code is that of `status peers`.
+/// Shows all peers and collectors, and counts incidents and evidence. The exit code is that of `status
+/// peers`.
 async fn overview(session: &Session) -> CliResult<()> {
     let answers = peers::ask_all(session).await;
     // A failure here must not hide the comparison of the peers, which says why each does not answer.

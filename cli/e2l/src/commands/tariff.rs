@@ -7,7 +7,7 @@ mod file;
 pub(super) use coverage::check_statement;
 
 use crate::commands::billing::{
-    Wanted, Whose, biller, calendar, caller, exchange_of, say, sole, tariff_names,
+    ScopeArgs, TariffArgs, biller, calendar, caller, exchange_of, send_message, sole, tariff_names,
 };
 use crate::commands::usage::PeriodArgs;
 use crate::error::{CliError, CliResult};
@@ -71,9 +71,9 @@ pub enum TariffCommand {
     /// Undo your `exclude`, so that those events count again
     Include(ExclusionArgs),
     /// List the tariffs that you issue or pay
-    List(Whose),
+    List(ScopeArgs),
     /// Show a tariff's versions and agreements, verified against the genesis
-    Show(Wanted),
+    Show(TariffArgs),
     /// Show which of your recorded usage no tariff bills, and which is billed twice
     Coverage(PeriodArgs),
 }
@@ -122,7 +122,7 @@ pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
             no_preview,
         } => exclusions::exclude(session, events, *dry_run, !no_preview).await,
         TariffCommand::Include(events) => exclusions::include(session, events).await,
-        TariffCommand::List(whose) => list(session, *whose).await,
+        TariffCommand::List(scope) => list(session, *scope).await,
         TariffCommand::Coverage(period) => coverage::run(session, period).await,
         TariffCommand::Show(wanted) => show(session, wanted).await,
     }
@@ -165,7 +165,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     warn_of_short_ids(session, &terms);
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
     let prices = prices(&terms);
-    say(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
+    send_message(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
     let which = if version > 1 {
         format!(" --version {version}")
     } else {
@@ -251,7 +251,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         ));
     }
     let digest = record.exchange.proposed.clone();
-    say(session, &name, Deed::Agree { version, digest }).await?;
+    send_message(session, &name, Deed::Agree { version, digest }).await?;
     session.note(&format!(
         "agreed to version {version} of {name}: {}",
         prices(&terms)
@@ -275,7 +275,7 @@ async fn end(session: &Session, name: &TariffName, day: &str) -> CliResult<()> {
             "write it like 2027-01-01",
         )
     })?;
-    say(session, name, Deed::End { until_nano }).await?;
+    send_message(session, name, Deed::End { until_nano }).await?;
     session.note(&format!(
         "{name} bills nothing from {day} on; the time before is billed as agreed"
     ));
@@ -286,7 +286,7 @@ async fn end(session: &Session, name: &TariffName, day: &str) -> CliResult<()> {
 async fn close(session: &Session, name: &TariffName, done: &str, deed: fn(u32) -> Deed) -> CliResult<()> {
     let record = biller(session)?.of(name).record().await?;
     let version = newest(&record).map_or(0, |tariff| tariff.version);
-    say(session, name, deed(version)).await?;
+    send_message(session, name, deed(version)).await?;
     session.note(&format!(
         "version {version} of {name} is {done}; the next one will be version {}",
         version + 1
@@ -344,7 +344,7 @@ fn newest(record: &Record) -> Option<&Tariff> {
     })
 }
 
-async fn list(session: &Session, whose: Whose) -> CliResult<()> {
+async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("TARIFF").names(),
         Column::new("CUSTOMER").names(),
@@ -355,7 +355,7 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     ]);
     let mut items: Vec<Value> = Vec::new();
     let mut notes = Vec::new();
-    for name in tariff_names(session, whose).await? {
+    for name in tariff_names(session, scope).await? {
         let exchange = exchange_of(session, &name).await?;
         if exchange.exclusions.of_issuer != exchange.exclusions.of_customer {
             notes.push(format!(
@@ -414,12 +414,12 @@ async fn list(session: &Session, whose: Whose) -> CliResult<()> {
     Ok(())
 }
 
-async fn show(session: &Session, wanted: &Wanted) -> CliResult<()> {
+async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
     let name = match wanted.named() {
         Some(name) => name.clone(),
         // Unlike other commands, also consider a tariff that the caller has not agreed to yet.
         None => sole(
-            &tariff_names(session, Whose { all: false }).await?,
+            &tariff_names(session, ScopeArgs { all: false }).await?,
             "there are several tariffs",
             || {
                 CliError::refused(

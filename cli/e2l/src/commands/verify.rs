@@ -37,8 +37,8 @@ pub struct VerifyArgs {
 /// Runs the command.
 ///
 /// # Errors
-/// Exit 1 when the proof is false, 2 when a file cannot be read or the genesis is refused, 3 when it lacks what is needed to
-/// decide.
+/// Exit 1 when the proof is false, 2 when a file cannot be read or the genesis is refused, 3 when it lacks
+/// what is needed to decide.
 pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) -> CliResult<()> {
     let format = global.format(around)?;
     if args.file.is_dir() {
@@ -340,7 +340,8 @@ mod tests {
     use super::*;
     use crate::Exit;
 
-    /// Files of a network in which chaincodes `collector` and `eventdb` are active. `tests/proof_files/README.md` says what they are.
+    /// Files of a network in which chaincodes `collector` and `eventdb` are active.
+    /// `tests/proof_files/README.md` says what they are.
     fn place(name: &str) -> PathBuf {
         Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("tests/proof_files")

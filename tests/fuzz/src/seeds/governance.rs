@@ -1,11 +1,8 @@
 //! What the network decides on.
 
 use super::Seed;
-use crate::borrowed::built::Built;
-use crate::borrowed::package::{Described, Package};
-use crate::borrowed::source_tree::SourceTree;
-use crate::borrowed::toolchain::Toolchain;
 use crate::truth::{self, truth};
+use e2l_chaincode_builder::{Built, Described, Package, SourceTree, Toolchain};
 use e2l_ledger::Canonical;
 use e2l_ledger::governance::GovernanceProposal;
 

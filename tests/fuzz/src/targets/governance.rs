@@ -1,7 +1,7 @@
 //! What members decide on: proposals, and the packages that they approve.
 
-use crate::borrowed::package::{Described, Package};
 use crate::truth::truth;
+use e2l_chaincode_builder::{Described, Package};
 use e2l_ledger::governance::{Change, GovernanceProposal, ProposalRecord, ProposedChange, Verdict};
 use e2l_ledger::{Canonical, NetworkConfig};
 

@@ -19,7 +19,8 @@ const OUT_DIR: &str = "target/chaincode";
 /// The argument that selects a contract's source directory.
 #[derive(Debug, Clone, clap::Args)]
 pub struct SourceArgs {
-    /// Directory of the contract's crate [default: the current directory if it is a crate, else chaincode/eventdb]
+    /// Directory of the contract's crate [default: the current directory if it is a crate, else
+    /// chaincode/eventdb]
     pub source: Option<PathBuf>,
 }
 

@@ -21,7 +21,8 @@ use futures::stream::BoxStream;
 /// # Errors
 /// No peer answers.
 pub async fn height(session: &Session, args: &EventsArgs) -> CliResult<Option<u64>> {
-    // Histories lack rejected events, and those that went to another contract. With `--since`, only that time's blocks are read.
+    // Histories lack rejected events, and those that went to another contract. With `--since`, only that
+    // time's blocks are read.
     let known = [EVENTS_CONTRACT, COLLECTOR, e2l_billing::CHAINCODE];
     let versions = session.anchor().versions();
     let mut contracts = versions.iter().flat_map(|version| &version.config.chaincodes);

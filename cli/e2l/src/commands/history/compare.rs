@@ -8,27 +8,27 @@ use std::collections::BTreeMap;
 const NAMED: usize = 3;
 
 /// How often a history has each pair of container engine time and action.
-type Told<'a> = BTreeMap<(i64, &'a str), u32>;
+type EventCounts<'a> = BTreeMap<(i64, &'a str), u32>;
 
 /// Returns one sentence on whether the histories agree, or how they differ.
 ///
 /// Inferred events and gaps have no time from the container engine, so they may appear in only one history.
 pub fn compare(histories: &[History]) -> String {
-    let told: Vec<(String, Told<'_>)> = histories
+    let counts: Vec<(String, EventCounts<'_>)> = histories
         .iter()
         .map(|history| (history.recorder(), events_of(history)))
         .collect();
-    let only = told.iter().filter_map(|(name, events)| {
-        let others = told.iter().filter(|(other, _)| other != name);
+    let only = counts.iter().filter_map(|(name, events)| {
+        let others = counts.iter().filter(|(other, _)| other != name);
         // A collector that began later cannot have earlier events, but a history that starts with `create` is
         // complete.
-        let had_begun = |other: &Told<'_>, (time, _): &(i64, &str)| {
+        let had_begun = |other: &EventCounts<'_>, (time, _): &(i64, &str)| {
             other
                 .keys()
                 .next()
                 .is_some_and(|(first, action)| first <= time || *action == "create")
         };
-        let lacks = |(_, other): &(String, Told<'_>), what: &(i64, &str), count: &u32| {
+        let lacks = |(_, other): &(String, EventCounts<'_>), what: &(i64, &str), count: &u32| {
             had_begun(other, what) && other.get(what).is_none_or(|known| known < count)
         };
         let alone = events
@@ -47,7 +47,7 @@ pub fn compare(histories: &[History]) -> String {
     let only: Vec<String> = only.collect();
     let count = histories.len();
     match only.as_slice() {
-        [] if told.windows(2).all(|pair| pair[0].1 == pair[1].1) => {
+        [] if counts.windows(2).all(|pair| pair[0].1 == pair[1].1) => {
             format!("these {count} recordings agree in times and actions")
         }
         [] => format!(
@@ -60,15 +60,17 @@ pub fn compare(histories: &[History]) -> String {
     }
 }
 
-fn events_of(history: &History) -> Told<'_> {
-    let mut told = Told::new();
+fn events_of(history: &History) -> EventCounts<'_> {
+    let mut counts = EventCounts::new();
     for event in &history.events {
         // A collector's reports about itself are not events of the container.
         if event.r#type != "collector" {
-            *told.entry((event.time_nano, event.action.as_str())).or_default() += 1;
+            *counts
+                .entry((event.time_nano, event.action.as_str()))
+                .or_default() += 1;
         }
     }
-    told
+    counts
 }
 
 fn words(time_nano: i64, action: &str) -> String {
@@ -117,13 +119,13 @@ mod tests {
             "these 2 recordings agree in times and actions"
         );
 
-        let told = compare(&[history("c1", &[start, die]), history("c2", &[start])]);
-        assert!(told.contains("DIFFER"), "{told}");
+        let counts = compare(&[history("c1", &[start, die]), history("c2", &[start])]);
+        assert!(counts.contains("DIFFER"), "{counts}");
         assert!(
-            told.contains("provider/c1 has `die` at 1970-01-01 00:00:02"),
-            "{told}"
+            counts.contains("provider/c1 has `die` at 1970-01-01 00:00:02"),
+            "{counts}"
         );
-        assert!(!told.contains("provider/c2 has"), "{told}");
+        assert!(!counts.contains("provider/c2 has"), "{counts}");
         let later = compare(&[history("c1", &[start, die]), history("c2", &[die])]);
         assert!(later.contains("earlier events lack a witness"), "{later}");
         let create = ("container", "create", 3_000_000_000);

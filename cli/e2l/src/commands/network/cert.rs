@@ -14,7 +14,7 @@ use crate::output::{Cell, Column, Format, Listing, Style, Table};
 use crate::settings::{Place, Settings};
 use e2l_client::PeerAddress;
 use e2l_identity::{Authority, IdentityError, Validity};
-use e2l_ledger::{Member, Role, validate_name};
+use e2l_ledger::{Member, Role};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use time::OffsetDateTime;
@@ -57,7 +57,7 @@ pub struct IssueArgs {
     #[arg(long, value_enum)]
     pub role: IssuedRole,
     /// The member's name within the actor; also the certificate's CommonName
-    #[arg(long, value_name = "NAME", value_parser = name)]
+    #[arg(long, value_name = "NAME", value_parser = super::name)]
     pub name: String,
     /// Days that the certificate is valid
     #[arg(long, value_name = "DAYS", default_value_t = 365, value_parser = clap::value_parser!(i64).range(1..=3650))]
@@ -99,14 +99,8 @@ impl IssuedRole {
     }
 }
 
-fn name(text: &str) -> Result<String, String> {
-    validate_name(text)
-        .map(|()| text.to_owned())
-        .map_err(|error| error.to_string())
-}
-
 #[derive(Debug, Serialize)]
-struct Made {
+struct CertificateRow {
     member: String,
     certificate: PathBuf,
     key: PathBuf,
@@ -115,11 +109,11 @@ struct Made {
 
 /// The created certificates, as they are printed.
 #[derive(Default)]
-struct MadeTable(Vec<Made>);
+struct CertificateTable(Vec<CertificateRow>);
 
-impl MadeTable {
+impl CertificateTable {
     fn push(&mut self, member: impl ToString, certificate: PathBuf, key: PathBuf, days: i64) {
-        self.0.push(Made {
+        self.0.push(CertificateRow {
             member: member.to_string(),
             certificate,
             key,
@@ -136,7 +130,7 @@ impl MadeTable {
         self.listed(|listing| listing.print(format))
     }
 
-    fn listed(self, print: impl FnOnce(&Listing<'_, Made>) -> CliResult<()>) -> CliResult<()> {
+    fn listed(self, print: impl FnOnce(&Listing<'_, CertificateRow>) -> CliResult<()>) -> CliResult<()> {
         let mut table = Table::new([
             Column::new("MEMBER"),
             Column::new("CERTIFICATE"),
@@ -195,13 +189,13 @@ fn make_authority(args: &AuthorityArgs, settings: &Settings) -> CliResult<()> {
     authority.save_as(&file("pem"), &file("key")).map_err(refused)?;
     let digest = crate::commands::proposal::authority_digest(authority.certificate_der());
     crate::say!("the other actors compare this digest before they approve it:\n{digest}");
-    let mut table = MadeTable::default();
+    let mut table = CertificateTable::default();
     table.push(format!("{actor} authority"), file("pem"), file("key"), args.days);
     table.print_one(settings.format)
 }
 
 fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
-    let home = Home::of(settings)?;
+    let home = Membership::of(settings)?;
     let admin = match &settings.place {
         Place::Network(network) => renew::read(&network.identity_files(&home.actor, Role::Admin).0).ok(),
         Place::Profile(_) => None,
@@ -221,14 +215,14 @@ fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
     issuer::check(&issued, &authority, &home.actor)?;
     issued.write(&args.out, stem).map_err(refused)?;
     add_context(&args.out, &home, &member)?;
-    let mut table = MadeTable::default();
+    let mut table = CertificateTable::default();
     let file = |ending: &str| args.out.join(format!("{stem}.{ending}"));
     table.push(&member, file("pem"), file("key"), args.days);
     table.print_one(settings.format)
 }
 
 /// The actor and network of a new member.
-struct Home {
+struct Membership {
     actor: String,
     /// Path of the genesis file.
     genesis: PathBuf,
@@ -238,7 +232,7 @@ struct Home {
     joined: Option<PeerAddress>,
 }
 
-impl Home {
+impl Membership {
     /// Reads actor and network from the network directory, or from the profile's certificate.
     fn of(settings: &Settings) -> CliResult<Self> {
         match &settings.place {
@@ -278,7 +272,7 @@ fn refuse(error: IdentityError, out: &Path) -> CliError {
 }
 
 /// Writes the other files that a new member needs: the genesis, and a `collector.toml` or a profile.
-fn add_context(out: &Path, home: &Home, member: &Member) -> CliResult<()> {
+fn add_context(out: &Path, home: &Membership, member: &Member) -> CliResult<()> {
     let role = member.role;
     let genesis = out.join("genesis.json");
     if !genesis.exists() {

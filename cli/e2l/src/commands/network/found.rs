@@ -1,10 +1,12 @@
-//! Founding without a trusted machine. Each actor runs the same three steps, and only public files travel between them.
+//! Founding without a trusted machine. Each actor runs the same three steps, and only public files travel
+//! between them.
 //!
 //! ```text
 //!   prepare ──► ACTOR.actor.json ══► assemble ──► ACTOR.signed.json ══► finish ──► genesis.json
 //! ```
 //!
-//! The genesis follows from the actors' files and the options alone. So each actor computes it itself, and signs nobody else's draft.
+//! The genesis follows from the actors' files and the options alone. So each actor computes it itself, and
+//! signs nobody else's draft.
 
 use super::{TermsArgs, tolerance};
 use crate::commands::proposal::authority_digest;
@@ -72,7 +74,8 @@ pub struct FinishArgs {
 /// Runs `e2l network prepare`.
 ///
 /// # Errors
-/// A name is missing or cannot be used, the directory is in use, or a genesis or its contracts cannot be used.
+/// A name is missing or cannot be used, the directory is in use, or a genesis or its contracts cannot be
+/// used.
 pub fn prepare(args: &PrepareArgs, actor: Option<String>) -> CliResult<()> {
     let name = actor
         .ok_or_else(|| CliError::usage("the new actor has no name", "add --actor NAME, such as provider"))?;

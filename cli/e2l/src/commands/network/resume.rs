@@ -1,13 +1,16 @@
-//! `e2l network resume`: the actors go on from a common block, with new signing keys (docs/how-to/recovery.md).
+//! `e2l network resume`: the actors go on from a common block, with new signing keys
+//! (docs/how-to/recovery.md).
 //!
 //! ```text
 //!   report ──► exchange the reports ──► sign ──► exchange the signed files ──► finish
 //! ```
 //!
-//! Each administrator runs the three commands beside its stopped peer. They call no peer. Only `e2l-peer` opens the peer's files.
+//! Each administrator runs the three commands beside its stopped peer. They call no peer. Only `e2l-peer`
+//! opens the peer's files.
 
 mod draft;
 mod files;
+mod signed;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -22,7 +25,8 @@ use crate::{say, unix_now_nano};
 use draft::Draft;
 use e2l_ledger::proof::Report;
 use e2l_ledger::{Canonical, Certificate, Digest};
-use files::{Hex, ReportFile, SignedFile, VERSION};
+use files::{Hex, ReportFile, VERSION};
+use signed::{SignedFile, approve};
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -166,7 +170,7 @@ fn sign(session: &Session, peer: &Path, draft: &Draft, out: &Path) -> CliResult<
 }
 
 fn finish(session: &Session, peer: &Path, signed: &[SignedFile]) -> CliResult<()> {
-    let approved = files::approve(&session.genesis_file().genesis, session.actor(), signed)?;
+    let approved = approve(&session.genesis_file().genesis, session.actor(), signed)?;
     run_peer("install", peer, &approved.encode())?;
     say!("The resume is installed. It is in force when the signers' peers run.");
     say!("Start yours:\n  e2l-peer --config {}", shell_quote(peer));

@@ -40,7 +40,7 @@ pub enum TokenCommand {
 }
 
 #[derive(Serialize)]
-struct Shown {
+struct TokenRow {
     id: String,
     names: String,
     uses_left: u32,
@@ -96,7 +96,7 @@ async fn create(session: &Session, names: &str, uses: u32, ttl: Duration) -> Cli
 }
 
 fn print(session: &Session, tokens: Vec<wire::Token>) -> CliResult<()> {
-    let items = Vec::from_iter(tokens.into_iter().map(|token| Shown {
+    let items = Vec::from_iter(tokens.into_iter().map(|token| TokenRow {
         id: hex::encode(&token.id).chars().take(ID_DIGITS).collect(),
         names: token.names,
         uses_left: token.uses,

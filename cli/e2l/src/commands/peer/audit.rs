@@ -46,7 +46,7 @@ pub struct AuditArgs {
 }
 
 /// The result of auditing one ledger.
-struct Audited {
+struct AuditResult {
     actor: String,
     height: u64,
     transactions: u64,
@@ -97,12 +97,12 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
         let anchor = &anchor.afresh();
         let replayer = args.replay.then(|| offline.replayer()).transpose()?;
         let ledger = offline.ledger(data_dir)?;
-        let mut audited = Audited::of(data_dir.display().to_string());
+        let mut audited = AuditResult::of(data_dir.display().to_string());
         let mut auditor = Auditor::new(anchor, session.genesis_header());
         audited.finding = read(
             &mut auditor,
             (ledger, anchor),
-            Passing(replayer, export),
+            BlockConsumers(replayer, export),
             &mut audited,
         )
         .err();
@@ -129,10 +129,10 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
             )
         })?;
         let replayer = args.replay.then(|| offline.replayer()).transpose()?;
-        let mut audited = Audited::of(actor);
+        let mut audited = AuditResult::of(actor);
         let mut auditor = Auditor::new(anchor, session.genesis_header());
-        let passing = Passing(replayer, export.clone());
-        let walked = walk(&mut auditor, (&client, anchor), passing, &mut audited).await;
+        let consumers = BlockConsumers(replayer, export.clone());
+        let walked = walk(&mut auditor, (&client, anchor), consumers, &mut audited).await;
         audited.finding = walked.err();
         audited.take(&auditor);
         audited.contains(known);
@@ -167,14 +167,14 @@ fn export(session: &Session, args: &AuditArgs) -> CliResult<Option<Export>> {
 }
 
 /// The optional consumers of each verified block: the replay and the export.
-struct Passing(Option<Replayer>, Option<Export>);
+struct BlockConsumers(Option<Replayer>, Option<Export>);
 
-impl Passing {
+impl BlockConsumers {
     /// Verifies one block, and then replays and exports it as requested.
     fn take(
         &mut self,
         auditor: &mut Auditor<'_>,
-        audited: &mut Audited,
+        audited: &mut AuditResult,
         encoded: &[u8],
         proof: &[u8],
     ) -> Result<(), Finding> {
@@ -198,7 +198,7 @@ impl Passing {
 }
 
 /// Advances the user's checkpoint file, if there is one, to the newest audited block.
-fn move_checkpoint(session: &Session, anchor: &Anchor, all: &[Audited]) -> CliResult<()> {
+fn move_checkpoint(session: &Session, anchor: &Anchor, all: &[AuditResult]) -> CliResult<()> {
     let newest = all.iter().filter_map(|audited| audited.newest.as_ref());
     let newest = newest.max_by_key(|proof| proof.header.height);
     let (Some(path), Some(proof)) = (session.checkpoint(), newest) else {
@@ -229,7 +229,7 @@ fn actors(session: &Session, named: &[String]) -> CliResult<Vec<String>> {
     }
 }
 
-impl Audited {
+impl AuditResult {
     fn of(actor: String) -> Self {
         Self {
             actor,
@@ -274,8 +274,8 @@ impl Audited {
 async fn walk(
     auditor: &mut Auditor<'_>,
     (client, anchor): (&LedgerClient, &Anchor),
-    mut passing: Passing,
-    audited: &mut Audited,
+    mut consumers: BlockConsumers,
+    audited: &mut AuditResult,
 ) -> Result<(), Finding> {
     let unreachable = |error: ClientError| Finding::Unreachable(error.to_string());
     let tip = client.status().await.map_err(unreachable)?.final_height;
@@ -288,10 +288,10 @@ async fn walk(
     let mut progress = Progress::new(&audited.actor, "block", tip);
     while let Some(reply) = blocks.next().await {
         let reply = reply.map_err(unreachable)?;
-        passing.take(auditor, audited, &reply.block, &reply.finality)?;
+        consumers.take(auditor, audited, &reply.block, &reply.finality)?;
         progress.show(auditor.height());
     }
-    if let Some(export) = &passing.1 {
+    if let Some(export) = &consumers.1 {
         export.write_failed_proposals(client).await?;
     }
     Ok(())
@@ -301,19 +301,19 @@ async fn walk(
 fn read(
     auditor: &mut Auditor<'_>,
     (mut ledger, anchor): (LedgerFiles, &Anchor),
-    mut passing: Passing,
-    audited: &mut Audited,
+    mut consumers: BlockConsumers,
+    audited: &mut AuditResult,
 ) -> Result<(), Finding> {
     let mut progress = Progress::new("files", "block", 0);
     while let Some((encoded, proof)) = ledger.next(&mut progress.all, anchor)? {
-        passing.take(auditor, audited, &encoded, &proof)?;
+        consumers.take(auditor, audited, &encoded, &proof)?;
         progress.show(auditor.height());
     }
     Ok(())
 }
 
 /// Describes the first height at which two of the ledgers differ, if any do.
-fn first_difference(all: &[Audited]) -> Option<String> {
+fn first_difference(all: &[AuditResult]) -> Option<String> {
     // Two ledgers can differ above the end of a shorter third one.
     let longest = all.iter().rev().max_by_key(|audited| audited.headers.len())?;
     for other in all {
@@ -331,7 +331,7 @@ fn first_difference(all: &[Audited]) -> Option<String> {
     None
 }
 
-fn print(session: &Session, all: &[Audited]) -> CliResult<()> {
+fn print(session: &Session, all: &[AuditResult]) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("LEDGER OF"),
         Column::new("BLOCKS").right(),
@@ -373,7 +373,7 @@ fn print(session: &Session, all: &[Audited]) -> CliResult<()> {
     listing.print(session.format())
 }
 
-fn verdict(session: &Session, all: &[Audited], replayed: bool) -> CliResult<()> {
+fn verdict(session: &Session, all: &[AuditResult], replayed: bool) -> CliResult<()> {
     let mut findings: BTreeMap<u8, String> = BTreeMap::new();
     for audited in all {
         let (exit, why) = match &audited.finding {
@@ -415,9 +415,9 @@ mod tests {
 
     #[test]
     fn a_short_ledger_hides_no_fork_of_the_others() {
-        let ledger = |actor: &str, blocks: &[u8]| Audited {
+        let ledger = |actor: &str, blocks: &[u8]| AuditResult {
             headers: blocks.iter().map(|byte| Digest([*byte; 32])).collect(),
-            ..Audited::of(actor.to_owned())
+            ..AuditResult::of(actor.to_owned())
         };
         let all = [
             ledger("liar", &[1]),

@@ -1,6 +1,6 @@
 //! `e2l peer move`: announces a new address of the actor's own peer.
 
-use crate::commands::proposal::{Lifetime, propose};
+use crate::commands::proposal::{Lifetime, answers, propose};
 use crate::error::{CliError, CliResult, Exit};
 use crate::session::Session;
 use crate::values::overrides::Override;
@@ -10,7 +10,7 @@ use futures::future::join_all;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Longest wait for the new address, and for each other peer.
+/// Longest wait for resolving a host name.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub async fn run(session: &Session, address: &str, life: &Lifetime) -> CliResult<()> {
@@ -125,13 +125,5 @@ async fn answers_at(client: &LedgerClient, peer: &PeerAddress, address: &str) ->
     match client.with_peers(vec![moved]) {
         Ok(client) => answers(&client, &peer.actor).await,
         Err(_) => false,
-    }
-}
-
-/// Whether an actor's peer answers within five seconds.
-pub async fn answers(client: &LedgerClient, actor: &str) -> bool {
-    match client.only(actor) {
-        Some(peer) => matches!(timeout(TIMEOUT, peer.status()).await, Ok(Ok(_))),
-        None => false,
     }
 }

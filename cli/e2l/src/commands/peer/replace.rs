@@ -81,7 +81,8 @@ fn new_signing_key(session: &Session, path: &Path) -> CliResult<PublicKey> {
     }
 }
 
-/// Prints the setting with which the new peer finds the others. It starts with the genesis, which knows no later actor and no later address.
+/// Prints the setting with which the new peer finds the others. It starts with the genesis, which knows no
+/// later actor and no later address.
 fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
     let (own, founders) = (
         session.actor(),

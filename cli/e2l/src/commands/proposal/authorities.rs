@@ -27,8 +27,8 @@ pub(crate) fn authority_digest(der: &[u8]) -> Digest {
     Domain::Certificate.hash(der)
 }
 
-/// Completes a list of CA certificates (DER): if it lacks main or enrolment authorities, the actor's current ones are kept.
-/// The result lists the main authorities first.
+/// Completes a list of CA certificates (DER): if it lacks main or enrolment authorities, the actor's current
+/// ones are kept. The result lists the main authorities first.
 pub(super) fn with_other_kind(mut named: Vec<Vec<u8>>, actor: &str, config: &InForce) -> Vec<Vec<u8>> {
     let kinds = Vec::from_iter(named.iter().map(|der| is_enrolment_authority(der)));
     let present = config
@@ -74,7 +74,8 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
     lines
 }
 
-/// Shows the proposer the digests of an actor's new authorities, which the approvers will ask for. Warns if the actor loses one.
+/// Shows the proposer the digests of an actor's new authorities, which the approvers will ask for. Warns if
+/// the actor loses one.
 pub(super) fn note_changes(session: &Session, actor: &str, authorities: &[Vec<u8>], config: &InForce) {
     let known = config.actor(actor).map_or(&[][..], |actor| &actor.authorities);
     for der in authorities.iter().filter(|der| !known.contains(der)) {
@@ -112,7 +113,8 @@ pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<
             ),
             format!("have `{actor}` make one of at most {MAX_APPROVED_BYTES} bytes"),
         )),
-        // A longer list from the genesis may only shrink. Copies of a known authority cost as much as new ones.
+        // A longer list from the genesis may only shrink. Copies of a known authority cost as much as new
+        // ones.
         new if proposed.len() > MAX_APPROVED && (new.is_some() || proposed.len() >= known.len()) => {
             Err(CliError::refused(
                 format!(
@@ -166,7 +168,8 @@ pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliRes
     ))
 }
 
-/// Checks that the caller's actor gets only new authorities that the caller has named. `named` holds their certificates (DER).
+/// Checks that the caller's actor gets only new authorities that the caller has named. `named` holds their
+/// certificates (DER).
 ///
 /// # Errors
 /// The change gives the actor another authority.

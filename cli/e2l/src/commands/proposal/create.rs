@@ -245,7 +245,8 @@ pub(crate) async fn propose(
     propose_changes(session, vec![change], components, life).await
 }
 
-/// Proposes that these actors leave together, and prints the proposal's id. The same proposal revokes the keys of the certificates in `revoked`.
+/// Proposes that these actors leave together, and prints the proposal's id. The same proposal revokes the
+/// keys of the certificates in `revoked`.
 pub(crate) async fn propose_removal(
     session: &Session,
     actors: &[String],
@@ -352,7 +353,8 @@ async fn revocation(session: &Session, named: &[String], life: &Lifetime) -> Cli
     Ok((Change::Revoke(keys), life))
 }
 
-/// Refuses a certificate whose key belongs to another actor on the ledger. An attacker could use such a certificate to get that key revoked.
+/// Refuses a certificate whose key belongs to another actor on the ledger. An attacker could use such a
+/// certificate to get that key revoked.
 async fn check_holder(
     session: &Session,
     holders: &Holders<'_>,

@@ -105,7 +105,7 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
     let done = postdated_request(session, call, blocks).await?;
     let code = done.result.code;
     let refused = || refusal(id, &done.result);
-    let said_before = match code {
+    let decided_before = match code {
         ValidationCode::Valid => false,
         ValidationCode::AlreadyDecided | ValidationCode::ProposalClosed => true,
         _ => return Err(refused()),
@@ -113,10 +113,10 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
     let (record, block) = record(session, id).await?;
     let own = record.votes.get(session.actor());
     // Repeating a decision is not an error: the caller may have missed the first answer.
-    if said_before && own.is_none_or(|vote| vote.approves != approves) {
+    if decided_before && own.is_none_or(|vote| vote.approves != approves) {
         return Err(refused());
     }
-    let word = if said_before {
+    let word = if decided_before {
         format!("{word} before, as seen")
     } else {
         word.to_owned()
@@ -125,7 +125,7 @@ pub(super) async fn conclude(session: &Session, id: &Digest, call: Call, stance:
     session.note(&format!(
         "{word} at height {}; {}",
         done.block.header.height,
-        standing(session, &record, block.header.height),
+        status_line(session, &record, block.header.height),
     ));
     advise(session, id, record, stance)
 }
@@ -175,7 +175,7 @@ fn advise(session: &Session, id: &Digest, record: ProposalRecord, stance: Stance
     }
 }
 
-fn standing(session: &Session, record: &ProposalRecord, height: u64) -> String {
+fn status_line(session: &Session, record: &ProposalRecord, height: u64) -> String {
     let status = record.status_at(height);
     match awaited(session, record, height) {
         Some(actors) => format!("the proposal is {status} and waits for {actors}"),

@@ -23,7 +23,8 @@ pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     }
 }
 
-/// Compiles a proposed component. A leader could show a proposal without its component, and order both after the approvals.
+/// Compiles a proposed component. A leader could show a proposal without its component, and order both after
+/// the approvals.
 async fn check_component(session: &Session, definition: &ChaincodeDefinition) -> CliResult<()> {
     let digest = &definition.digest;
     let bytes = match component_bytes(session, digest).await? {

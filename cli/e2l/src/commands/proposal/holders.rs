@@ -1,4 +1,5 @@
-//! Finds the holder of a key. Any actor can issue a certificate for another actor's public key, so only a signature shows who holds it.
+//! Finds the holder of a key. Any actor can issue a certificate for another actor's public key, so only a
+//! signature shows who holds it.
 
 use crate::error::CliResult;
 use crate::session::Session;
@@ -20,7 +21,8 @@ pub(super) struct Holders<'a> {
 }
 
 impl<'a> Holders<'a> {
-    /// Gets the certificate of each peer in the session's configuration. A peer that does not answer is skipped.
+    /// Gets the certificate of each peer in the session's configuration. A peer that does not answer is
+    /// skipped.
     pub(super) async fn read(session: &'a Session) -> Self {
         let config = session.config();
         let handshakes = config.actors.iter().map(async |actor| {

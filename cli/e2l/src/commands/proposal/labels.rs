@@ -1,4 +1,5 @@
-//! Guards against dropping a label by mistake. A proposal replaces the whole list, and what is not recorded can never be billed.
+//! Guards against dropping a label by mistake. A proposal replaces the whole list, and what is not recorded
+//! can never be billed.
 
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;

@@ -26,6 +26,7 @@ pub(crate) use authorities::authority_digest;
 pub use create::CreateCommand;
 pub(crate) use create::{Lifetime, parse_finality, parse_policy, propose, propose_removal};
 pub(crate) use decide::resolve;
+pub(crate) use quorum::answers;
 pub(crate) use read::record;
 pub(crate) use readable::sole_change;
 pub(crate) use show::{changed_limits, show};

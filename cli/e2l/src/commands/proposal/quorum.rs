@@ -1,16 +1,23 @@
-//! Keeps an admin from making the ledger depend on voters that are down. Without a quorum, no block could undo that change.
+//! Keeps an admin from making the ledger depend on voters that are down. Without a quorum, no block could
+//! undo that change.
 
-use crate::commands::peer::answers;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use crate::values::overrides::Override;
+use e2l_client::LedgerClient;
 use e2l_ledger::governance::Change;
 use futures::future::join_all;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// Longest wait for a peer's status.
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Checks that enough voters answer to meet the finality policy after these changes.
 ///
 /// # Errors
-/// A running peer would lose its vote or the quorum would grow, and too few voters answer. Or no peer answers.
+/// A running peer would lose its vote or the quorum would grow, and too few voters answer. Or no peer
+/// answers.
 pub(super) async fn check<'a>(
     session: &Session,
     changes: impl IntoIterator<Item = &'a Change>,
@@ -48,4 +55,12 @@ pub(super) async fn check<'a>(
         ),
         "start those peers, or remove their actors first. If they run and only this machine cannot reach them, add --allow absent-peers",
     ))
+}
+
+/// Returns whether an actor's peer answers within five seconds.
+pub(crate) async fn answers(client: &LedgerClient, actor: &str) -> bool {
+    match client.only(actor) {
+        Some(peer) => matches!(timeout(TIMEOUT, peer.status()).await, Ok(Ok(_))),
+        None => false,
+    }
 }

@@ -33,7 +33,8 @@ async fn value_or_default<T: Canonical + Default>(
     ))
 }
 
-/// Lists proposal ids: open, then preparing, then at most `most_closed` closed ones, newest first. Also returns the block that proves the index.
+/// Lists proposal ids: open, then preparing, then at most `most_closed` closed ones, newest first. Also
+/// returns the block that proves the index.
 pub(super) async fn listed(session: &Session, most_closed: usize) -> CliResult<(Vec<Digest>, FinalHeader)> {
     // The index counts a proposal that is being prepared as closed, so later proposals can push it out.
     let (Preparations { queue }, _) = value_or_default(session, &StateKey::preparations()).await?;
@@ -95,7 +96,8 @@ pub(super) async fn arrived(session: &Session, id: &Digest) -> CliResult<Governa
     })
 }
 
-/// Fetches a proposed component from any peer, even if its block is not final yet. The bytes are checked against the digest.
+/// Fetches a proposed component from any peer, even if its block is not final yet. The bytes are checked
+/// against the digest.
 pub(super) async fn arrived_component(session: &Session, digest: &Digest) -> Option<Vec<u8>> {
     let ask = async |peer: &LedgerClient| {
         let (bytes, _) = peer.newest_state_value(&StateKey::component(digest)).await.ok()?;

@@ -1,4 +1,5 @@
-//! Refuses proposals that are hard to read. A proposer could hide a change among other changes or in a long text.
+//! Refuses proposals that are hard to read. A proposer could hide a change among other changes or in a long
+//! text.
 
 use crate::error::{CliError, CliResult};
 use e2l_ledger::governance::{Change, GovernanceProposal};

@@ -1,7 +1,7 @@
 //! Tries a new `eventdb` or `collector` with ordinary events, before an actor proposes or approves it.
 //!
-//! If such a contract fails, events become gaps or lose their labels, and no later change brings them back. The trial runs on an empty ledger
-//! with default limits, so it finds mistakes, but not malice.
+//! If such a contract fails, events become gaps or lose their labels, and no later change brings them back.
+//! The trial runs on an empty ledger with default limits, so it finds mistakes, but not malice.
 
 use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
@@ -27,7 +27,8 @@ const OWNER: &str = "shop";
 /// Checks that a component can do its job under `name`.
 ///
 /// # Errors
-/// It is an unrelated contract, its preparation would delete state, it fails on an event, or the trial's ledger cannot be made.
+/// It is an unrelated contract, its preparation would delete state, it fails on an event, or the trial's
+/// ledger cannot be made.
 pub(crate) fn check(session: &Session, component: &Component, name: &str) -> CliResult<()> {
     component.check_deployed_as(name)?;
     if component.prepares && !session.allows(Override::ReusedVersion) {

@@ -1,4 +1,5 @@
-//! Reads another system's bill, as spreadsheets and clouds write it. Where a file allows two readings, it asks for an option.
+//! Reads another system's bill, as spreadsheets and clouds write it. Where a file allows two readings, it
+//! asks for an option.
 
 mod csv;
 mod numbers;

@@ -1,25 +1,23 @@
 //! `e2l statement draft` and `issue`.
 
-use super::file::OutFile;
-use super::state::is_as_issued;
-use super::tasks::warn_of_unconfirmed;
-use super::unexcluded::{check_excluded, warn_of_unexcluded};
+use super::checks::{check_as_issued, check_excluded, warn_of_unconfirmed, warn_of_unexcluded};
+use super::file::{OutFile, Source, reader};
 use super::{StatementName, show};
-use crate::commands::billing::{EndArgs, Wanted, caller, only, say};
+use crate::commands::billing::{EndArgs, TariffArgs, caller, only, send_message};
 use crate::commands::tariff::check_statement;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use crate::unix_now_nano;
 use e2l_billing::contract::{Deed, Extra, logs};
 use e2l_billing::{Biller, BillingError, Draft, Record, Statement};
-use e2l_reader::{Keeping, Verifier};
+use e2l_reader::Verifier;
 use e2l_usage::EVENTS_CONTRACT;
 
 /// Arguments of `e2l statement draft` and `issue`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DraftArgs {
     #[command(flatten)]
-    tariff: Wanted,
+    tariff: TariffArgs,
     /// Select the tariff by its customer instead
     #[arg(long, value_name = "ACTOR", conflicts_with_all = ["tariff", "tariff_option"])]
     customer: Option<String>,
@@ -47,15 +45,6 @@ fn extra(text: &str) -> Result<Extra, String> {
     };
     extra.check()?;
     Ok(extra)
-}
-
-/// A client that keeps every proof that it receives, for the statement's file.
-pub(super) type Source = Keeping<e2l_client::LedgerClient>;
-
-/// Creates a verifier that keeps its proofs. It starts from the genesis alone, as the file's receiver will.
-pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
-    let anchor = session.fresh_anchor();
-    session.since_checkpoint(Verifier::new(Keeping::new(session.client().clone()), anchor))
 }
 
 /// Whether a new statement is only shown, or also issued.
@@ -136,7 +125,9 @@ async fn issue(
     let issued = statement
         .issued()
         .ok_or_else(|| CliError::usage("the statement bills no time", "name a later end with --until"))?;
-    let block = say(session, &name.tariff, Deed::Issue(issued)).await?.block;
+    let block = send_message(session, &name.tariff, Deed::Issue(issued))
+        .await?
+        .block;
     // Drop the kept proofs that are out of date: the file must prove the issuing, and the blocks since the
     // draft.
     verifier
@@ -162,5 +153,5 @@ async fn issue(
         session.note(&out.write(session, verifier, (&record, &again)).await?);
     }
     show::statement(session, &again, Some(&record))?;
-    is_as_issued(&name, &(record, again))
+    check_as_issued(&name, &(record, again))
 }

@@ -1,13 +1,12 @@
 //! `e2l statement list`.
 
-use super::state::day_and_time;
-use crate::commands::billing::{Whose, biller, tariff_names, unagreed};
+use crate::commands::billing::{ScopeArgs, biller, tariff_names, unagreed};
 use crate::error::CliResult;
-use crate::output::{Cell, Column, Listing, Style, Table};
+use crate::output::{Cell, Column, Listing, Style, Table, stamp};
 use crate::session::Session;
 use serde_json::{Value, json};
 
-pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
+pub(super) async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("STATEMENT").names(),
         Column::new("CUSTOMER").names().optional(2),
@@ -17,7 +16,7 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
         Column::new("STATE SINCE (UTC)").optional(1),
     ]);
     let mut items: Vec<Value> = Vec::new();
-    for name in tariff_names(session, whose).await? {
+    for name in tariff_names(session, scope).await? {
         if unagreed(session, &name).await?.is_some() {
             continue;
         }
@@ -76,4 +75,9 @@ pub(super) async fn list(session: &Session, whose: Whose) -> CliResult<()> {
         session.note("there is no statement yet: `e2l statement issue`");
     }
     Ok(())
+}
+
+/// Formats nanoseconds since the Unix epoch as a UTC date and time, without seconds.
+fn day_and_time(nano: i64) -> String {
+    stamp(nano).chars().take(16).collect()
 }

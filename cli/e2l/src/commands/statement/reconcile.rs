@@ -2,10 +2,9 @@
 
 use super::StatementName;
 use super::bill_file::{BillFile, FormatArgs};
-use super::file::{OutFile, with_proofs, write_json};
-use super::issue::reader;
+use super::file::{OutFile, reader, with_proofs, write_json};
 use super::show::event_objects;
-use crate::commands::billing::{DATA_DECIMALS, EndArgs, Wanted};
+use crate::commands::billing::{DATA_DECIMALS, EndArgs, TariffArgs};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_id, stamp};
 use crate::session::{Session, say_wrapped};
@@ -29,7 +28,7 @@ pub struct ReconcileArgs {
     #[arg(value_name = "BILL")]
     bill: PathBuf,
     #[command(flatten)]
-    tariff: Wanted,
+    tariff: TariffArgs,
     /// Compare with this statement, as ISSUER/TARIFF/NUMBER [default: a draft of the next one]
     #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["tariff", "tariff_option", "month", "until"])]
     statement: Option<StatementName>,

@@ -201,7 +201,7 @@ fn not_valid(file: &StatementFile, error: &NotValid) -> CliError {
                 "use the release of e2l that has written it, or a later one",
             );
         }
-        NotValid::Other(computed) => match difference(&json!(file.statement), &json!(computed)) {
+        NotValid::Other(recomputed) => match difference(&json!(file.statement), &json!(recomputed)) {
             Some((field, claimed, proven)) => format!(
                 "it says that `{field}` is {}, but its proofs give {}",
                 quoted(claimed),

@@ -58,20 +58,21 @@ pub async fn run(session: &Session) -> CliResult<()> {
     let (mut items, mut silent): (Vec<Value>, usize) = (Vec::new(), 0);
     let (mut troubles, mut expiring, mut limited) = (Vec::new(), Vec::new(), Vec::new());
     for status in &reply.collectors {
-        let said = said(status)?;
+        let heartbeat = heartbeat_of(status)?;
         silent += usize::from(status.silent);
-        expiring.extend(expiry(status, &said, unix_now()));
-        troubles.extend(said.troubles.as_ref().map(|said| {
-            let (said, moment) = (sanitise(said), stamp(status.heartbeat_time_nano));
-            format!("{} said at {moment} UTC: {said}", status.member)
+        expiring.extend(expiry(status, &heartbeat, unix_now()));
+        troubles.extend(heartbeat.troubles.as_ref().map(|alarms| {
+            let (alarms, moment) = (sanitise(alarms), stamp(status.heartbeat_time_nano));
+            format!("{} said at {moment} UTC: {alarms}", status.member)
         }));
         limited.extend(
-            said.selector
+            heartbeat
+                .selector
                 .as_ref()
                 .map(|only| format!("{} records only {}", status.member, sanitise(only))),
         );
-        table.push(row(status, &said));
-        items.push(item(status, &said));
+        table.push(row(status, &heartbeat));
+        items.push(item(status, &heartbeat));
     }
     let listing = Listing {
         columns: &FIELDS,
@@ -106,12 +107,12 @@ pub async fn run(session: &Session) -> CliResult<()> {
 /// As for [`run`].
 pub async fn objects(session: &Session) -> CliResult<Vec<Value>> {
     let reply = session.client().collectors().await?;
-    let object = |status: &CollectorStatus| Ok(item(status, &said(status)?));
+    let object = |status: &CollectorStatus| Ok(item(status, &heartbeat_of(status)?));
     reply.collectors.iter().map(object).collect()
 }
 
 /// Decodes a collector's newest heartbeat. Returns an empty heartbeat if it has sent none.
-fn said(status: &CollectorStatus) -> CliResult<Heartbeat> {
+fn heartbeat_of(status: &CollectorStatus) -> CliResult<Heartbeat> {
     if status.heartbeat.is_empty() {
         return Ok(Heartbeat::default());
     }
@@ -128,8 +129,8 @@ fn said(status: &CollectorStatus) -> CliResult<Heartbeat> {
 }
 
 /// Returns a note to renew a collector's certificate. A heartbeat names the expiry only when renewal is due.
-fn expiry(status: &CollectorStatus, said: &Heartbeat, now: i64) -> Option<String> {
-    let ends = said.certificate_expires?;
+fn expiry(status: &CollectorStatus, heartbeat: &Heartbeat, now: i64) -> Option<String> {
+    let ends = heartbeat.certificate_expires?;
     let when = EndsIn { ends, now };
     Some(format!(
         "the certificate of {} {when}: renew it with `e2l network cert renew`",
@@ -137,23 +138,25 @@ fn expiry(status: &CollectorStatus, said: &Heartbeat, now: i64) -> Option<String
     ))
 }
 
-fn state(status: &CollectorStatus, said: &Heartbeat) -> (&'static str, Style) {
+fn state(status: &CollectorStatus, heartbeat: &Heartbeat) -> (&'static str, Style) {
     match (status.silent, status.heartbeat.is_empty()) {
         (true, _) => ("silent", Style::Bad),
         // The collector is running, but its heartbeat reports alarms.
-        (false, false) if said.troubles.is_some() => ("in trouble", Style::Bad),
+        (false, false) if heartbeat.troubles.is_some() => ("in trouble", Style::Bad),
         (false, false) => ("heard", Style::Good),
         // The collector has not announced heartbeats yet, or its source is not a container engine.
         (false, true) => ("no heartbeat", Style::Dim),
     }
 }
 
-fn row(status: &CollectorStatus, said: &Heartbeat) -> Vec<Cell> {
+fn row(status: &CollectorStatus, heartbeat: &Heartbeat) -> Vec<Cell> {
     let text = |text: &Option<String>| text.clone().unwrap_or_default();
-    let (state, style) = state(status, said);
+    let (state, style) = state(status, heartbeat);
     let count = |count: Option<u64>| count.map_or_else(String::new, |count| count.to_string());
-    let lag = said.lag_ms.map_or_else(String::new, |lag| format!("{lag} ms"));
-    let clocks = match (said.engine_ahead_ms, said.peers_ahead_ms) {
+    let lag = heartbeat
+        .lag_ms
+        .map_or_else(String::new, |lag| format!("{lag} ms"));
+    let clocks = match (heartbeat.engine_ahead_ms, heartbeat.peers_ahead_ms) {
         (Some(engine), Some(peers)) => format!("{engine:+}, {peers:+} ms"),
         _ => String::new(),
     };
@@ -162,14 +165,14 @@ fn row(status: &CollectorStatus, said: &Heartbeat) -> Vec<Cell> {
         Cell::new(state, style),
         Cell::new(stamp(status.last_time_nano), Style::Dim),
         Cell::from(status.last_batch.to_string()),
-        Cell::from(count(said.spooled)),
+        Cell::from(count(heartbeat.spooled)),
         Cell::from(lag),
         Cell::from(clocks),
-        Cell::from(count(said.gaps)),
-        Cell::from(text(&said.version)),
-        Cell::new(code(&text(&said.component)), Style::Dim),
-        Cell::new(short_id(&text(&said.executable)), Style::Dim),
-        Cell::from(text(&said.source)),
+        Cell::from(count(heartbeat.gaps)),
+        Cell::from(text(&heartbeat.version)),
+        Cell::new(code(&text(&heartbeat.component)), Style::Dim),
+        Cell::new(short_id(&text(&heartbeat.executable)), Style::Dim),
+        Cell::from(text(&heartbeat.source)),
     ]
 }
 
@@ -181,31 +184,31 @@ fn code(component: &str) -> &str {
     }
 }
 
-fn item(status: &CollectorStatus, said: &Heartbeat) -> Value {
+fn item(status: &CollectorStatus, heartbeat: &Heartbeat) -> Value {
     json!({
         "collector": status.member,
-        "state": state(status, said).0,
-        "troubles": said.troubles,
+        "state": state(status, heartbeat).0,
+        "troubles": heartbeat.troubles,
         "incarnation": status.incarnation,
         "last_batch": status.last_batch,
         "last_height": status.last_height,
         "last_time_nano": status.last_time_nano,
         "heartbeat_time_nano": Some(status.heartbeat_time_nano).filter(|time| *time > 0),
-        "every_s": said.every_s,
-        "spooled": said.spooled,
-        "lag_ms": said.lag_ms,
-        "engine_ahead_ms": said.engine_ahead_ms,
-        "peers_ahead_ms": said.peers_ahead_ms,
-        "gaps": said.gaps,
-        "inferred": said.inferred,
-        "started_nano": said.started_nano,
-        "version": said.version,
-        "component": said.component,
-        "executable": said.executable,
-        "source": said.source,
-        "selector": said.selector,
+        "every_s": heartbeat.every_s,
+        "spooled": heartbeat.spooled,
+        "lag_ms": heartbeat.lag_ms,
+        "engine_ahead_ms": heartbeat.engine_ahead_ms,
+        "peers_ahead_ms": heartbeat.peers_ahead_ms,
+        "gaps": heartbeat.gaps,
+        "inferred": heartbeat.inferred,
+        "started_nano": heartbeat.started_nano,
+        "version": heartbeat.version,
+        "component": heartbeat.component,
+        "executable": heartbeat.executable,
+        "source": heartbeat.source,
+        "selector": heartbeat.selector,
         "statements": status.statements,
-        "certificate_expires": said.certificate_expires,
+        "certificate_expires": heartbeat.certificate_expires,
     })
 }
 
@@ -221,11 +224,11 @@ mod tests {
                 heartbeat: heartbeat.into(),
                 ..CollectorStatus::default()
             };
-            let said = Heartbeat {
+            let heartbeat = Heartbeat {
                 troubles: (!troubles.is_empty()).then(|| troubles.to_owned()),
                 ..Heartbeat::default()
             };
-            state(&status, &said).0
+            state(&status, &heartbeat).0
         };
         assert_eq!(of(false, b"x", ""), "heard");
         assert_eq!(of(false, b"x", "the engine hangs"), "in trouble");

@@ -1,6 +1,6 @@
 //! `e2l tariff exclude` and `include`: both sides agree that statements leave out some events.
 
-use crate::commands::billing::{DATA_DECIMALS, biller, say};
+use crate::commands::billing::{DATA_DECIMALS, biller, send_message};
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Listing, Style, Table, short_id};
 use crate::session::Session;
@@ -73,7 +73,7 @@ pub async fn exclude(
         session.note("dry run: nothing was sent");
         record
     } else {
-        say(session, &args.tariff, Deed::Exclude(exclusion.clone())).await?;
+        send_message(session, &args.tariff, Deed::Exclude(exclusion.clone())).await?;
         biller.record().await?
     };
     if record
@@ -111,7 +111,7 @@ async fn preview(
 
 /// Takes back the caller's `exclude`.
 pub async fn include(session: &Session, args: &ExclusionArgs) -> CliResult<()> {
-    say(session, &args.tariff, Deed::Include(args.exclusion())).await?;
+    send_message(session, &args.tariff, Deed::Include(args.exclusion())).await?;
     session.note(&format!("the exclusion of {} is taken back", args.exclusion()));
     session.note("the next statement may count these events again: see `e2l statement draft`");
     Ok(())

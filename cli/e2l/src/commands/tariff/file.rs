@@ -4,7 +4,8 @@ use e2l_billing::contract::Tariff;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
-/// The ledger has these fields as text, so that no digit is lost. A file may also have them as numbers or dates.
+/// The ledger has these fields as text, so that no digit is lost. A file may also have them as numbers or
+/// dates.
 const EXACT_FIELDS: [&str; 6] = ["from", "price", "free", "above", "paused", "percent"];
 
 /// Reads the text of a tariff file.

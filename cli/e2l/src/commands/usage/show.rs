@@ -13,7 +13,8 @@ use e2l_usage::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufWriter;
 
-/// Characters of a group's name that the table of runs keeps. A collector chooses the name, and each run repeats it.
+/// Characters of a group's name that the table of runs keeps. A collector chooses the name, and each run
+/// repeats it.
 const LONGEST_GROUP: usize = 512;
 
 /// Nanoseconds of a second.

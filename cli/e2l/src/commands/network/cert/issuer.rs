@@ -63,7 +63,7 @@ fn sole_authority(home: &Path, in_use: Option<&Certificate>) -> CliResult<PathBu
     let entries = std::fs::read_dir(home).map_err(|error| CliError::file("read", home, &error))?;
     let mut found = Vec::from_iter(entries.filter_map(|entry| Some(entry.ok()?.path())));
     found.retain(|directory| directory.join("ca.pem").is_file());
-    let doubt = |why: String| {
+    let ambiguous = |why: String| {
         CliError::usage(
             format!("{why}; nothing was written"),
             "name the directory of an authority that the network trusts: --authority DIR",
@@ -80,15 +80,15 @@ fn sole_authority(home: &Path, in_use: Option<&Certificate>) -> CliResult<PathBu
         ));
     }
     let [directory] = found.as_slice() else {
-        return Err(doubt(format!(
+        return Err(ambiguous(format!(
             "{} holds {} authorities",
             home.display(),
             found.len()
         )));
     };
-    let der = read_certificate(&directory.join("ca.pem")).map_err(|error| doubt(error.to_string()))?;
+    let der = read_certificate(&directory.join("ca.pem")).map_err(|error| ambiguous(error.to_string()))?;
     match in_use {
-        Some(certificate) if !certificate.is_issued_by(&der) => Err(doubt(format!(
+        Some(certificate) if !certificate.is_issued_by(&der) => Err(ambiguous(format!(
             "{} has not issued the certificate of {}, so it may be retired",
             directory.display(),
             certificate.member()

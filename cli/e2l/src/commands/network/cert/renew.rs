@@ -1,6 +1,6 @@
 //! `e2l network cert renew`: replaces certificates and keys in place.
 
-use super::{MadeTable, issuer};
+use super::{CertificateTable, issuer};
 use crate::error::{CliError, CliResult};
 use crate::output::Style;
 use crate::session::say_wrapped;
@@ -54,7 +54,7 @@ pub(super) fn run(args: &RenewArgs, settings: &Settings) -> CliResult<()> {
             "name a member's certificate, or make a new authority with `e2l network cert authority`",
         ));
     }
-    let mut table = MadeTable::default();
+    let mut table = CertificateTable::default();
     for renewal in &renewals {
         let (path, key) = (renewal.path, renewal.path.with_extension("key"));
         let replaced = renewal.issued.replace(path, &key);

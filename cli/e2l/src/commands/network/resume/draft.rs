@@ -117,7 +117,8 @@ impl<'a> Verified<'a> {
 }
 
 impl Draft {
-    /// Drafts the resume that the reporting actors sign. It also revokes the keys that dropped final blocks have revoked.
+    /// Drafts the resume that the reporting actors sign. It also revokes the keys that dropped final blocks
+    /// have revoked.
     pub fn new(
         genesis: &Genesis,
         files: &[ReportFile],
@@ -234,8 +235,8 @@ fn verify_all<'a>(files: &'a [ReportFile], genesis: (&'a Header, &Anchor)) -> Cl
     Ok(reports.into_values().collect())
 }
 
-/// Chooses the base. `certified` is the highest block with a quorum certificate, or the genesis. An unfinal change of the
-/// configuration counts only if two signers report it.
+/// Chooses the base. `certified` is the highest block with a quorum certificate, or the genesis. An unfinal
+/// change of the configuration counts only if two signers report it.
 fn base_of(reports: &[Verified<'_>], known: &Known<'_>, certified: BlockId) -> CliResult<BlockId> {
     let chain = ancestors(known, certified);
     // A block that only one signer reports may be invented, and its configuration could make the liar's keys

@@ -1,7 +1,8 @@
 //! Drafts, signs and finishes resumes of made-up headers.
 
 use super::draft::Draft;
-use super::files::{self, Hex, ReportFile, SignedFile, VERSION, approve};
+use super::files::{self, Hex, ReportFile, VERSION};
+use super::signed::{SignedFile, approve};
 use super::summary;
 use crate::error::CliResult;
 use e2l_identity::{ActorPlan, Identity, Terms, create_network, read_signing_key};

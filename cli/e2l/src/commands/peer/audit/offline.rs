@@ -24,7 +24,7 @@ pub struct Offline {
 }
 
 /// An `e2l-peer` child process, which is killed on drop.
-struct Tool {
+struct PeerProcess {
     child: Child,
     output: BufReader<ChildStdout>,
     /// The process's temporary directory, which may hold a whole ledger.
@@ -32,14 +32,14 @@ struct Tool {
 }
 
 /// Reads the blocks of a stopped peer's database, through a child process.
-pub struct LedgerFiles(Tool);
+pub struct LedgerFiles(PeerProcess);
 
 /// Canonical bytes of a block, and of the proof that it is final.
 pub type EncodedBlock = (Vec<u8>, Vec<u8>);
 
 /// Executes blocks again in a child process, and compares their results.
 pub struct Replayer {
-    tool: Tool,
+    tool: PeerProcess,
     input: ChildStdin,
 }
 
@@ -91,7 +91,7 @@ impl Offline {
         Ok(Replayer { tool, input })
     }
 
-    fn start(&self, tool: &str, arguments: [&OsStr; 2]) -> CliResult<(Tool, ChildStdin)> {
+    fn start(&self, tool: &str, arguments: [&OsStr; 2]) -> CliResult<(PeerProcess, ChildStdin)> {
         let scratch = tempfile::tempdir().map_err(temporary)?;
         let mut child = Command::new(&self.program)
             .arg(tool)
@@ -115,7 +115,7 @@ impl Offline {
         };
         let output = BufReader::new(output);
         Ok((
-            Tool {
+            PeerProcess {
                 child,
                 output,
                 _scratch: scratch,
@@ -125,7 +125,7 @@ impl Offline {
     }
 }
 
-impl Tool {
+impl PeerProcess {
     fn answer(&mut self) -> Result<Frame, Finding> {
         match read_frame(&mut self.output) {
             Ok(Some(Frame::Finding(why))) => Err(Finding::False(why)),
@@ -152,7 +152,7 @@ impl Tool {
     }
 }
 
-impl Drop for Tool {
+impl Drop for PeerProcess {
     fn drop(&mut self) {
         // The process may already have exited.
         let _ = self.child.kill();

@@ -7,7 +7,7 @@ use e2l_reader::EventRecord;
 
 /// The kind of id that a filter may be a prefix of.
 #[derive(Debug, Clone, Copy)]
-pub enum Start {
+pub enum IdKind {
     /// A container's id.
     Container,
     /// A Swarm service's id.
@@ -18,18 +18,18 @@ pub enum Start {
 
 /// Checks that all streamed events which match an id prefix belong to one container, service or node.
 #[derive(Debug)]
-pub struct Sole<'a> {
+pub struct UniquePrefix<'a> {
     text: &'a str,
-    start: Start,
+    kind: IdKind,
     known: Option<String>,
 }
 
-impl<'a> Sole<'a> {
+impl<'a> UniquePrefix<'a> {
     /// Creates the check for the filter value `text`.
-    pub fn new(text: &'a str, start: Start) -> Self {
+    pub fn new(text: &'a str, kind: IdKind) -> Self {
         Self {
             text,
-            start,
+            kind,
             known: None,
         }
     }
@@ -40,15 +40,15 @@ impl<'a> Sole<'a> {
     /// The event belongs to a different container, service or node than the earlier events.
     pub fn check(&mut self, event: &EventRecord) -> CliResult<()> {
         let attribute = |name: &str| event.attributes.get(name).map_or("", String::as_str);
-        let (id, name) = match self.start {
-            Start::Node => (attribute(SWARM_NODE_ID), event.sender.as_str()),
-            Start::Service if event.r#type != "service" => {
+        let (id, name) = match self.kind {
+            IdKind::Node => (attribute(SWARM_NODE_ID), event.sender.as_str()),
+            IdKind::Service if event.r#type != "service" => {
                 (attribute(SWARM_SERVICE_ID), attribute(SWARM_SERVICE))
             }
             _ => (event.actor_id.as_str(), attribute("name")),
         };
-        let is_start = name != self.text && id.starts_with(self.text);
-        let found = if is_start { id } else { self.text };
+        let is_prefix = name != self.text && id.starts_with(self.text);
+        let found = if is_prefix { id } else { self.text };
         match &self.known {
             None => self.known = Some(found.to_owned()),
             Some(known) if known == found => {}
