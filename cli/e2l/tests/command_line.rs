@@ -173,7 +173,7 @@ fn a_policy_that_cannot_be_met_is_refused_before_anything_is_written() {
         ("--lifecycle", "-1", "a number of actors from 1 on"),
         ("--lifecycle", "most", "all, two-thirds, majority"),
         ("--lifecycle", "4294967296", "a number of actors"),
-        ("--lifecycle", "4", "wants 4 actors, and only 3 vote"),
+        ("--lifecycle", "4", "needs 4 actors, and only 3 vote"),
         ("--finality", "most", "two-thirds, majority or all"),
         ("--finality", "2", "With a fixed number"),
     ] {

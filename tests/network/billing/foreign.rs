@@ -65,7 +65,7 @@ fn a_bill_is_compared_by_what_its_rows_add_up_to() {
             in_dollars.replace("billingCurrency", "note"),
             &columns,
             0,
-            "says it: currency",
+            "was found for: currency",
         ),
         (one_row("720.9,0.01,7.21,EUR"), &[], 1, "longer"),
         (
