@@ -14,9 +14,7 @@ mod targets;
 mod truth;
 
 // Where the borrowed modules look for each other.
-use borrowed::{
-    self as events, built, error, labels, source_tree, tar, toolchain,
-};
+use borrowed::{self as events, labels};
 
 pub use seeds::{Seed, seeds};
 pub use targets::collector::{engine_event, spool};

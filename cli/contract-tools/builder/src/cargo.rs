@@ -1,4 +1,4 @@
-//! Runs cargo, for someone who looks on or for nobody.
+//! Runs cargo, optionally with streamed output and cancellation.
 
 use crate::error::BuildError;
 use nix::sys::signal::{Signal, killpg};
@@ -9,49 +9,52 @@ use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
 
-/// How often it is asked whether the build shall stop.
-const EVERY: Duration = Duration::from_millis(50);
+/// How often a running build checks for cancellation.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Someone who looks on while a contract is built.
+/// Callbacks and options with which a caller follows a build's output and cancels the build.
 pub struct Onlooker<'a> {
-    /// Whether messages may be coloured.
+    /// Whether cargo's output is coloured.
     pub colour: bool,
-    /// Whether warnings and errors are all that is wanted, without what is compiled in which order.
+    /// Whether cargo prints only warnings and errors, and no progress.
     pub quiet: bool,
-    /// Gets what cargo and the compiler say, as it comes: one line, or the start of one.
+    /// Receives each line of cargo's standard error as it is written, without the line break.
     pub line: &'a mut dyn FnMut(&str),
-    /// Whether the build shall stop.
+    /// Returns true to cancel the build. It is polled every 50 ms.
     pub stopped: &'a (dyn Fn() -> bool + Sync),
 }
 
-/// What cargo came to, and all it said.
-pub(crate) struct Said {
+/// Cargo's exit status and standard error.
+pub(crate) struct CargoOutput {
     pub status: ExitStatus,
     pub text: String,
 }
 
-/// Runs cargo to its end.
+/// Runs cargo and waits until it exits.
 ///
 /// # Errors
-/// It cannot be started, or the onlooker has it stopped.
-pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> Result<Said, BuildError> {
-    let Some(onlooker) = onlooker else {
+/// Cargo cannot be started, or the caller cancels the build.
+pub(crate) fn run(
+    mut command: Command,
+    observer: Option<&mut Onlooker<'_>>,
+) -> Result<CargoOutput, BuildError> {
+    let Some(observer) = observer else {
         let output = command.output().map_err(BuildError::NoCargo)?;
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
-        return Ok(Said {
+        return Ok(CargoOutput {
             status: output.status,
             text,
         });
     };
-    // It writes to a pipe, and would take that for the wish to have no colours.
+    // Cargo would disable colours, because it writes to a pipe.
     command.env(
         "CARGO_TERM_COLOR",
-        if onlooker.colour { "always" } else { "never" },
+        if observer.colour { "always" } else { "never" },
     );
-    if onlooker.quiet {
+    if observer.quiet {
         command.arg("--quiet");
     }
-    // A group of its own: cargo and its compilers are stopped together, and only when the onlooker says so.
+    // In their own process group, cargo and its compilers are stopped together, and only on cancellation.
     command.process_group(0);
     command
         .stdin(Stdio::null())
@@ -60,18 +63,18 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
     let mut child = command.spawn().map_err(BuildError::NoCargo)?;
     let group = i32::try_from(child.id()).map(Pid::from_raw);
     let (read, ended) = channel::<()>();
-    let stopped = onlooker.stopped;
+    let stopped = observer.stopped;
     let text = std::thread::scope(|scope| {
         scope.spawn(move || {
             if let Ok(group) = group {
-                stop_when_told(group, stopped, &ended);
+                kill_on_cancel(group, stopped, &ended);
             }
         });
         let text = child
             .stderr
             .take()
-            .map(|output| listen(output, &mut *onlooker.line));
-        // Before the child is reaped: its id must not be another's when the other thread uses it.
+            .map(|output| forward_lines(output, &mut *observer.line));
+        // End the polling thread before the child is reaped, or it could signal a reused process id.
         drop(read);
         text.unwrap_or_default()
     });
@@ -79,26 +82,26 @@ pub(crate) fn run(mut command: Command, onlooker: Option<&mut Onlooker<'_>>) -> 
     if stopped() && !status.success() {
         return Err(BuildError::Stopped);
     }
-    Ok(Said { status, text })
+    Ok(CargoOutput { status, text })
 }
 
-/// Reads until every process that writes there has ended.
-fn listen(output: impl Read, line: &mut dyn FnMut(&str)) -> String {
+/// Passes each line to `line` until all writers have closed the pipe. Returns the whole text.
+fn forward_lines(output: impl Read, line: &mut dyn FnMut(&str)) -> String {
     let (mut text, mut bytes) = (String::new(), Vec::new());
     let mut reader = BufReader::new(output);
     while reader.read_until(b'\n', &mut bytes).is_ok_and(|count| count > 0) {
-        let said = String::from_utf8_lossy(&bytes);
-        line(said.trim_end_matches('\n'));
-        text.push_str(&said);
+        let decoded = String::from_utf8_lossy(&bytes);
+        line(decoded.trim_end_matches('\n'));
+        text.push_str(&decoded);
         bytes.clear();
     }
     text
 }
 
-fn stop_when_told(group: Pid, stopped: &(dyn Fn() -> bool + Sync), ended: &Receiver<()>) {
-    while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
+fn kill_on_cancel(group: Pid, stopped: &(dyn Fn() -> bool + Sync), ended: &Receiver<()>) {
+    while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         if stopped() {
-            // Fails only if all of it has ended just now, which is what is wanted.
+            // This fails only if the process group has just ended, which is the goal.
             let _ = killpg(group, Signal::SIGTERM);
         }
     }

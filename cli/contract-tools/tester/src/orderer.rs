@@ -1,4 +1,4 @@
-//! What collectors, admins and a leader would sign.
+//! Signs envelopes and block proposals in place of collectors, administrators and the leader.
 
 use crate::call::TestCall;
 use crate::error::TestError;
@@ -9,24 +9,24 @@ use e2l_ledger::{
 };
 use std::collections::BTreeMap;
 
-/// Heights that a request may wait.
+/// Number of blocks after which a request expires.
 const REQUEST_LIFE: u64 = 100;
 
-/// Where a block stands.
-pub(crate) struct Place {
+/// The position of a new block in the chain.
+pub(crate) struct BlockPosition {
     pub network: Digest,
     pub height: u64,
     pub previous: Digest,
     pub time_nano: i64,
 }
 
-/// Signs calls, and orders them.
+/// Turns calls into signed envelopes and block proposals.
 pub(crate) struct Orderer {
     members: Members,
     leader: Member,
     /// Number and digest of each collector's last batch.
     batches: BTreeMap<Member, (u64, Digest)>,
-    /// Requests signed so far.
+    /// Number of requests signed so far, which is also the last nonce.
     requests: u128,
 }
 
@@ -40,10 +40,10 @@ impl Orderer {
         }
     }
 
-    /// A proposal of these calls of one chaincode, each in an envelope of its own, and the leader's certificate.
+    /// Returns a block proposal with one envelope for each call, and the leader's certificate.
     pub fn propose(
         &mut self,
-        place: &Place,
+        position: &BlockPosition,
         chaincode: &str,
         calls: &[TestCall],
     ) -> Result<(SignedProposal, e2l_ledger::Certificate), TestError> {
@@ -59,16 +59,16 @@ impl Orderer {
                 function: call.function.clone(),
                 argument: call.argument.clone(),
             };
-            envelopes.push(self.envelope(place, own, &*signer));
+            envelopes.push(self.envelope(position, own, &*signer));
         }
         let header = ProposalHeader {
-            network: place.network,
+            network: position.network,
             leader: self.leader.clone(),
             term: 1,
-            raft_index: place.height,
-            height: place.height,
-            previous: place.previous,
-            time_nano: place.time_nano,
+            raft_index: position.height,
+            height: position.height,
+            previous: position.previous,
+            time_nano: position.time_nano,
             certificates_root: Digest::ZERO,
             envelopes_root: Digest::ZERO,
             envelopes: 0,
@@ -78,14 +78,14 @@ impl Orderer {
         Ok((proposal, leader.certificate().clone()))
     }
 
-    /// Collectors send batches. Everyone else sends a request, and is refused if it may not.
-    fn envelope(&mut self, place: &Place, call: Call, signer: &dyn Signer) -> Envelope {
+    /// Signs a collector's call as a batch, and any other call as a request. Execution checks the role.
+    fn envelope(&mut self, position: &BlockPosition, call: Call, signer: &dyn Signer) -> Envelope {
         let sender = signer.certificate().member();
         if sender.role != Role::Collector {
             self.requests += 1;
-            let (nonce, expires) = (self.requests.to_be_bytes(), place.height + REQUEST_LIFE);
+            let (nonce, expires) = (self.requests.to_be_bytes(), position.height + REQUEST_LIFE);
             return Envelope::Request(SignedRequest::sign(
-                place.network,
+                position.network,
                 0,
                 nonce,
                 expires,
@@ -96,12 +96,12 @@ impl Orderer {
         let calls = vec![call];
         let (sequence, previous) = self.batches.get(sender).copied().unwrap_or((0, Digest::ZERO));
         let header = BatchHeader {
-            network: place.network,
+            network: position.network,
             sender: sender.clone(),
             incarnation: 1,
             sequence: sequence + 1,
             previous,
-            created_nano: place.time_nano,
+            created_nano: position.time_nano,
             count: 1,
             calls_root: SignedBatch::calls_root(&calls),
             component: None,

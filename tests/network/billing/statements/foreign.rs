@@ -58,14 +58,14 @@ fn a_bill_is_compared_by_what_its_rows_add_up_to() {
             one_row("720,NULL,7.20,EUR"),
             &[],
             0,
-            "NOT compared, because no column was found that says it: price",
+            "NOT compared, because no column was found for: price",
         ),
         (in_dollars.to_owned(), &columns, 1, "has amounts in `USD`"),
         (
             in_dollars.replace("billingCurrency", "note"),
             &columns,
             0,
-            "says it: currency",
+            "was found for: currency",
         ),
         (one_row("720.9,0.01,7.21,EUR"), &[], 1, "longer"),
         (

@@ -1,4 +1,4 @@
-//! `e2l peer audit`: whole ledgers, checked block by block and compared.
+//! `e2l peer audit`: verifies whole ledgers block by block, and compares them.
 
 mod export;
 mod offline;
@@ -20,31 +20,33 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// Requests that are sent at once.
+/// Most concurrent requests to one peer.
 pub(super) const AT_ONCE: usize = 8;
 
-/// Whose ledgers.
+/// Arguments of `e2l peer audit`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct AuditArgs {
-    /// Audit only these actors' peers; may be repeated [default: every voting actor's]
+    /// Audit only this actor's peer; repeatable [default: all voters' peers]
     #[arg(long = "of", value_name = "ACTOR")]
     pub of: Vec<String>,
-    /// Audit the files of a stopped peer instead: its `data_dir`. They are not changed
+    /// Audit the `data_dir` of a stopped peer instead, without changing it
     #[arg(long, value_name = "DIR", conflicts_with = "of")]
     pub data_dir: Option<PathBuf>,
     /// Execute every transaction again, and compare each result and state root
     #[arg(long)]
     pub replay: bool,
-    /// Components of the chaincodes, each `<digest>.wasm`, for --replay and --export [default: those of the actor's peer]
+    /// Directory with the contracts' components (DIGEST.wasm), for --replay and --export [default: that of
+    /// your peer]
     #[arg(long, value_name = "DIR")]
     pub chaincode_dir: Option<PathBuf>,
-    /// Write the genesis, and every block that holds with its proof, into this new directory, for a verifier of your own
+    /// Also write the genesis and each valid block with its proof into this new directory, for an independent
+    /// verifier
     #[arg(long, value_name = "DIR")]
     pub export: Option<PathBuf>,
 }
 
-/// What came of one actor's ledger.
-struct Audited {
+/// The result of auditing one ledger.
+struct AuditResult {
     actor: String,
     height: u64,
     transactions: u64,
@@ -52,16 +54,16 @@ struct Audited {
     sealed: u64,
     /// Digests of the headers, block 1 first.
     headers: Vec<Digest>,
-    /// That the newest block is final.
+    /// The finality proof of the newest verified block.
     newest: Option<FinalHeaderProof>,
     finding: Option<Finding>,
 }
 
-/// Why an audit did not come to the end.
+/// Why the audit of a ledger stopped early.
 pub(super) enum Finding {
-    /// The ledger is not true.
+    /// The ledger fails a check.
     False(String),
-    /// The peer does not answer.
+    /// The audit cannot go on: the peer does not answer, or a local process or file fails.
     Unreachable(String),
 }
 
@@ -90,16 +92,17 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     let offline = Offline::new(session, args.chaincode_dir.as_deref())?;
     let export = export(session, args)?;
     if let Some(data_dir) = &args.data_dir {
-        // The files' changes are made for a verifier that knows only the genesis. The checkpoint is compared with the blocks afterwards.
+        // The files list configuration changes from the genesis on, so start with a fresh anchor. The
+        // checkpoint is compared afterwards.
         let anchor = &anchor.afresh();
         let replayer = args.replay.then(|| offline.replayer()).transpose()?;
         let ledger = offline.ledger(data_dir)?;
-        let mut audited = Audited::of(data_dir.display().to_string());
+        let mut audited = AuditResult::of(data_dir.display().to_string());
         let mut auditor = Auditor::new(anchor, session.genesis_header());
         audited.finding = read(
             &mut auditor,
             (ledger, anchor),
-            Passing(replayer, export),
+            BlockConsumers(replayer, export),
             &mut audited,
         )
         .err();
@@ -113,20 +116,23 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
         verdict(session, &all, args.replay)?;
         return move_checkpoint(session, anchor, &all);
     }
-    // Those who vote now. A peer that does not tell, or lies about it, is found out below.
+    // Audit the current voters. If a peer withholds or forges the configuration, its audit below finds that.
     let current = session.current_client().await;
     let client = current.unwrap_or_else(|_| session.client().clone());
     // A resume that is known now may have abandoned the checkpoint.
     read_checkpoint()?;
     for actor in actors(session, &args.of)? {
-        let client = client
-            .only(&actor)
-            .ok_or_else(|| CliError::usage(format!("actor `{actor}` has no peer"), "name one that has"))?;
+        let client = client.only(&actor).ok_or_else(|| {
+            CliError::usage(
+                format!("actor `{actor}` has no peer"),
+                "name an actor that runs a peer",
+            )
+        })?;
         let replayer = args.replay.then(|| offline.replayer()).transpose()?;
-        let mut audited = Audited::of(actor);
+        let mut audited = AuditResult::of(actor);
         let mut auditor = Auditor::new(anchor, session.genesis_header());
-        let passing = Passing(replayer, export.clone());
-        let walked = walk(&mut auditor, (&client, anchor), passing, &mut audited).await;
+        let consumers = BlockConsumers(replayer, export.clone());
+        let walked = walk(&mut auditor, (&client, anchor), consumers, &mut audited).await;
         audited.finding = walked.err();
         audited.take(&auditor);
         audited.contains(known);
@@ -144,14 +150,15 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     move_checkpoint(session, anchor, &all)
 }
 
-/// Where the ledger is written to, if it is: one ledger, or the files of two would be mixed.
+/// Begins the export that `--export` asks for. It takes only one ledger, because the files of two would be
+/// mixed.
 fn export(session: &Session, args: &AuditArgs) -> CliResult<Option<Export>> {
     let Some(directory) = &args.export else {
         return Ok(None);
     };
     if args.data_dir.is_none() && args.of.len() != 1 {
         return Err(CliError::usage(
-            "an export is of one ledger",
+            "--export writes only one ledger",
             "name its actor with --of ACTOR, or a stopped peer's files with --data-dir",
         ));
     }
@@ -159,15 +166,15 @@ fn export(session: &Session, args: &AuditArgs) -> CliResult<Option<Export>> {
     Export::begin(directory, session.genesis_file(), components.as_deref()).map(Some)
 }
 
-/// What else a block that holds goes through.
-struct Passing(Option<Replayer>, Option<Export>);
+/// The optional consumers of each verified block: the replay and the export.
+struct BlockConsumers(Option<Replayer>, Option<Export>);
 
-impl Passing {
-    /// Checks one block and passes it on.
+impl BlockConsumers {
+    /// Verifies one block, and then replays and exports it as requested.
     fn take(
         &mut self,
         auditor: &mut Auditor<'_>,
-        audited: &mut Audited,
+        audited: &mut AuditResult,
         encoded: &[u8],
         proof: &[u8],
     ) -> Result<(), Finding> {
@@ -190,8 +197,8 @@ impl Passing {
     }
 }
 
-/// The newest block that was audited is the next checkpoint, if the user keeps one.
-fn move_checkpoint(session: &Session, anchor: &Anchor, all: &[Audited]) -> CliResult<()> {
+/// Advances the user's checkpoint file, if there is one, to the newest audited block.
+fn move_checkpoint(session: &Session, anchor: &Anchor, all: &[AuditResult]) -> CliResult<()> {
     let newest = all.iter().filter_map(|audited| audited.newest.as_ref());
     let newest = newest.max_by_key(|proof| proof.header.height);
     let (Some(path), Some(proof)) = (session.checkpoint(), newest) else {
@@ -222,7 +229,7 @@ fn actors(session: &Session, named: &[String]) -> CliResult<Vec<String>> {
     }
 }
 
-impl Audited {
+impl AuditResult {
     fn of(actor: String) -> Self {
         Self {
             actor,
@@ -243,7 +250,7 @@ impl Audited {
         self.sealed = auditor.sealed();
     }
 
-    /// Notes if the ledger is not the one of the last checkpoint, or ends before it.
+    /// Records a finding if the ledger does not contain the checkpoint's block.
     fn contains(&mut self, checkpoint: Option<Checkpoint>) {
         let (Some(Checkpoint { height, header }), None) = (checkpoint, &self.finding) else {
             return;
@@ -267,8 +274,8 @@ impl Audited {
 async fn walk(
     auditor: &mut Auditor<'_>,
     (client, anchor): (&LedgerClient, &Anchor),
-    mut passing: Passing,
-    audited: &mut Audited,
+    mut consumers: BlockConsumers,
+    audited: &mut AuditResult,
 ) -> Result<(), Finding> {
     let unreachable = |error: ClientError| Finding::Unreachable(error.to_string());
     let tip = client.status().await.map_err(unreachable)?.final_height;
@@ -281,32 +288,32 @@ async fn walk(
     let mut progress = Progress::new(&audited.actor, "block", tip);
     while let Some(reply) = blocks.next().await {
         let reply = reply.map_err(unreachable)?;
-        passing.take(auditor, audited, &reply.block, &reply.finality)?;
+        consumers.take(auditor, audited, &reply.block, &reply.finality)?;
         progress.show(auditor.height());
     }
-    if let Some(export) = &passing.1 {
+    if let Some(export) = &consumers.1 {
         export.write_failed_proposals(client).await?;
     }
     Ok(())
 }
 
-/// Audits the ledger of a directory.
+/// Audits the ledger in a stopped peer's data directory.
 fn read(
     auditor: &mut Auditor<'_>,
     (mut ledger, anchor): (LedgerFiles, &Anchor),
-    mut passing: Passing,
-    audited: &mut Audited,
+    mut consumers: BlockConsumers,
+    audited: &mut AuditResult,
 ) -> Result<(), Finding> {
     let mut progress = Progress::new("files", "block", 0);
     while let Some((encoded, proof)) = ledger.next(&mut progress.all, anchor)? {
-        passing.take(auditor, audited, &encoded, &proof)?;
+        consumers.take(auditor, audited, &encoded, &proof)?;
         progress.show(auditor.height());
     }
     Ok(())
 }
 
-/// The first height at which two ledgers differ, in words.
-fn first_difference(all: &[Audited]) -> Option<String> {
+/// Describes the first height at which two of the ledgers differ, if any do.
+fn first_difference(all: &[AuditResult]) -> Option<String> {
     // Two ledgers can differ above the end of a shorter third one.
     let longest = all.iter().rev().max_by_key(|audited| audited.headers.len())?;
     for other in all {
@@ -324,7 +331,7 @@ fn first_difference(all: &[Audited]) -> Option<String> {
     None
 }
 
-fn print(session: &Session, all: &[Audited]) -> CliResult<()> {
+fn print(session: &Session, all: &[AuditResult]) -> CliResult<()> {
     let mut table = Table::new([
         Column::new("LEDGER OF"),
         Column::new("BLOCKS").right(),
@@ -366,7 +373,7 @@ fn print(session: &Session, all: &[Audited]) -> CliResult<()> {
     listing.print(session.format())
 }
 
-fn verdict(session: &Session, all: &[Audited], replayed: bool) -> CliResult<()> {
+fn verdict(session: &Session, all: &[AuditResult], replayed: bool) -> CliResult<()> {
     let mut findings: BTreeMap<u8, String> = BTreeMap::new();
     for audited in all {
         let (exit, why) = match &audited.finding {
@@ -408,9 +415,9 @@ mod tests {
 
     #[test]
     fn a_short_ledger_hides_no_fork_of_the_others() {
-        let ledger = |actor: &str, blocks: &[u8]| Audited {
+        let ledger = |actor: &str, blocks: &[u8]| AuditResult {
             headers: blocks.iter().map(|byte| Digest([*byte; 32])).collect(),
-            ..Audited::of(actor.to_owned())
+            ..AuditResult::of(actor.to_owned())
         };
         let all = [
             ledger("liar", &[1]),

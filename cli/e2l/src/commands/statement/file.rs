@@ -1,6 +1,5 @@
 //! The files that a statement is written to.
 
-use super::issue::Source;
 use crate::commands::billing::caller;
 use crate::error::{CliError, CliResult};
 use crate::files::replace::replace_file;
@@ -8,18 +7,27 @@ use crate::output::{csv_header, csv_row};
 use crate::session::Session;
 use e2l_billing::focus::{self, Status};
 use e2l_billing::{Record, Statement, StatementFile};
-use e2l_reader::Verifier;
+use e2l_reader::{Keeping, Verifier};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-/// A file whose ending says what it holds.
+/// A client that keeps every proof that it receives, for the statement's file.
+pub(super) type Source = Keeping<e2l_client::LedgerClient>;
+
+/// Creates a verifier that keeps its proofs. It starts from the genesis alone, as the file's receiver will.
+pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
+    let anchor = session.fresh_anchor();
+    session.since_checkpoint(Verifier::new(Keeping::new(session.client().clone()), anchor))
+}
+
+/// The file that `--out` names for a statement. Its extension selects the format.
 #[derive(Debug, Clone)]
 pub enum OutFile {
     /// The statement with its proofs.
     Json(PathBuf),
-    /// An invoice with its proofs.
+    /// A bill: the invoice with its proofs.
     Html(PathBuf),
-    /// Rows of FOCUS.
+    /// The statement as rows in the FOCUS format.
     Csv(PathBuf),
 }
 
@@ -40,10 +48,11 @@ impl FromStr for OutFile {
 }
 
 impl OutFile {
-    /// Writes a statement that was computed with this verifier. Returns a sentence that says so.
+    /// Writes a statement, with the proofs that `verifier` has kept while computing it. Returns a note for
+    /// the user.
     ///
     /// # Errors
-    /// The file cannot be written, or the proofs are too large for one.
+    /// The file cannot be written, or the proofs are too large for a file.
     pub(super) async fn write(
         &self,
         session: &Session,
@@ -80,7 +89,7 @@ impl OutFile {
     }
 }
 
-/// A statement with all that it was computed from.
+/// Bundles a statement with all the proofs that it was computed from.
 ///
 /// # Errors
 /// The proofs are too large for a file, or no peer proves an agreement.
@@ -100,12 +109,12 @@ pub(super) async fn with_proofs(
     file.map_err(|bytes| {
         CliError::refused(
             format!("the proofs of this statement have {} MB, more than a file may have", bytes >> 20),
-            "bill a shorter period, or leave --out out: the customer checks it at its own peer with `e2l statement show`",
+            "bill a shorter period, or omit --out: the customer checks it at its own peer with `e2l statement show`",
         )
     })
 }
 
-/// Writes it; returns its size, bytes.
+/// Writes a statement with its proofs as JSON. Returns the file's size in bytes.
 ///
 /// # Errors
 /// The file cannot be written.

@@ -1,7 +1,8 @@
 //! Drafts, signs and finishes resumes of made-up headers.
 
 use super::draft::Draft;
-use super::files::{self, Hex, ReportFile, SignedFile, VERSION, approve};
+use super::files::{self, Hex, ReportFile, VERSION};
+use super::signed::{SignedFile, approve};
 use super::summary;
 use crate::error::CliResult;
 use e2l_identity::{ActorPlan, Identity, Terms, create_network, read_signing_key};
@@ -332,7 +333,7 @@ fn finishing_needs_each_signers_approval_of_the_same_resume() {
     assert_eq!(finish(&signed).unwrap().resume().unwrap(), of_all.resume);
     assert_fails(finish(&signed[..2]), "of user is missing");
     signed[1] = sign(&of_two, "provider").unwrap();
-    assert_fails(finish(&signed), "provider has signed another resume");
+    assert_fails(finish(&signed), "provider has signed a different resume");
 
     assert_fails(sign(&of_two, "user"), "none of the reports");
     let revoked = BTreeSet::from([network.admin("user").certificate().key_digest()]);
