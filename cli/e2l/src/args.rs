@@ -1,4 +1,4 @@
-//! The command line as a whole.
+//! The top-level parser: global options, the list of commands, and the layout of `--help`.
 
 use crate::commands::bench::BenchArgs;
 use crate::commands::chaincode::ChaincodeCommand;
@@ -20,7 +20,7 @@ use crate::settings::Global;
 use clap::CommandFactory;
 use std::path::PathBuf;
 
-/// The commands by who uses them, in the order of `--help`.
+/// The commands, grouped by audience, in the order of `--help`.
 const GROUPS: [(&str, &[&str]); 5] = [
     (
         "Everyone",
@@ -61,7 +61,8 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// The parser, with its commands in groups. Clap has headings only for options.
+    /// Returns the parser with its commands grouped in `--help`. It needs a template, because clap has
+    /// headings only for options.
     pub(crate) fn grouped() -> clap::Command {
         let parser = Self::command();
         let styles = parser.get_styles();

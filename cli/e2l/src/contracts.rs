@@ -1,4 +1,4 @@
-//! A contract's component: where it comes from, what it declares, and how two differ.
+//! Contracts as WebAssembly components: loading, admitting and comparing them.
 
 pub(crate) mod component;
 pub(crate) mod diff;

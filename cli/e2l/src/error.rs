@@ -1,4 +1,4 @@
-//! How a command ends when it does not succeed.
+//! The error type of all commands, and the exit codes.
 
 use e2l_client::VerifyError;
 use e2l_reader::Unproven;
@@ -6,28 +6,28 @@ use e2l_transport::ClientError;
 use std::io;
 use std::path::Path;
 
-/// Exit codes. They are part of the interface and stand in `e2l --help`.
+/// The exit codes. They are a stable interface, and `e2l --help` lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
-    /// Done.
+    /// Success.
     Ok = 0,
     /// Refused, not found, or the answer is no.
     Refused = 1,
     /// Wrong usage, wrong configuration, or nobody could be reached.
     Usage = 2,
-    /// The answer is well-formed and lacks what is needed to decide.
+    /// The answer is well-formed, but lacks the proofs that a verdict needs.
     NotProven = 3,
 }
 
-/// What went wrong, and what to do next: no error without a next step.
+/// A command's failure: a message, the step that the user should take next, and an exit code.
 #[derive(Debug, thiserror::Error)]
 #[error("{what}")]
 pub struct CliError {
     what: String,
     next: String,
     exit: Exit,
-    /// The reader of our output went away (`| head`): nothing to tell anyone.
+    /// Whether standard output was closed (as by `| head`), so that no message is printed.
     quiet: bool,
 }
 
@@ -44,22 +44,23 @@ impl CliError {
         }
     }
 
-    /// Wrong usage or configuration, or something this machine lacks; exit code 2.
+    /// Creates an error with exit code 2: wrong usage or configuration, or something missing on this machine.
     pub fn usage(what: impl ToString, next: impl Into<String>) -> Self {
         Self::new(Exit::Usage, what, next)
     }
 
-    /// Refused, not found, or false; exit code 1.
+    /// Creates an error with exit code 1: refused, not found, or false.
     pub fn refused(what: impl ToString, next: impl Into<String>) -> Self {
         Self::new(Exit::Refused, what, next)
     }
 
-    /// Cannot be decided from what was answered; exit code 3.
+    /// Creates an error with exit code 3: the answer does not allow a verdict.
     pub fn not_proven(what: impl ToString, next: impl Into<String>) -> Self {
         Self::new(Exit::NotProven, what, next)
     }
 
-    /// A file or directory that could not be used; exit code 2.
+    /// Creates the error "cannot `doing` `path`" with exit code 2. The next step depends on the kind of I/O
+    /// error.
     pub fn file(doing: &str, path: &Path, error: &io::Error) -> Self {
         let next = match error.kind() {
             io::ErrorKind::NotFound => "check the path",
@@ -77,29 +78,29 @@ impl CliError {
         self
     }
 
-    /// Adds where it happened.
+    /// Prefixes the message with its context, such as a file or variable.
     pub fn within(mut self, place: &str) -> Self {
         self.what = format!("{place}: {}", self.what);
         self
     }
 
-    /// The process's exit code.
+    /// Returns the process's exit code.
     pub fn exit(&self) -> Exit {
         self.exit
     }
 
-    /// What to do next.
+    /// Returns the step that the user should take next.
     pub fn next_step(&self) -> &str {
         &self.next
     }
 
-    /// Whether nobody is there to read a message.
+    /// Whether no message should be printed, because standard output was closed.
     pub fn is_quiet(&self) -> bool {
         self.quiet
     }
 }
 
-/// Errors of our own output.
+/// A bare I/O error is taken as a failure to write the command's output.
 impl From<io::Error> for CliError {
     fn from(error: io::Error) -> Self {
         let mut made = Self::usage(

@@ -43,7 +43,7 @@ pub use run::{main, run_program};
 pub use settings::{Global, Place, Settings, Surroundings};
 pub use values::overrides::Override;
 
-/// This machine's clock, nanoseconds since the Unix epoch.
+/// Returns the system time in nanoseconds since the Unix epoch.
 #[must_use]
 pub fn unix_now_nano() -> i64 {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);

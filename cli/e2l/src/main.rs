@@ -1,6 +1,6 @@
 //! `e2l`: the command line of event2ledger.
 
-/// Reading makes many small objects, which the system's allocator is slow at.
+/// Reading the ledger allocates many small objects, for which jemalloc is faster than the system's allocator.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

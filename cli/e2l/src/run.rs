@@ -1,4 +1,4 @@
-//! From arguments to an exit code.
+//! The entry point: parses the arguments, dispatches the command, and turns its result into an exit code.
 
 use crate::args::{Cli, Command};
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
@@ -26,7 +26,8 @@ pub fn main() -> ExitCode {
     exit_code(dispatch(&cli))
 }
 
-/// Runs a program that is not `e2l` itself but looks like a part of it: logs, messages, formats and exit codes are alike.
+/// Runs a companion program, such as the benchmark, with the logging, error messages, output formats and exit
+/// codes of `e2l`.
 pub fn run_program(
     verbose: u8,
     output: Option<Format>,
@@ -59,7 +60,7 @@ fn start_log(verbose: u8) {
     let logged = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
-        // It would tell standard error that standard error cannot be written, and panic.
+        // Otherwise the logger would report an unwritable standard error on standard error, and panic.
         .log_internal_errors(false);
     // Fails only if a test set one before.
     let _ = logged.with_ansi(Terminal::stderr().colour).try_init();
@@ -69,7 +70,7 @@ fn report(error: &CliError) {
     say!("{}", message(error, Terminal::stderr()));
 }
 
-/// What is said of an error. It may quote files, peers and contracts.
+/// Formats an error and its next step. Both are sanitised, because they may quote files, peers and contracts.
 fn message(error: &CliError, terminal: Terminal) -> String {
     // Each label takes the place of the first line's indentation.
     let text = |text: &str| {

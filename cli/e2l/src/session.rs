@@ -26,7 +26,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Who asks, whom, and how the answer is shown. Cheap to clone.
+/// A command's context: the caller's identity, a client of the peers, the trust anchor and the output format.
+/// Cheap to clone.
 #[derive(Clone)]
 pub struct Session {
     client: LedgerClient,
@@ -46,10 +47,10 @@ pub struct Session {
 }
 
 impl Session {
-    /// Reads the identity and prepares the client; connects at the first call.
+    /// Loads the identity and creates the client, which connects on first use.
     ///
     /// # Errors
-    /// The identity cannot be read or has another role than is needed; an actor is not known.
+    /// The identity cannot be read or lacks the needed role, or a preferred actor is unknown.
     pub fn open(settings: Settings, role: Role) -> CliResult<Self> {
         let material = Material::of(&settings, role)?;
         let identity = Identity::load(&material.certificate, &material.key).map_err(|error| {
@@ -106,18 +107,18 @@ impl Session {
         })
     }
 
-    /// The options with which another command acts for the same actor and network, each after a space. They name no profile, because
-    /// the other command may need another role.
+    /// Returns the options with which another command acts for the same actor and network, each after a
+    /// space. They name no profile, because the other command may need another role.
     pub fn flags(&self) -> &str {
         &self.flags
     }
 
-    /// Whether the caller overrides this refusal.
+    /// Whether `--allow` overrides this refusal.
     pub fn allows(&self, refusal: Override) -> bool {
         self.allowed.contains(&refusal)
     }
 
-    /// The same session with another client.
+    /// Returns a copy of the session that uses another client.
     pub fn with_client(&self, client: LedgerClient) -> Self {
         Self {
             client,
@@ -125,22 +126,22 @@ impl Session {
         }
     }
 
-    /// Components of the chaincodes, where this machine has an actor's peer.
+    /// Returns the directory of contract components of the actor's peer, if that is on this machine.
     pub fn chaincode_dir(&self) -> Option<PathBuf> {
         self.chaincode_dir.clone().filter(|directory| directory.is_dir())
     }
 
-    /// The genesis with its approvals.
+    /// Returns the genesis with the founders' signatures.
     pub fn genesis_file(&self) -> &GenesisFile {
         &self.genesis
     }
 
-    /// The client: the preferred actor's peer first, the others when it does not answer.
+    /// Returns the client, which asks the preferred actor's peer first and fails over to the others.
     pub fn client(&self) -> &LedgerClient {
         &self.client
     }
 
-    /// What a peer says of itself: the preferred one's, or that of the first that answers.
+    /// Returns the unverified status of the preferred peer, or of the first other peer that answers.
     ///
     /// # Errors
     /// No peer answers.
@@ -148,7 +149,7 @@ impl Session {
         Ok(self.client.status().await?)
     }
 
-    /// Opens a stream of events, proven unless the caller does without.
+    /// Opens a stream of events, which are verified if `verify` is set.
     ///
     /// # Errors
     /// No peer answers, or what it sends is not proven.
@@ -167,10 +168,10 @@ impl Session {
         })
     }
 
-    /// Reads that are proven against the genesis, and against the last checkpoint if one is named.
+    /// Returns a verifier that checks reads against the genesis, and against the checkpoint if one is named.
     ///
     /// # Errors
-    /// Not every actor has approved the genesis; the checkpoint is not there or not of this network.
+    /// As for [`last_checkpoint`](Self::last_checkpoint).
     pub fn verifier(&self) -> CliResult<Verifier> {
         self.since_checkpoint(Verifier::new(self.client.clone(), Arc::clone(&self.anchor)))
     }
@@ -190,10 +191,10 @@ impl Session {
         })
     }
 
-    /// The last checkpoint, if one is named.
+    /// Reads the checkpoint file, if one is named.
     ///
     /// # Errors
-    /// It is not there, or not of this network.
+    /// The file is missing, or is not a checkpoint of this network.
     pub fn last_checkpoint(&self) -> CliResult<Option<e2l_reader::Checkpoint>> {
         self.checkpoint
             .as_ref()
@@ -201,29 +202,29 @@ impl Session {
             .transpose()
     }
 
-    /// Bytes of memory that one answer may take.
+    /// Returns the read limit: the bytes of memory that one answer may take.
     pub fn read_limit(&self) -> u64 {
         self.read_limit
     }
 
-    /// Reads logs on the peer's word.
+    /// Returns a reader that trusts the peer's answers without verifying them.
     pub fn believer(&self) -> Verifier {
         Verifier::new(self.client.clone(), Arc::clone(&self.anchor))
             .believing()
             .within(self.read_limit)
     }
 
-    /// What is trusted: the genesis, and the changes of the configuration that were proven since.
+    /// Returns the trust anchor: the genesis, and the configuration changes verified so far.
     pub fn anchor(&self) -> &Anchor {
         &self.anchor
     }
 
-    /// A new anchor that knows only the genesis.
+    /// Returns a new anchor that knows only the genesis.
     pub fn fresh_anchor(&self) -> Arc<Anchor> {
         Arc::new(self.anchor.afresh())
     }
 
-    /// The configuration now, after asking for changes of it.
+    /// Fetches and verifies new configuration changes, and returns the current configuration.
     ///
     /// # Errors
     /// No peer answers, or what it sends is not proven.
@@ -232,12 +233,13 @@ impl Session {
         Ok(self.anchor.newest())
     }
 
-    /// Names of all actors that there are or were, as far as is known: ask for [`current_config`](Self::current_config) first.
+    /// Returns the names of all present and former actors. Call [`current_config`](Self::current_config)
+    /// first.
     pub fn actors(&self) -> BTreeSet<String> {
         e2l_reader::actors_of(&self.anchor)
     }
 
-    /// Checks the actor that an option names. Ask for [`current_config`](Self::current_config) first.
+    /// Checks the actor that an option names. Call [`current_config`](Self::current_config) first.
     ///
     /// # Errors
     /// The network never had that actor.
@@ -252,8 +254,8 @@ impl Session {
         ))
     }
 
-    /// A client of exactly the peers that vote now. [`client`](Self::client) may not have learned of changes yet, and may include a peer
-    /// that does not vote.
+    /// Returns a client of exactly the current voters. [`client`](Self::client) may not have learned of
+    /// changes yet, and may include a peer that does not vote.
     ///
     /// # Errors
     /// As for [`current_config`](Self::current_config).
@@ -273,7 +275,8 @@ impl Session {
             .await;
     }
 
-    /// After the timeout, the next call says what is wrong.
+    /// Polls until `holds` or the timeout. A timeout is not reported: the caller's next request fails with
+    /// the cause.
     async fn wait_until(&self, holds: impl AsyncFn() -> bool) {
         let waiting = async {
             while !holds().await {
@@ -283,7 +286,8 @@ impl Session {
         let _ = tokio::time::timeout(self.timeout, waiting).await;
     }
 
-    /// A client of what the caller's own peer does for its actor. It waits for that peer until the timeout, because it may be starting.
+    /// Returns a client for administering the caller's own peer. Waits for that peer until the timeout,
+    /// because it may be starting.
     ///
     /// # Errors
     /// No peer answers, or the actor has none.
@@ -312,64 +316,65 @@ impl Session {
             })
     }
 
-    /// The peer that was to be asked first, if another has answered in its place. An actor without a peer prefers none.
+    /// Returns the preferred peer, if the client has failed over from it. An actor without a peer prefers
+    /// none.
     pub fn passed_over(&self) -> Option<PeerAddress> {
         self.client
             .passed_over()
             .filter(|peer| self.prefer.contains(&peer.actor))
     }
 
-    /// The caller's certificate with its key.
+    /// Returns the caller's certificate and key.
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
 
-    /// Name of the caller's actor.
+    /// Returns the name of the caller's actor.
     pub fn actor(&self) -> &str {
         &self.identity.certificate().member().actor
     }
 
-    /// File of the last checkpoint, if one is named.
+    /// Returns the path of the checkpoint file, if one is named.
     pub fn checkpoint(&self) -> Option<&Path> {
         self.checkpoint.as_deref()
     }
 
-    /// Header of the genesis.
+    /// Returns the header of the genesis block.
     pub fn genesis_header(&self) -> Header {
         self.anchor.genesis_header().clone()
     }
 
-    /// The newest configuration that was proven so far; the genesis's at first.
+    /// Returns the newest configuration verified so far, which is at first that of the genesis.
     pub fn config(&self) -> Arc<InForce> {
         self.anchor.newest()
     }
 
-    /// Hash of the genesis.
+    /// Returns the network's id: the hash of the genesis.
     pub fn network(&self) -> Digest {
         *self.anchor.network()
     }
 
-    /// Number of voting actors.
+    /// Returns the number of voters.
     pub fn voters(&self) -> usize {
         self.config().voters().count()
     }
 
-    /// Signs in the caller's name.
+    /// Returns a signer with the caller's key.
     pub fn signer(&self) -> &dyn Signer {
         self.identity.as_ref()
     }
 
-    /// Output format.
+    /// Returns the output format.
     pub fn format(&self) -> Format {
         self.format
     }
 
-    /// Says something to people, on standard error.
+    /// Prints a note to standard error.
     pub fn note(&self, text: &str) {
         say_wrapped(Style::Dim, text);
     }
 
-    /// Says on standard error what is probably a mistake.
+    /// Prints a warning to standard error.
     pub fn warn(&self, text: &str) {
         say_wrapped(Style::Warn, &format!("warning: {text}"));
     }
@@ -444,7 +449,7 @@ pub(crate) fn say_wrapped(style: Style, text: &str) {
     say!("{}", terminal.paint(style, &text));
 }
 
-/// Says when the caller's own certificate should be replaced: nobody else would.
+/// Warns if the caller's certificate is due for renewal, because no daemon watches it.
 fn remind_of_expiry(certificate: &Certificate) {
     let (expiry, now) = (Expiry::of(certificate), unix_now());
     if expiry.is_due(now) {
@@ -457,7 +462,8 @@ fn remind_of_expiry(certificate: &Certificate) {
     }
 }
 
-/// Admins may do everything, and everybody may try to read.
+/// Checks that the identity may sign for the role `wanted`. Administrators may do everything, and anyone may
+/// try to read.
 fn check_role(identity: &Identity, wanted: Role) -> CliResult<()> {
     let member = identity.certificate().member();
     let who = match wanted {

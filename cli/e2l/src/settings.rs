@@ -55,7 +55,8 @@ pub struct Global {
     pub verbose: u8,
 }
 
-/// The process's surroundings, handed in so that the order of precedence can be tested.
+/// The environment variables and the current directory. They are injected, so that tests can check the order
+/// of precedence.
 pub struct Surroundings<'a> {
     /// Reads an environment variable.
     pub variable: &'a dyn Fn(&str) -> Option<String>,
@@ -63,17 +64,17 @@ pub struct Surroundings<'a> {
     pub directory: &'a Path,
 }
 
-/// Where identities and addresses come from.
+/// The source of the caller's identity and of the peers' addresses.
 #[derive(Debug, Clone)]
 pub enum Place {
     /// A network's directory.
     Network(NetworkDir),
-    /// One identity.
+    /// A profile file with one identity.
     Profile(Profile),
 }
 
 impl Global {
-    /// Output format for commands that need no network.
+    /// Returns the output format, for commands that need no network.
     ///
     /// # Errors
     /// `E2L_OUTPUT` is not a format.
@@ -88,11 +89,11 @@ impl Global {
         Ok(Format::from_variable(set(around, "E2L_OUTPUT").as_deref())?.or(profile))
     }
 
-    /// Finds the network and everything that goes with it.
+    /// Resolves all settings, and opens the network directory or profile.
     ///
     /// # Errors
-    /// Nothing is named and there is no demo; what is named is not there or not readable; an environment
-    /// variable makes no sense.
+    /// No network is named and there is no demo directory, a named file cannot be read, or an environment
+    /// variable is invalid.
     pub fn resolve(&self, around: &Surroundings<'_>) -> CliResult<Settings> {
         let place = self.place(around)?;
         let profile = match &place {
@@ -112,12 +113,13 @@ impl Global {
         })
     }
 
-    /// The actor that the flag or the environment names.
+    /// Returns the actor that `--actor` or `E2L_ACTOR` names.
     pub fn actor(&self, around: &Surroundings<'_>) -> Option<String> {
         self.actor.clone().or_else(|| set(around, "E2L_ACTOR"))
     }
 
-    /// Whether a network is named, by a flag, by the environment or by a demo's directory beside the caller.
+    /// Whether a flag, an environment variable or a demo directory in the current directory selects a
+    /// network.
     pub fn names_a_network(&self, around: &Surroundings<'_>) -> bool {
         let variable = |name| set(around, name).is_some();
         self.network.is_some()
@@ -127,14 +129,14 @@ impl Global {
             || around.directory.join(DEMO_DIR).exists()
     }
 
-    /// The checkpoint that the flag, the environment or the profile names.
+    /// Returns the checkpoint file that the flag, the environment or the profile names.
     pub fn checkpoint(&self, around: &Surroundings<'_>, profile: Option<&Profile>) -> Option<PathBuf> {
         let named = self.checkpoint.clone();
         let named = named.or_else(|| set(around, "E2L_CHECKPOINT").map(PathBuf::from));
         named.or_else(|| profile.and_then(|profile| profile.checkpoint.clone()))
     }
 
-    /// The read limit in bytes: of the flag, else of the environment, else the default.
+    /// Returns the read limit in bytes: from the flag, else from the environment, else 2 GiB.
     ///
     /// # Errors
     /// `E2L_READ_LIMIT` is not a size.
@@ -187,7 +189,7 @@ impl Global {
     }
 }
 
-/// An empty variable counts as none.
+/// Returns an environment variable, unless it is unset or empty.
 fn set(around: &Surroundings<'_>, name: &str) -> Option<String> {
     (around.variable)(name).filter(|value| !value.is_empty())
 }
@@ -195,7 +197,7 @@ fn set(around: &Surroundings<'_>, name: &str) -> Option<String> {
 /// Settings of a command that talks to peers.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// Where identities and addresses come from.
+    /// The source of the caller's identity and of the peers' addresses.
     pub place: Place,
     /// The actor that was named.
     pub actor: Option<String>,
@@ -211,12 +213,12 @@ pub struct Settings {
     pub allowed: Vec<Override>,
 }
 
-/// ` --network DIR`, where it is not the default.
+/// Returns ` --network DIR` for a printed command, or nothing if `directory` is the default.
 pub fn network_flag(directory: &Path) -> String {
     directory_flag("--network", directory)
 }
 
-/// ` OPTION DIR`, where it is not the default.
+/// Returns ` OPTION DIR` for a printed command, or nothing if `directory` is the default.
 pub fn directory_flag(option: &str, directory: &Path) -> String {
     if directory == Path::new(DEMO_DIR) {
         return String::new();

@@ -1,4 +1,4 @@
-//! `e2l bench`: the benchmark is a program of its own, which takes this one's place.
+//! `e2l bench`: executes the separate program `e2l-bench`.
 
 use crate::error::{CliError, CliResult};
 use crate::output::Format;
@@ -10,7 +10,7 @@ use std::process::Command;
 
 const PROGRAM: &str = "e2l-bench";
 
-/// What is handed to the benchmark.
+/// The arguments that are passed on to `e2l-bench`.
 #[derive(Debug, Clone, clap::Args)]
 #[command(disable_help_flag = true)]
 pub struct BenchArgs {
@@ -19,10 +19,11 @@ pub struct BenchArgs {
     pub arguments: Vec<OsString>,
 }
 
-/// Replaces this process by the benchmark, so that signals and exit codes are the benchmark's.
+/// Replaces this process by `e2l-bench`, so that signals and exit codes are the benchmark's. Returns only on
+/// failure.
 ///
 /// # Errors
-/// The program is not beside this one, or cannot be started. Does not return otherwise.
+/// `e2l-bench` is not in the directory of `e2l`, or cannot be started.
 pub fn become_benchmark(args: &BenchArgs, output: Option<Format>) -> CliResult<()> {
     let program = sibling(PROGRAM)
         .map_err(|_| CliError::usage("the benchmark is not built", "build and run it with `make bench`"))?;

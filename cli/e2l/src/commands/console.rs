@@ -1,4 +1,4 @@
-//! `e2l console`: what ran, in a browser that verifies it itself.
+//! `e2l console`: serves the browser console.
 
 use crate::commands::usage::check_recorded_by;
 use crate::console::{Console, listen, serve};
@@ -11,7 +11,7 @@ use e2l_daemon::CaughtSignal;
 use std::net::SocketAddr;
 use tokio::signal::unix::SignalKind;
 
-/// How the console is served.
+/// The options of `e2l console`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ConsoleArgs {
     /// Where it listens. It speaks plain HTTP: put TLS before any address but loopback [default: 127.0.0.1:7700, or a free port]
@@ -31,11 +31,11 @@ pub struct ConsoleArgs {
 /// The port is taken.
 pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
     session.wait_for_peers().await;
-    // Better now than on the page: who cannot be reached, and what is not proven.
+    // Report unreachable peers and failed proofs here, rather than later in the browser.
     session.current_config().await?;
     session.last_checkpoint()?;
     check_recorded_by(session, args.recorded_by.as_deref())?;
-    // A container's first process does not end by a signal that it does not catch.
+    // As PID 1 of a container, a process ignores SIGTERM unless it catches it.
     let mut terminate = CaughtSignal::new(SignalKind::terminate())?;
     let listener = listen(args.listen).await?;
     let console = Console::new(

@@ -34,10 +34,10 @@ use std::fs::{File, TryLockError};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// Most days from long before the genesis that are exported without `--since`.
+/// The most days from long before the genesis that are exported without `--since`.
 const EARLY_DAYS: usize = 100;
 
-/// What is written, and where to.
+/// The options of `e2l export`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct ExportArgs {
     /// What the rows are
@@ -66,7 +66,7 @@ pub struct ExportArgs {
     chaincode: String,
 }
 
-/// The day of a moment.
+/// Parses a moment, and returns its day in UTC.
 fn day(text: &str) -> Result<Day, String> {
     match text {
         "today" => Ok(Day::of(crate::unix_now_nano())),
@@ -74,7 +74,7 @@ fn day(text: &str) -> Result<Day, String> {
     }
 }
 
-/// Runs the command.
+/// Creates or updates the export, and prints the path of its manifest.
 ///
 /// # Errors
 /// No peer answers, what it answers is not proven, or a file cannot be written.
@@ -145,7 +145,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     Ok(())
 }
 
-/// The error for a peer that shows fewer events than a day is known to have.
+/// Returns the error for a peer that shows fewer events than a day is known to have.
 fn too_few(day: Day, shown: u64, known: u64) -> CliError {
     CliError::not_proven(
         format!("the peer shows only {shown} of the {known} events on {day}"),
@@ -153,7 +153,7 @@ fn too_few(day: Day, shown: u64, known: u64) -> CliError {
     )
 }
 
-/// Keeps a second export out of the directory until the result is dropped.
+/// Locks the directory against a second export until the returned file is dropped.
 fn lock(directory: &Path) -> CliResult<File> {
     let file = File::open(directory).map_err(|error| CliError::file("open", directory, &error))?;
     match file.try_lock() {
@@ -204,7 +204,8 @@ struct Export<'a> {
 }
 
 impl Export<'_> {
-    /// Brings the days that are asked for up to date, and returns how many files are new or changed. Other days stay as they are.
+    /// Updates the requested days, and returns how many files are new or changed. Other days stay as they
+    /// are.
     async fn update(&self, manifest: &mut Manifest) -> CliResult<usize> {
         let gatherer = Gatherer::new(self.verifier, &self.args.chaincode, None, &|_, _, _| {});
         let with_events = gatherer
@@ -219,7 +220,8 @@ impl Export<'_> {
         self.write_changes(manifest)?;
         let files = manifest.files.drain(..).map(|file| (file.day.clone(), file));
         let mut files: BTreeMap<String, DayFile> = files.collect();
-        // Files of an earlier export hold as of its block, until they were compared with the ledger again.
+        // Files of an earlier export are valid only as of its block, until they are compared with the ledger
+        // again.
         let mut unchecked: BTreeSet<String> = files.keys().cloned().collect();
         let mut progress = Progress::new(self.args.what.as_str(), "day", days.len() as u64);
         let (mut written, mut had_rows) = (0, true);
@@ -244,7 +246,7 @@ impl Export<'_> {
             written += usize::from(known.is_none_or(|known| known.blake3 != file.blake3));
             had_rows = file.rows > 0;
             files.insert(file.day.clone(), file);
-            // An export that is interrupted goes on from here.
+            // Save after each day, so that an interrupted export resumes here.
             self.save(manifest, &files, unchecked.is_empty())?;
         }
         for file in files.values_mut() {
@@ -265,7 +267,7 @@ impl Export<'_> {
         proofs::write_changes(self.directory, anchor, used.fold(anchor.newest_from(), u64::max))
     }
 
-    /// The days that are asked for, from the first to the last that has events.
+    /// Returns the requested days, limited to the range that has events.
     fn days(&self, with_events: &BTreeSet<Day>) -> Vec<Day> {
         let Some((first, last)) = with_events.first().zip(with_events.last()) else {
             return Vec::new();
@@ -279,12 +281,14 @@ impl Export<'_> {
         since.through(until).collect()
     }
 
-    /// The day a month before the genesis. Events of earlier days come from wrong clocks, or from very old containers.
+    /// Returns the day a month before the genesis. Events of earlier days come from wrong clocks, or from
+    /// very old containers.
     fn before_genesis(&self) -> Day {
         Day::of(self.session.anchor().created_nano().saturating_sub(31 * DAY))
     }
 
-    /// Where an export begins without `--since`. A malicious collector can file an event under each day since 1970.
+    /// Returns the default first day. It is bounded, because a malicious collector can file an event under
+    /// each day since 1970.
     fn default_since(&self, with_events: &BTreeSet<Day>) -> Day {
         let before_genesis = self.before_genesis();
         let mut early = with_events.range(..before_genesis).rev().copied();
@@ -317,13 +321,13 @@ impl Export<'_> {
         manifest.write(self.directory)
     }
 
-    /// A new directory for one part of a day's proofs, if the export has proofs.
+    /// Creates a staging directory for one part of a day's proofs, if the export has proofs.
     fn stage(&self, manifest: &Manifest, day: Day, part: &str) -> CliResult<Option<Staged>> {
         let stage = || Staged::beside(proofs::place(self.directory, day, part));
         manifest.proofs.then(stage).transpose()
     }
 
-    /// A verifier that keeps its pages in this directory.
+    /// Returns a verifier that stores the fetched pages in `directory`.
     fn reader(&self, directory: Option<&Staged>) -> e2l_reader::Verifier<ExportSource> {
         self.verifier
             .of(ExportSource::of_peers(self.session.client().clone(), directory))
@@ -351,7 +355,7 @@ impl Export<'_> {
         })
     }
 
-    /// The height at which this export began.
+    /// Returns the ledger height at which this export began.
     fn height(&self) -> u64 {
         self.verifier
             .oldest_answer()
@@ -375,7 +379,8 @@ impl Export<'_> {
         } else {
             self.write_rows(self.shared, manifest, day, file).await?
         };
-        // The rows may be from an older block than the count. Later updates would take such a file for complete.
+        // The rows may be from an older block than the count. Later updates would mistake such a file for
+        // complete.
         if self.args.what == What::Events && rows < events {
             return Err(too_few(day, rows, events));
         }

@@ -1,4 +1,5 @@
-//! The interface for scripts, and for what the page shows without a green mark. `openapi.json` describes it. Names follow the JSON of the command line.
+//! The JSON API for scripts, and for the page's data that the browser does not verify itself. `openapi.json`
+//! describes it. Field names are those of the command line's JSON.
 
 use super::Console;
 use crate::commands::events::read;
@@ -25,9 +26,9 @@ use serde_json::{Value, json};
 use std::convert::Infallible;
 use utoipa::{IntoParams, OpenApi, ToSchema};
 
-/// Events of a page, unless the caller wants fewer.
+/// The default and maximum number of events in a page.
 const PAGE: u32 = 500;
-/// Incidents that are shown.
+/// The most incidents in an answer.
 const INCIDENTS: u32 = 100;
 
 #[derive(OpenApi)]
@@ -41,7 +42,7 @@ const INCIDENTS: u32 = 100;
 )]
 struct Description;
 
-/// All routes but those of proofs.
+/// Returns all API routes except those below `/proofs`.
 pub fn routes() -> Router<Console> {
     Router::new()
         .route(
@@ -73,7 +74,7 @@ impl IntoResponse for Problem {
     }
 }
 
-/// An answer, or why there is none.
+/// A JSON body, or an error response.
 type Answer<T> = Result<Json<T>, Response>;
 
 pub(super) fn failed(error: impl Into<CliError>) -> Response {
@@ -90,7 +91,8 @@ pub(super) fn failed(error: impl Into<CliError>) -> Response {
     (status, Json(problem)).into_response()
 }
 
-/// A failure of a question that always has an answer: the peer is away, or lies.
+/// Responds with 502. For requests that cannot be "not found", so that any failure means an unreachable or
+/// lying peer.
 pub(super) fn no_answer(error: CliError) -> Response {
     (StatusCode::BAD_GATEWAY, failed(error)).into_response()
 }
@@ -103,7 +105,7 @@ pub(super) fn wrong(error: String) -> Response {
     .into_response()
 }
 
-/// What a caller asks for in an address.
+/// The parsed query string, or the reason why it is malformed.
 pub(super) type Asked<T> = Result<Query<T>, QueryRejection>;
 
 pub(super) fn question<T>(asked: Asked<T>) -> Result<T, String> {
@@ -209,7 +211,8 @@ struct OfBill {
     statement: String,
 }
 
-/// A bill has a style of its own and no script. The page puts it in a frame to print it.
+/// The content security policy of a bill: inline styles and no scripts. The page shows the bill in a frame to
+/// print it.
 const BILL_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'self'";
 
 /// A statement as one HTML file that is both invoice and proof.
@@ -258,7 +261,7 @@ impl From<EventRecord> for CloudEvent {
     }
 }
 
-/// A page ends when its events take so much memory, bytes.
+/// A page ends when its events take this many bytes of memory.
 const PAGE_BYTES: u64 = 16 << 20;
 
 /// Events in the order of the ledger.
@@ -283,7 +286,7 @@ struct After {
     limit: Option<u32>,
 }
 
-/// The place after which a page begins: height, and index in its block.
+/// Parses a pagination cursor into a height and an optional index within that block.
 fn place(text: &str) -> Option<(u64, Option<u32>)> {
     match text.split_once('-') {
         Some((height, index)) => Some((height.parse().ok()?, Some(index.parse().ok()?))),
@@ -303,7 +306,7 @@ async fn events(State(console): State<Console>, asked: Asked<After>) -> Answer<P
         return Err(wrong(format!("a page has 1 to {PAGE} events")));
     }
     let request = EventsRequest {
-        // Of a block that was shown in part the rest follows.
+        // A cursor with an index points into a block whose remaining events come next.
         from_height: if index.is_some() {
             height
         } else {

@@ -1,4 +1,4 @@
-//! The page's own files, which are part of the program.
+//! The page's static files, which are embedded in the program.
 
 use super::Console;
 use axum::Router;
@@ -14,7 +14,7 @@ use std::sync::LazyLock;
 
 const VERIFIER: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/verifier.wasm"));
 
-/// Files by name, each with its type.
+/// Defines `FILES`: the name, content type and content of each file.
 macro_rules! files {
     ($($name:literal: $kind:literal,)*) => {
         const FILES: &[(&str, &str, &[u8])] = &[
@@ -49,7 +49,7 @@ files! {
 }
 
 const PAGE: &str = include_str!("../../../console/page/index.html");
-/// First parts of the addresses of views.
+/// The first path segments of the page's views.
 const VIEWS: [&str; 7] = [
     "cost",
     "services",
@@ -60,7 +60,8 @@ const VIEWS: [&str; 7] = [
     "find",
 ];
 
-/// Where the files are. It has their digest in it, so that a browser can keep them, and the code that it has compiled from them.
+/// The URL prefix of the files. It contains their digest, so that a browser can cache them and the code that
+/// it compiles from them.
 static DIRECTORY: LazyLock<String> = LazyLock::new(|| {
     let mut digest = Domain::Value.hasher();
     for (_, _, content) in FILES {
@@ -70,7 +71,7 @@ static DIRECTORY: LazyLock<String> = LazyLock::new(|| {
 });
 const KEPT: &str = "private, max-age=2592000, immutable";
 
-/// `verify.html`: one page that checks bills without a network. It has the verifier in it.
+/// Returns `verify.html`, a single page with the verifier embedded, which checks bills offline.
 pub fn verify_page() -> String {
     include_str!("../../../console/verify.html").replace("VERIFIER_BASE64", &STANDARD.encode(VERIFIER))
 }
@@ -81,7 +82,7 @@ pub fn is_public(path: &str) -> bool {
     path == "/" || ["files", "favicon.ico"].contains(&first) || VIEWS.contains(&first)
 }
 
-/// The genesis, and all else that the page trusts.
+/// Returns the routes of the page's trust anchors: the genesis, the checkpoint and the viewer.
 pub fn trust_routes() -> Router<Console> {
     Router::new()
         .route("/genesis.json", get(genesis))
@@ -89,17 +90,18 @@ pub fn trust_routes() -> Router<Console> {
         .route("/viewer.json", get(viewer))
 }
 
-/// The page and its files.
+/// Returns the routes of the page and its static files.
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/", get(async || page()))
         .route(&format!("{}{{name}}", *DIRECTORY), get(file))
-        // The page has its icon in itself. Browsers may ask before they have read that.
+        // The icon is embedded in the page, but browsers may request this path before they have parsed the
+        // page.
         .route("/favicon.ico", get(async || StatusCode::NO_CONTENT))
         .fallback(view)
 }
 
-/// The page, which is the same for all views.
+/// Returns `index.html`, which is the same for all views.
 pub fn page() -> Response {
     (
         [(CONTENT_TYPE, "text/html; charset=utf-8")],
@@ -108,7 +110,7 @@ pub fn page() -> Response {
         .into_response()
 }
 
-/// Every view has an address; the page reads it and shows the view.
+/// Serves the page under a view's path. The page's script then chooses the view.
 async fn view(uri: Uri) -> Response {
     let first = uri.path().split('/').nth(1).unwrap_or_default();
     match VIEWS.contains(&first) {
@@ -130,14 +132,14 @@ async fn genesis(State(console): State<Console>) -> Response {
     axum::Json(console.session().genesis_file()).into_response()
 }
 
-/// The user's actor, and the options that the commands on the page need.
+/// Serves the user's actor, and the options that the commands shown on the page need.
 async fn viewer(State(console): State<Console>) -> Response {
     let session = console.session();
     axum::Json(serde_json::json!({ "actor": session.actor(), "flags": session.flags() })).into_response()
 }
 
-/// All that the page trusts: the genesis, the user's checkpoint as height and digest, the read limit, whose recordings count, and the
-/// user's actor.
+/// Serves everything that the page takes on trust: the genesis, the user's checkpoint as height and digest,
+/// the read limit, the `--recorded-by` filter, and the user's actor.
 async fn trusted(State(console): State<Console>) -> Result<Response, Response> {
     let session = console.session();
     let checkpoint = session.last_checkpoint().map_err(super::api::failed)?;

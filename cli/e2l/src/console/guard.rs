@@ -1,4 +1,4 @@
-//! Who is answered, and what a browser may do with the answer.
+//! Access control and security headers.
 
 use super::{Console, files};
 use axum::extract::{Request, State};
@@ -10,10 +10,11 @@ use axum::http::{HeaderMap, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 
-/// The page loads nothing from anywhere else, and nothing of a stranger's is ever a script. Compiling the verifier is allowed.
+/// The content security policy: nothing is loaded from other origins, and no inline script runs. Compiling
+/// the WebAssembly verifier is allowed.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self' data:; \
                       connect-src 'self'; worker-src 'self'; frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
-/// Sent with every answer that has no such header of its own.
+/// Headers that are added to every response that does not set them itself.
 const HEADERS: [(HeaderName, &str); 6] = [
     (CACHE_CONTROL, "no-store"),
     (CONTENT_SECURITY_POLICY, POLICY),
@@ -29,7 +30,7 @@ const HEADERS: [(HeaderName, &str); 6] = [
     ),
 ];
 
-/// Answers a request if it comes from the caller's own browser or script.
+/// Middleware that checks a request's host, method and key, and adds the security headers.
 pub async fn admit(State(console): State<Console>, request: Request, next: Next) -> Response {
     let mut response = match refusal(&console, &request) {
         Some(refusal) => refusal,
@@ -46,7 +47,8 @@ pub async fn admit(State(console): State<Console>, request: Request, next: Next)
 
 fn refusal(console: &Console, request: &Request) -> Option<Response> {
     if !is_host(console, request.headers()) {
-        // A name that leads here is somebody's who wants to read the ledger through the visitor's browser.
+        // A foreign host name means DNS rebinding: another site tries to read the ledger through the user's
+        // browser.
         return Some(
             (
                 StatusCode::MISDIRECTED_REQUEST,
@@ -86,7 +88,7 @@ fn is_host(console: &Console, headers: &HeaderMap) -> bool {
         || host == format!("localhost:{}", address.port())
 }
 
-/// Compares in constant time.
+/// Compares `text` with the console's key in constant time.
 #[expect(clippy::disallowed_methods, reason = "the hashes are only compared")]
 fn is_key(console: &Console, text: &str) -> bool {
     blake3::hash(text.as_bytes()) == blake3::hash(console.key().as_bytes())
@@ -101,7 +103,8 @@ fn enter(console: &Console, key: &str) -> Response {
     files::page()
 }
 
-/// The key is never a cookie, because browsers send a cookie to every port of a host.
+/// Whether the request carries the key, as a bearer token or in its path. The key is never a cookie, because
+/// browsers send a cookie to every port of a host.
 fn has_key(console: &Console, request: &Request) -> bool {
     let header = request
         .headers()

@@ -20,7 +20,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use tokio::net::TcpListener;
 
-/// What every request is answered with. Cheap to clone.
+/// The server's state, which all request handlers share. Cheap to clone.
 #[derive(Clone)]
 pub struct Console(Arc<Shared>);
 
@@ -30,12 +30,13 @@ struct Shared {
     /// Secret that every request for data must carry: the page sends it in the path, scripts in the header `Authorization`.
     key: String,
     has_page: bool,
-    /// The actor or collector whose recordings count; all without.
+    /// The actor or collector whose recordings count. `None` means all.
     recorded_by: Option<String>,
 }
 
 impl Console {
-    /// For one listener.
+    /// Creates the state for a server on `listener`, with a new random key. Without `has_page`, only the API
+    /// is served.
     ///
     /// # Errors
     /// The listener has no address.
@@ -62,7 +63,7 @@ impl Console {
         self.0.recorded_by.as_deref()
     }
 
-    /// Where it is.
+    /// Returns the base URL, such as `http://127.0.0.1:7700`.
     pub fn address(&self) -> String {
         match self.0.address.ip().is_unspecified() {
             true => format!("http://127.0.0.1:{}", self.0.address.port()),
@@ -70,17 +71,18 @@ impl Console {
         }
     }
 
-    /// Where a browser gets its key. The addresses of views do not have it.
+    /// Returns the URL that gives a browser the key. The URLs of views do not contain the key.
     pub fn entrance(&self) -> String {
         format!("{}/enter/{}", self.address(), self.0.key)
     }
 
-    /// The key itself, for scripts.
+    /// Returns the key, which scripts send as a bearer token.
     pub fn key(&self) -> &str {
         &self.0.key
     }
 
-    /// The page asks for data below this path. Event streams and downloads cannot send the key in a header.
+    /// Returns the path prefix under which the page requests data. Event streams and downloads cannot send
+    /// the key in a header.
     fn keyed_path(&self) -> String {
         format!("/key/{}", self.0.key)
     }
@@ -90,10 +92,10 @@ impl Console {
     }
 }
 
-/// Where it listens if nothing else is named.
+/// The default port.
 const PORT: u16 = 7700;
 
-/// A listener at this address, or else on loopback.
+/// Binds `address`. By default, binds port 7700 on loopback, or any free port if that is taken.
 ///
 /// # Errors
 /// The port is taken, or the address is not this machine's.
@@ -112,7 +114,7 @@ pub async fn listen(address: Option<SocketAddr>) -> CliResult<TcpListener> {
     })
 }
 
-/// Serves until `stop` is done.
+/// Serves requests until `stop` completes.
 pub async fn serve(listener: TcpListener, console: Console, stop: impl Future<Output = ()>) {
     let mut routes = Router::new().nest("/api/v1", api::routes().nest("/proofs", proofs::routes()));
     if console.0.has_page {

@@ -1,4 +1,4 @@
-//! What peers send, as they send it. The page believes nothing of it before it has verified it.
+//! Passes the peers' proofs through to the browser unverified. The page verifies them itself.
 
 use super::Console;
 use super::api::{Asked, Problem, failed, question, wrong};
@@ -21,9 +21,9 @@ use serde::Deserialize;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use utoipa::{IntoParams, IntoResponses, OpenApi};
 
-/// Most pages of one request.
+/// The most log pages in one request.
 const MOST_PAGES: usize = 64;
-/// Most bytes of all pages of one request. A peer ends a page after 2 MiB.
+/// The most bytes of all log pages of one request. A peer ends a page after 2 MiB.
 const MOST_BYTES: usize = 256 << 20;
 
 /// This module's part of `openapi.json`.
@@ -42,7 +42,7 @@ const MOST_BYTES: usize = 256 << 20;
 ))]
 pub struct Description;
 
-/// One route for each kind of question that [`Source`] has.
+/// Returns one route for each method of [`Source`].
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/block", get(block))
@@ -149,7 +149,7 @@ async fn logs(State(console): State<Console>, asked: Asked<OfLogs>) -> Answer {
     Ok(parts(sent.map_err(failed)?))
 }
 
-/// Reads a list of pages. Neighbours that differ only in their log share a request to the peer.
+/// Parses a list of pages. Consecutive pages that differ only in their log share a request to the peer.
 fn requests(pages: &str) -> Option<Vec<GetLogPageRequest>> {
     let mut requests: Vec<GetLogPageRequest> = Vec::new();
     for page in pages.splitn(MOST_PAGES, ',') {
@@ -173,7 +173,7 @@ fn requests(pages: &str) -> Option<Vec<GetLogPageRequest>> {
     Some(requests)
 }
 
-/// One page for each log of a request. It asks again for the logs that the peer leaves out.
+/// Fetches one page for each log of a request, and asks again for the logs that the peer leaves out.
 async fn all_pages(
     client: &LedgerClient,
     mut request: GetLogPageRequest,

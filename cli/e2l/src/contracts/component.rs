@@ -1,4 +1,4 @@
-//! What a chaincode component says of itself, after the same admission that every peer makes.
+//! Admits a contract's component as peers do, and reads its self-description.
 
 use crate::contracts::file::is_built_in;
 use crate::error::{CliError, CliResult};
@@ -10,35 +10,35 @@ use e2l_runtime::{
 };
 use e2l_usage::EVENTS_CONTRACT;
 
-/// A component that peers will run.
+/// A contract's component that has passed the peers' admission checks.
 pub struct Component {
-    /// Its bytes.
+    /// The WebAssembly bytes.
     pub bytes: Vec<u8>,
-    /// Its digest, as the ledger names it.
+    /// The digest by which the ledger names the component.
     pub digest: Digest,
-    /// Its name, as it says.
+    /// The name that the contract declares.
     pub name: String,
-    /// Its version, as it says.
+    /// The version that the contract declares.
     pub version: String,
-    /// Its functions, as it says.
+    /// The functions that the contract declares.
     pub functions: Vec<FunctionDescription>,
-    /// Whether it exports `prepare`.
+    /// Whether the component exports `prepare`.
     pub prepares: bool,
 }
 
 impl Component {
-    /// Admits a component that comes from `place`, for messages.
+    /// Checks a new component as peers do. `place` names its origin in error messages.
     ///
     /// # Errors
-    /// Peers would refuse it.
+    /// Peers would refuse the component.
     pub fn admit(bytes: Vec<u8>, place: &str) -> CliResult<Self> {
         Self::within(&StaticLimits::default(), bytes, place)
     }
 
-    /// Admits a component that is in force. It may be older than some limits.
+    /// Checks a component that is already active. The limits are looser, because it may predate some of them.
     ///
     /// # Errors
-    /// Peers would not run it.
+    /// Peers would not run the component.
     pub fn active(bytes: Vec<u8>) -> CliResult<Self> {
         Self::within(&StaticLimits::of_accepted(), bytes, "the active component")
     }
@@ -84,7 +84,7 @@ impl Component {
         ))
     }
 
-    /// What it says of itself, as a package's manifest has it.
+    /// Returns the contract's self-description in the form of a package manifest.
     pub fn described(&self) -> Described {
         let functions = self.functions.iter().map(|function| PackagedFunction {
             name: function.name.clone(),
@@ -100,7 +100,8 @@ impl Component {
     }
 }
 
-/// Runs the contract's own description, on a thread with the stack that contracts may use up. Also returns whether it prepares itself.
+/// Admits a component and calls its `describe`, on a thread with the stack size that contracts need. Also
+/// returns whether it exports `prepare`.
 fn describe(runtime: &Runtime, bytes: &[u8], limits: &StaticLimits) -> Result<(Description, bool), String> {
     let run = || {
         // A trial compiles twice, and this release's own contracts are known to be harmless.
@@ -123,7 +124,7 @@ fn describe(runtime: &Runtime, bytes: &[u8], limits: &StaticLimits) -> Result<(D
     })
 }
 
-/// The engine of this release, as a network's configuration names it.
+/// Returns this release's engine profile, as a network's configuration records it.
 pub fn engine() -> EngineProfile {
     let mine = engine_profile();
     EngineProfile {

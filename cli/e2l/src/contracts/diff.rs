@@ -1,4 +1,4 @@
-//! What changes from one component to another, for those who decide whether it may.
+//! Compares two versions of a contract, for the administrators who decide on an upgrade.
 
 use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
@@ -7,45 +7,45 @@ use e2l_runtime::{Anatomy, Bounds, FunctionDescription};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Two components, and what differs.
+/// The comparison of two components.
 #[derive(Debug, Serialize)]
 pub struct ComponentDiff {
-    /// Whether they are the same bytes.
+    /// Whether both have the same digest.
     pub identical: bool,
-    /// The first; `None` if there is none, or if it is not known.
+    /// The old component; `None` if there is none, or if its bytes are not available.
     pub old: Option<ComponentProfile>,
-    /// The second.
+    /// The new component.
     pub new: ComponentProfile,
-    /// What differs, most important first.
+    /// The differences, most important first.
     pub changes: Vec<Change>,
-    /// What could not be compared, and why.
+    /// An explanation of the properties that could not be compared.
     pub not_compared: Option<String>,
 }
 
-/// What can be said of a component.
+/// The properties of a component that are compared.
 #[derive(Debug, Default, Serialize)]
 pub struct ComponentProfile {
-    /// Name.
+    /// The name that the contract declares.
     pub name: String,
-    /// Version.
+    /// The version that the contract declares.
     pub version: String,
-    /// Digest, as the ledger names it.
+    /// The digest by which the ledger names the component.
     pub digest: String,
-    /// Bytes.
+    /// The component's size in bytes.
     pub bytes: usize,
-    /// Functions by name.
+    /// The contract's declared functions, by name.
     pub functions: BTreeMap<String, FunctionProfile>,
-    /// Interfaces that it imports.
+    /// The imported interfaces.
     pub imports: BTreeSet<String>,
-    /// What it exports to the host.
+    /// The exports that the host can call.
     pub exports: BTreeSet<String>,
-    /// Functions of the host that its code calls.
+    /// The host functions that the code calls.
     pub host_functions: BTreeSet<String>,
-    /// Functions of its code.
+    /// The number of WebAssembly functions in the code.
     pub code_functions: u64,
-    /// Linear memories, bytes.
+    /// The sizes of the linear memories, in bytes.
     pub memories: Vec<BoundsProfile>,
-    /// Tables, elements.
+    /// The sizes of the tables, in elements.
     pub tables: Vec<BoundsProfile>,
 }
 
@@ -56,37 +56,38 @@ pub struct FunctionProfile {
     pub kind: String,
     /// `none`, `json` or `event`.
     pub argument: String,
-    /// One sentence.
+    /// A description in one sentence.
     pub summary: String,
 }
 
-/// How large something is in the beginning, and how large it may become; `None` up to the network's limits.
+/// The size limits of a WebAssembly memory or table.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct BoundsProfile {
-    /// In the beginning.
+    /// The initial size.
     pub initial: u64,
-    /// At most.
+    /// The maximum size. With `None`, only the network's limits apply.
     pub maximum: Option<u64>,
 }
 
-/// One difference.
+/// One difference between two components.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Change {
-    /// What it is about: `digest`, `name`, `version`, `bytes`, `function`, `export`, `import`, `host function`, `code functions`,
-    /// `memories`, `tables`, `source` or `limit`.
+    /// The kind of property: `digest`, `name`, `version`, `bytes`, `function`, `export`, `import`, `host
+    /// function`, `code functions`, `memories`, `tables`, `source` or `limit`.
     pub what: &'static str,
-    /// Which one, where there are several.
+    /// The item's name, for kinds with several items, such as functions.
     pub name: Option<String>,
     /// `added`, `removed` or `changed`.
     pub change: &'static str,
-    /// As it was.
+    /// The old value; `None` if the item was added.
     pub old: Option<String>,
-    /// As it is.
+    /// The new value; `None` if the item was removed.
     pub new: Option<String>,
 }
 
 impl Change {
-    /// A difference: something that was not there before is added, something that is not there any more removed.
+    /// Creates a difference, which is `added` without an old value, `removed` without a new one, and
+    /// otherwise `changed`.
     pub fn of(what: &'static str, name: Option<String>, old: Option<String>, new: Option<String>) -> Self {
         let change = match (&old, &new) {
             (None, Some(_)) => "added",
@@ -107,24 +108,25 @@ impl ComponentDiff {
     /// Compares two components.
     ///
     /// # Errors
-    /// What they declare cannot be read.
+    /// A component's structure cannot be parsed.
     pub fn between(old: &Component, new: &Component) -> CliResult<Self> {
         let old = ComponentProfile::of(old)?;
         Ok(Self::of_profiles(Some(old), ComponentProfile::of(new)?))
     }
 
-    /// A component that takes no other's place: all of it is added.
+    /// Describes a component that has no predecessor: everything in it counts as added.
     ///
     /// # Errors
-    /// What it declares cannot be read.
+    /// The component's structure cannot be parsed.
     pub fn first(new: &Component) -> CliResult<Self> {
         Ok(Self::of_profiles(None, ComponentProfile::of(new)?))
     }
 
-    /// A component that takes the place of one whose bytes are nowhere: what the actors have approved of it is compared.
+    /// Compares a component with a predecessor whose bytes are not available. Only version and digest are
+    /// compared.
     ///
     /// # Errors
-    /// What it declares cannot be read.
+    /// The new component's structure cannot be parsed.
     pub fn with_unknown(old: &ChaincodeDefinition, new: &Component) -> CliResult<Self> {
         Ok(Self::of_unknown(old, ComponentProfile::of(new)?))
     }
@@ -158,7 +160,7 @@ impl ComponentDiff {
         let mut values = old.iter().flat_map(ComponentProfile::values);
         for (what, after) in new.values() {
             let before = values.next().map(|(_, value)| value);
-            // What a first component has none of is not added.
+            // A first component's empty properties are not listed as added.
             if before.as_deref().unwrap_or_default() != after {
                 changes.push(Change::of(what, None, before, Some(after)));
             }
@@ -184,10 +186,10 @@ impl ComponentDiff {
 }
 
 impl ComponentProfile {
-    /// Reads what there is to say.
+    /// Extracts a component's properties.
     ///
     /// # Errors
-    /// The bytes are no WebAssembly; those of an admitted component are.
+    /// The bytes are not WebAssembly, which cannot happen with an admitted component.
     pub fn of(component: &Component) -> CliResult<Self> {
         let anatomy = Anatomy::of(&component.bytes)
             .map_err(|error| CliError::refused(error, "build it with `e2l chaincode build`"))?;
@@ -209,7 +211,7 @@ impl ComponentProfile {
         })
     }
 
-    /// What it has one of, and what that is about.
+    /// Returns the single-valued properties with their names.
     fn values(&self) -> [(&'static str, String); 7] {
         [
             ("name", self.name.clone()),

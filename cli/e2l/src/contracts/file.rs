@@ -1,37 +1,38 @@
-//! Where a contract's component comes from.
+//! The origin of a contract's component: a file, or one of the contracts built into this program.
 
 use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
-/// The contract that records events, as this release has it. `make chaincode` writes the file, and a test compares it with its source.
+/// This release's events contract. `make chaincode` writes the file, and a test compares it with its source.
 const EVENTS_CONTRACT: &[u8] = include_bytes!("../../../../chaincode/eventdb.wasm");
 
-/// The contract that keeps tariffs and statements, likewise.
+/// This release's billing contract, which is generated and tested in the same way.
 const BILLING_CONTRACT: &[u8] = include_bytes!("../../../../chaincode/billing.wasm");
 
-/// Whether this program brings this component.
+/// Whether `component` is one of the built-in contracts.
 pub fn is_built_in(component: &[u8]) -> bool {
     [EVENTS_CONTRACT, BILLING_CONTRACT].contains(&component)
 }
 
-/// A component that a command needs.
+/// The location of a contract's component.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ContractFile {
     /// A file.
     Named(PathBuf),
-    /// The events contract that this program brings.
+    /// The built-in events contract.
     BuiltIn,
-    /// The billing contract that this program brings.
+    /// The built-in billing contract.
     Billing,
 }
 
 impl ContractFile {
-    /// The contracts that this program brings.
+    /// The built-in contracts.
     pub const OF_RELEASE: [Self; 2] = [Self::BuiltIn, Self::Billing];
 
-    /// The contracts of a genesis: the named ones, else the events contract as [`find`](Self::find) has it, and the billing contract.
+    /// Returns the contracts for a genesis: the `named` files, or by default the events contract (see
+    /// [`find`](Self::find)) and the billing contract.
     ///
     /// # Errors
     /// A path is not a file.
@@ -42,10 +43,10 @@ impl ContractFile {
         }
     }
 
-    /// The component as it is named, else that of `$E2L_CHAINCODE`, else the one that this program brings.
+    /// Chooses the `named` file, else the one in `$E2L_CHAINCODE`, else the built-in events contract.
     ///
     /// # Errors
-    /// What is named is no file.
+    /// The chosen path is not a file.
     pub fn find(named: Option<&Path>) -> CliResult<Self> {
         let variable = std::env::var_os("E2L_CHAINCODE")
             .filter(|value| !value.is_empty())
@@ -61,7 +62,7 @@ impl ContractFile {
         }
     }
 
-    /// The bytes.
+    /// Returns the component's bytes.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -75,10 +76,10 @@ impl ContractFile {
         }
     }
 
-    /// Reads and admits it.
+    /// Reads the component, and checks it as peers do.
     ///
     /// # Errors
-    /// It cannot be read, or peers would refuse it.
+    /// The file cannot be read, or peers would refuse the component.
     pub fn load(&self) -> CliResult<Component> {
         let place = match self {
             Self::BuiltIn => "the events contract of this release".to_owned(),

@@ -7,27 +7,27 @@ use std::process::ExitStatus;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A process that dies is started again after this long: time enough to see that the others go on.
+/// The delay before a dead daemon is restarted. It is long enough for a user to see that the others go on.
 const RESTART_AFTER: Duration = Duration::from_secs(10);
-/// One that dies so soon after its start has something wrong with it.
+/// A daemon that exits within this time after its start has died early.
 const TOO_SOON: Duration = Duration::from_secs(5);
-/// After so many such deaths in a row it is left alone.
+/// After this many early deaths in a row, a daemon is not restarted.
 const MAX_EARLY_DEATHS: u32 = 3;
 
-/// What runs in one place of the fleet.
+/// The state of a slot's daemon.
 enum State {
     Running(Box<Daemon>),
-    /// Starts again at that moment.
+    /// The daemon is restarted at this time.
     Waiting(Instant),
-    /// Died too often.
+    /// The daemon is not restarted any more.
     Abandoned,
 }
 
-/// One process and its history.
+/// One supervised daemon, across its restarts.
 pub struct Slot {
-    /// The actor whose process it is.
+    /// The actor that the daemon belongs to.
     pub actor: String,
-    /// Whether it is a peer; else the collector.
+    /// Whether the daemon is a peer rather than a collector.
     pub is_peer: bool,
     spec: DaemonSpec,
     state: State,
@@ -35,7 +35,7 @@ pub struct Slot {
 }
 
 impl Slot {
-    /// Process id, while it runs.
+    /// Returns the process id, if the daemon is running.
     pub fn pid(&self) -> Option<u32> {
         match &self.state {
             State::Running(daemon) => Some(daemon.pid()),
@@ -43,51 +43,51 @@ impl Slot {
         }
     }
 
-    /// For people.
+    /// Returns the daemon's name in messages.
     pub fn name(&self) -> &str {
         &self.spec.name
     }
 }
 
-/// What happened to a process.
+/// A change in a supervised daemon's state.
 #[derive(Debug)]
 pub enum FleetEvent {
-    /// It ended by itself.
+    /// The daemon exited without being asked to.
     Died {
-        /// Which.
+        /// The daemon's index in [`Fleet::slots`].
         slot: usize,
-        /// Its last process id.
+        /// The id of the process that exited.
         pid: u32,
-        /// In words.
+        /// The exit status in words.
         how: String,
-        /// When it starts again; `None`: not any more.
+        /// The delay until the restart; `None` if there is no restart.
         restart_in: Option<Duration>,
     },
-    /// It runs again.
+    /// The daemon was restarted.
     Restarted {
-        /// Which.
+        /// The daemon's index in [`Fleet::slots`].
         slot: usize,
     },
-    /// It could not be started again.
+    /// The daemon could not be restarted.
     Failed {
-        /// Which.
+        /// The daemon's index in [`Fleet::slots`].
         slot: usize,
-        /// Why.
+        /// The error message.
         why: String,
     },
 }
 
-/// All processes.
+/// The daemons of a local network.
 #[derive(Default)]
 pub struct Fleet {
     slots: Vec<Slot>,
 }
 
 impl Fleet {
-    /// Starts a process; returns its place.
+    /// Starts a daemon, and returns its index in [`slots`](Self::slots).
     ///
     /// # Errors
-    /// It cannot be started.
+    /// As for [`Daemon::start`].
     pub fn start(&mut self, actor: &str, is_peer: bool, spec: DaemonSpec) -> CliResult<usize> {
         let daemon = Daemon::start(spec.clone())?;
         self.slots.push(Slot {
@@ -100,10 +100,10 @@ impl Fleet {
         Ok(self.slots.len() - 1)
     }
 
-    /// Waits until every process that runs has said that it is ready.
+    /// Waits until every running daemon has reported that it is ready.
     ///
     /// # Errors
-    /// One of them ended or stays silent.
+    /// A daemon exits, or is not ready within `max_wait`.
     pub async fn ready(&mut self, max_wait: Duration) -> CliResult<()> {
         let all = self.slots.iter_mut().filter_map(|slot| match &mut slot.state {
             State::Running(daemon) => Some(daemon.ready(max_wait)),
@@ -115,15 +115,17 @@ impl Fleet {
         Ok(())
     }
 
-    /// The processes.
+    /// Returns the daemons, in the order in which they were started.
     pub fn slots(&self) -> &[Slot] {
         &self.slots
     }
 
-    /// Waits for the next thing that happens. May be dropped and called again.
+    /// Waits until a daemon exits or is restarted. Daemons are restarted only while this is polled. Cancel
+    /// safe.
     ///
     /// # Errors
-    /// A collector has ended with an error. It waits out all that waiting can mend, so another start would end the same way.
+    /// A collector has exited with an error. Collectors retry all transient failures themselves, so a restart
+    /// would fail too.
     pub async fn next(&mut self) -> CliResult<FleetEvent> {
         let waits = self.slots.iter_mut().enumerate().map(|(i, slot)| {
             async move {

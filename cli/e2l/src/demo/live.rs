@@ -1,4 +1,4 @@
-//! The demo while it runs: events as they become final, and what happens to the processes.
+//! The running demo's output: events as they become final, and messages about the daemons.
 
 use crate::demo::narrator::Narrator;
 use crate::demo::start::Started;
@@ -18,10 +18,10 @@ use std::time::Duration;
 use tokio::signal::unix::SignalKind;
 use tokio::sync::{mpsc, watch as flag};
 
-/// After a stream of events was lost with all peers.
+/// The delay before the event stream is reopened after all peers have failed.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// Turns true when it is time to stop.
+/// A flag that is set by a termination signal or a timer.
 #[derive(Clone)]
 pub struct StopSignal(flag::Receiver<bool>);
 
@@ -62,19 +62,19 @@ impl StopSignal {
         Ok(Self(receiver))
     }
 
-    /// Whether it has come.
+    /// Whether a stop was requested.
     pub fn is_set(&self) -> bool {
         *self.0.borrow()
     }
 
-    /// Waits for it.
+    /// Waits until a stop is requested.
     pub async fn wait(&self) {
-        // Its sender lives as long as the runtime.
+        // This cannot fail: the sender lives as long as the runtime.
         let _ = self.0.clone().wait_for(|stop| *stop).await;
     }
 }
 
-/// Shows events and tells what happens, until it is time to stop.
+/// Prints events and changes of the daemons until `stop` fires.
 ///
 /// # Errors
 /// Standard output cannot be written, or a collector has a permanent error.
@@ -111,7 +111,7 @@ fn print(sink: &mut EventSink<Stdout>, records: &[EventRecord]) -> CliResult<()>
     sink.flush()
 }
 
-/// Events from a height on. Goes on at other peers when one is lost, and waits while all are.
+/// Streams events from a height on. Fails over to other peers, and retries while none answers.
 fn follow(session: Session, from_height: u64) -> mpsc::Receiver<Vec<EventRecord>> {
     let (sender, receiver) = mpsc::channel(64);
     tokio::spawn(async move {
@@ -124,7 +124,7 @@ fn follow(session: Session, from_height: u64) -> mpsc::Receiver<Vec<EventRecord>
     receiver
 }
 
-/// Returns well when nobody listens any more.
+/// Sends events to `sender` from height `next` on. Returns `Ok` when the receiver is dropped.
 async fn forward(
     session: &Session,
     next: &mut u64,
@@ -141,7 +141,7 @@ async fn forward(
         let records: Result<Vec<_>, _> = reply.events.into_iter().map(EventRecord::try_from).collect();
         let mut records =
             records.map_err(|error| CliError::usage(error, "run the release of e2l that the peer runs"))?;
-        // Of the collectors' reports, only gaps are news.
+        // Of the collectors' own reports, only gaps are shown.
         records.retain(|event| event.r#type != "collector" || event.observed == "gap");
         if !records.is_empty() && sender.send(records).await.is_err() {
             return Ok(());

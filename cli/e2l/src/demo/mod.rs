@@ -26,7 +26,7 @@ use crate::settings::{DEMO_DIR, Global, directory_flag};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// How the demo runs.
+/// The options of `e2l demo`.
 #[derive(Debug, Clone, clap::Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub struct DemoArgs {
@@ -48,7 +48,7 @@ pub struct DemoArgs {
     pub duration: Option<u64>,
 }
 
-/// What to do with a running demo.
+/// The commands that act on a running demo.
 #[derive(Debug, Clone, clap::Subcommand)]
 pub enum DemoCommand {
     /// Edit a record in an actor's database, and show how it is found, refused and repaired

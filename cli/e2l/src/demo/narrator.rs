@@ -1,4 +1,4 @@
-//! Says in plain words what happens to the peers.
+//! Turns daemon exits, restarts and leader changes into messages for the user.
 
 use crate::demo::fleet::{Fleet, FleetEvent};
 use crate::demo::watch::Sight;
@@ -7,11 +7,11 @@ use e2l_ledger::Policy;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-/// Knows what was said last.
+/// Words the messages, and remembers enough state to report each change once.
 pub struct Narrator {
     terminal: Terminal,
     leader: Option<String>,
-    /// The leader whose peer died, until it starts again.
+    /// The actor whose peer died as the leader, until that peer restarts.
     lost: Option<String>,
     leaderless_since: Option<Instant>,
     /// Actors whose peers started again, and the height that they have to reach.
@@ -19,7 +19,7 @@ pub struct Narrator {
 }
 
 impl Narrator {
-    /// Begins with a leader.
+    /// Creates a narrator. `leader` is the actor whose peer currently leads.
     pub fn new(terminal: Terminal, leader: Option<String>) -> Self {
         Self {
             terminal,
@@ -30,7 +30,7 @@ impl Narrator {
         }
     }
 
-    /// What there is to say about a process.
+    /// Returns the message about a daemon's exit or restart.
     pub fn process(&mut self, event: &FleetEvent, fleet: &Fleet) -> String {
         match event {
             FleetEvent::Died {
@@ -87,7 +87,7 @@ impl Narrator {
         format!("Only {running} of {all} peers run: nothing becomes final until two thirds run. ")
     }
 
-    /// What there is to say about a look at the peers.
+    /// Returns the messages about new leaders and about restarted peers that have caught up.
     pub fn sight(&mut self, sight: &Sight) -> Vec<String> {
         let mut said = Vec::new();
         self.leadership(sight, &mut said);
@@ -115,7 +115,7 @@ impl Narrator {
     }
 
     fn leadership(&mut self, sight: &Sight, said: &mut Vec<String>) {
-        // What was asked just before its death may still name the dead one.
+        // A status that was fetched just before the leader died may still name it.
         let Some(leader) = sight
             .leader()
             .filter(|leader| self.lost.as_deref() != Some(*leader))

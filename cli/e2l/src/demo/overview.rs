@@ -1,11 +1,11 @@
-//! The text that a newcomer reads first.
+//! The introduction that the demo prints when it is ready.
 
 use crate::demo::sample::{STATEMENT, SampleBill};
 use crate::demo::start::Started;
 use crate::output::{Style, Terminal, shell_quote};
 use crate::settings::{directory_flag, network_flag};
 
-/// Widest text, also on a wider terminal.
+/// The maximum width of the text, even on a wider terminal.
 const COLUMNS: usize = 80;
 
 /// Describes the running demo, and ends with three things to try. `console` is the address that gives a browser its key.
@@ -121,7 +121,7 @@ fn with_events(demo: &Started) -> [Suggestion; 3] {
     ]
 }
 
-/// How the caller called us, for commands that are printed to be copied.
+/// Returns the name or path by which `e2l` was invoked, for commands that are printed to be copied.
 pub fn own_name() -> String {
     let name = std::env::args().next().filter(|name| name.contains('/'));
     name.map_or_else(|| "e2l".to_owned(), shell_quote)

@@ -43,23 +43,23 @@ pub struct SampleBill {
 }
 
 impl Sample<'_> {
-    /// The directory of its collector. A network without a sample has none.
+    /// Returns the directory of the sample's collector. It exists only if the network has a sample.
     pub fn collector_dir(&self) -> PathBuf {
         self.0.actor_dir(ISSUER).join(NAME)
     }
 
-    /// The first day of the month before the network was made.
+    /// Returns the first day of the month before the network was created.
     fn first_day(&self) -> Day {
         let (utc, created) = (Calendar::default(), self.0.genesis().genesis.created_nano);
         Day::of(utc.month(utc.month(created).start - 1).start)
     }
 
-    /// The value of its collector's `--source`.
+    /// Returns the `--source` argument of the sample's collector.
     pub fn source(&self) -> String {
         format!("sample:{}", self.first_day())
     }
 
-    /// Issues the certificate of its collector.
+    /// Issues the certificate of the sample's collector.
     ///
     /// # Errors
     /// The files cannot be written.
@@ -142,7 +142,7 @@ impl Sample<'_> {
     }
 }
 
-/// The messages about the sample's tariff; `None` before it is proposed.
+/// Returns the ledger's record of the sample's tariff, or `None` if it has not been proposed.
 async fn record(session: &Session) -> CliResult<Option<Record>> {
     let name = TariffName {
         issuer: ISSUER.to_owned(),
@@ -154,7 +154,7 @@ async fn record(session: &Session) -> CliResult<Option<Record>> {
     }
 }
 
-/// The sample's collector sends its first heartbeat after all past events.
+/// Waits for a heartbeat of the sample's collector, which sends its first one after all past events.
 async fn wait_for_collector(session: &Session, since_nano: i64) -> CliResult<()> {
     let member = format!("{ISSUER}/collector/{NAME}");
     let wait = async {

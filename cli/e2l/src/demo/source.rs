@@ -8,20 +8,21 @@ use std::str::FromStr;
 /// The collector's sources that read another container engine than Docker.
 const OTHERS: [&str; 3] = ["podman", "containerd", "kubernetes"];
 
-/// What was asked for.
+/// The value of `--source`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DemoSource {
-    /// The engine if one answers, else synthetic events.
+    /// Docker if it answers, else synthetic events.
     Auto,
-    /// The engine at its usual place.
+    /// Docker at its default address.
     Docker,
-    /// The engine at a socket.
+    /// Docker at this socket.
     Socket(PathBuf),
-    /// Podman, containerd or Kubernetes, and the socket if one is named. The collector says if that does not answer.
+    /// Podman, containerd or Kubernetes, with an optional socket. The collector reports it if the container
+    /// engine does not answer.
     Other(String, Option<PathBuf>),
-    /// A recording.
+    /// A file of recorded events.
     Replay(PathBuf),
-    /// Invented events.
+    /// Generated events.
     Synthetic,
 }
 
@@ -44,14 +45,14 @@ impl FromStr for DemoSource {
     }
 }
 
-/// What the collector is given, and what people are told.
+/// The source that the demo's collector will use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChosenSource {
     /// Value of the collector's `--source`.
     pub argument: String,
-    /// What it is, for people.
+    /// A description for the user.
     pub about: String,
-    /// Whether `docker run` will show.
+    /// Whether containers started with `docker run` will be recorded.
     pub live: bool,
 }
 
@@ -80,10 +81,11 @@ impl ChosenSource {
     }
 }
 
-/// Chooses the source, and checks that it is there. If none is named and no engine answers, a demo with a sample needs none.
+/// Chooses the source, and checks that it is available. Returns `None` if the demo has a sample and Docker
+/// does not answer.
 ///
 /// # Errors
-/// No engine answers where one was asked for; a recording is not there.
+/// The requested container engine does not answer, or the file to replay is missing.
 pub fn choose(source: Option<&DemoSource>, has_sample: bool) -> CliResult<Option<ChosenSource>> {
     match has_sample {
         true => Ok(find_engine().ok().map(ChosenSource::engine)),
@@ -121,7 +123,7 @@ fn named(source: &DemoSource) -> CliResult<ChosenSource> {
             ))
         }
         DemoSource::Replay(path) => {
-            // The collector runs elsewhere: it needs the whole path.
+            // Pass an absolute path, which does not depend on the collector's working directory.
             let path = path
                 .canonicalize()
                 .map_err(|error| CliError::file("read the recording", path, &error))?;

@@ -1,4 +1,4 @@
-//! From nothing, or from a directory, to a running network.
+//! Creates or reopens the demo's network, starts it, and adds the sample.
 
 use crate::contracts::file::ContractFile;
 use crate::demo::DemoArgs;
@@ -29,30 +29,30 @@ const READY: Duration = Duration::from_secs(60);
 
 /// A running demo.
 pub struct Started {
-    /// Its network.
+    /// The network's directory.
     pub network: NetworkDir,
-    /// Its processes.
+    /// The running daemons.
     pub fleet: Fleet,
     /// The source of this machine's events; `None` if there is only the sample.
     pub source: Option<ChosenSource>,
     /// The sample's bill; `None` without a sample.
     pub bill: Option<SampleBill>,
-    /// As the first actor's client.
+    /// A session with the role `client`, by default of the first actor.
     pub session: Session,
-    /// What the first peer that was asked says.
+    /// A peer's status at the end of the start.
     pub status: StatusReply,
-    /// Held as long as the demo runs: two demos in one directory would fight.
+    /// A lock on the directory, which keeps a second demo out.
     _lock: File,
 }
 
 impl Started {
-    /// Stops all its processes; returns the names of those that had to be killed or failed.
+    /// Stops all daemons. Returns the names of those that failed or had to be killed.
     pub async fn stop(self) -> Vec<String> {
         self.fleet.stop().await
     }
 }
 
-/// Starts everything; `None` if it was time to stop before all ran.
+/// Starts the demo. Returns `None` if `stop` fires during the start.
 ///
 /// # Errors
 /// See [`super::run`]. Nothing is left running.
@@ -151,7 +151,7 @@ fn lock(directory: &Path) -> CliResult<File> {
     }
 }
 
-/// The addresses stand in the genesis: they cannot be others this time.
+/// Checks that the peers' ports are free. The genesis fixes the addresses, so no others can be chosen.
 fn check_addresses(network: &NetworkDir) -> CliResult<()> {
     for (actor, peer) in network.genesis().genesis.config.voters() {
         if let Err(error) = TcpListener::bind(&peer.address) {

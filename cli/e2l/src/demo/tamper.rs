@@ -1,4 +1,5 @@
-//! `e2l demo tamper ACTOR`: the thesis's own test, told step by step while the demo runs in another terminal.
+//! `e2l demo tamper ACTOR`: falsifies a record in one peer's database, and shows step by step how the peer
+//! detects and repairs it. The demo runs in another terminal.
 
 use crate::demo::start::settings;
 use crate::demo::watch::{look, wait_for_all};
@@ -22,15 +23,16 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// How long a step may take.
+/// The timeout of each step.
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
-/// Between two looks.
+/// The polling interval.
 const EVERY: Duration = Duration::from_millis(20);
-/// Newest blocks left alone: the peer rests on them, and restores its whole ledger if they are damaged.
+/// The number of newest blocks that are never falsified: a peer restores its whole ledger if they are
+/// damaged.
 const LEFT_ALONE: u64 = 2;
-/// The newest events among which one is chosen.
+/// The number of newest events among which the target is chosen.
 const LOOKED_AT: u64 = 2000;
-/// What an event is turned into: as long, and something else.
+/// Pairs of an action and its forged replacement, which must have the same length.
 const LIES: [(&str, &str); 8] = [
     ("start", "pause"),
     ("create", "rename"),
@@ -42,7 +44,7 @@ const LIES: [(&str, &str); 8] = [
     ("update", "remove"),
 ];
 
-/// Whose ledger copy.
+/// The options of `e2l demo tamper`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct TamperArgs {
     /// Actor whose database is edited
@@ -60,18 +62,18 @@ struct Target {
     index: u32,
     event: Event,
     lie: &'static str,
-    /// Canonical bytes of its block, as a quorum endorsed it.
+    /// The canonical bytes of the event's block, as a quorum endorsed it.
     block: Vec<u8>,
 }
 
-/// What the peer says of the block when it is back.
+/// The restarted peer's answer to a request for the falsified block.
 #[derive(Debug, PartialEq, Eq)]
 enum Answer {
-    /// That it does not show it, and why.
+    /// The peer refuses to serve the block, for this reason.
     Refusal(String),
-    /// The true block: it was mended by then.
+    /// The peer serves the true block, because it has already repaired it.
     Truth,
-    /// Something else.
+    /// The peer serves a different block.
     Lie,
 }
 
@@ -136,7 +138,7 @@ fn only(client: &LedgerClient, actor: &str) -> CliResult<LedgerClient> {
     client.ok_or_else(|| CliError::usage(format!("actor `{actor}` has no peer"), "name one that has"))
 }
 
-/// A recent event that the peer does not rest on and that another word can replace.
+/// Finds a recent event below the newest blocks whose action has a replacement in [`LIES`].
 async fn find_target(session: &Session, verifier: &Verifier) -> CliResult<Target> {
     let newest = session.status().await?.final_height.saturating_sub(LEFT_ALONE);
     // Most blocks of a quiet demo have only heartbeats.
@@ -222,7 +224,7 @@ async fn edit(network: &NetworkDir, actor: &str, target: &Target) -> CliResult<(
     }
 }
 
-/// Process id of the peer with this configuration.
+/// Returns the process id of the peer that runs with this settings file.
 fn pid_of(config: &Path) -> CliResult<Pid> {
     let config = config
         .canonicalize()
@@ -254,7 +256,7 @@ fn pid_of(config: &Path) -> CliResult<Pid> {
     ))
 }
 
-/// How action and object of an event stand in its record: each behind its length.
+/// Returns, in hexadecimal, how an event's action and subject id are stored: each prefixed with its length.
 fn needle(action: &str, id: &str) -> String {
     let mut bytes = Vec::new();
     for text in [action, id] {
@@ -264,7 +266,7 @@ fn needle(action: &str, id: &str) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// What the actor's peer answers first when it is back, its word taken for it.
+/// Waits until the actor's peer is back, and judges its first answer, which is fetched without verification.
 async fn first_answer(verifier: &Verifier, actor: &str, target: &Target) -> CliResult<Answer> {
     let client = only(verifier.source(), actor)?;
     let deadline = Instant::now() + STEP_TIMEOUT;
@@ -272,7 +274,7 @@ async fn first_answer(verifier: &Verifier, actor: &str, target: &Target) -> CliR
         match judge(client.block(target.height).await, &target.block) {
             Ok(answer) => return Ok(answer),
             Err(error) if Instant::now() > deadline => return Err(error.into()),
-            // It is on its way up.
+            // The peer is still starting.
             Err(_) => tokio::time::sleep(EVERY).await,
         }
     }
@@ -288,7 +290,8 @@ fn judge(reply: Result<wire::GetBlockReply, ClientError>, truth: &[u8]) -> Resul
     }
 }
 
-/// The incident about a block that was found after a moment, once it is repaired.
+/// Waits until the peer has repaired an incident at `height` that it found after `since`, and returns the
+/// incident.
 async fn repaired(victim: &LedgerClient, since: i64, height: u64) -> CliResult<wire::Incident> {
     let deadline = Instant::now() + STEP_TIMEOUT;
     loop {
@@ -314,7 +317,7 @@ async fn repaired(victim: &LedgerClient, since: i64, height: u64) -> CliResult<w
     }
 }
 
-/// What is told of an answer.
+/// Returns the colour and the two lines that describe an answer.
 fn words(answer: &Answer) -> (Style, [String; 2]) {
     match answer {
         Answer::Refusal(why) => (
@@ -342,7 +345,7 @@ fn words(answer: &Answer) -> (Style, [String; 2]) {
     }
 }
 
-/// Tells it.
+/// Prints the numbered steps of the demonstration.
 struct Story {
     actor: String,
     terminal: Terminal,

@@ -1,4 +1,4 @@
-//! Looks at the peers all the time, to tell what changes.
+//! Polls the status of all peers.
 
 use crate::error::{CliError, CliResult};
 use e2l_client::LedgerClient;
@@ -9,24 +9,24 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-/// Between two looks.
+/// The polling interval of [`watch()`].
 const EVERY: Duration = Duration::from_millis(250);
-/// A peer that takes longer counts as silent.
+/// A peer that takes longer to answer counts as down.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest wait for all peers to run and to have a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
-/// Between two looks during that wait.
+/// The polling interval of [`wait_for_all`].
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What the peers said at one look.
+/// The statuses of all peers from one poll.
 #[derive(Debug, Clone, Default)]
 pub struct Sight {
-    /// Status by actor; those that did not answer are missing.
+    /// The statuses by actor. Peers that did not answer are missing.
     pub peers: BTreeMap<String, StatusReply>,
 }
 
 impl Sight {
-    /// The actor that leads in the newest term that anyone knows.
+    /// Returns the leader of the newest Raft term that any peer knows, if that leader has answered.
     pub fn leader(&self) -> Option<&str> {
         let newest = self
             .peers
@@ -45,7 +45,7 @@ impl Sight {
         })
     }
 
-    /// Highest final height.
+    /// Returns the highest final height among the peers.
     pub fn final_height(&self) -> u64 {
         self.peers
             .values()
@@ -55,7 +55,7 @@ impl Sight {
     }
 }
 
-/// Asks every peer once, at the same time.
+/// Asks all peers for their status, concurrently.
 pub async fn look(client: &LedgerClient) -> Sight {
     let actors: Vec<String> = client.peers().map(|peer| peer.actor).collect();
     let asked = actors.into_iter().map(|actor| async move {
@@ -68,10 +68,11 @@ pub async fn look(client: &LedgerClient) -> Sight {
     }
 }
 
-/// Waits until all peers answer, have the same leader, and have every block that was final at the first look.
+/// Waits until all peers answer, agree on the leader, and have every block that was final when the wait
+/// began.
 ///
 /// # Errors
-/// That does not happen within a minute.
+/// The peers do not get there within a minute.
 pub async fn wait_for_all(client: &LedgerClient) -> CliResult<()> {
     let actors = Vec::from_iter(client.peers().map(|peer| peer.actor));
     let mut sight = look(client).await;
@@ -94,7 +95,7 @@ pub async fn wait_for_all(client: &LedgerClient) -> CliResult<()> {
     Ok(())
 }
 
-/// Looks again and again, until nobody reads the results.
+/// Polls the peers in a background task until all receivers are dropped.
 pub fn watch(client: LedgerClient) -> watch::Receiver<Sight> {
     let (sender, receiver) = watch::channel(Sight::default());
     tokio::spawn(async move {

@@ -1,8 +1,8 @@
-//! Where the user's cache is. Whatever is there may be removed at any time.
+//! The user's cache directory, whose content may be removed at any time.
 
 use std::path::PathBuf;
 
-/// A directory in the user's cache, made if it is missing; `None` if nothing can be written there.
+/// Returns the subdirectory `name` of `e2l`'s cache, and creates it if needed. Returns `None` if that fails.
 pub fn cache_dir(name: &str) -> Option<PathBuf> {
     let variable = |name| {
         std::env::var_os(name)

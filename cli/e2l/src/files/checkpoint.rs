@@ -1,4 +1,5 @@
-//! The last checkpoint as a file: a proof file that an audit writes and moves on, and that readings rely on.
+//! The checkpoint file: a proof file that `e2l peer audit` writes and advances, and against which later reads
+//! are checked.
 
 use crate::error::{CliError, CliResult};
 use crate::files::proof_output::ProofOutput;
@@ -10,10 +11,11 @@ use e2l_reader::strict_json;
 use std::io::ErrorKind;
 use std::path::Path;
 
-/// Reads a checkpoint; `None` if there is no such file.
+/// Reads and verifies a checkpoint file. Returns `None` if it does not exist.
 ///
 /// # Errors
-/// It cannot be read, is no checkpoint, or proves nothing in this network; `anchor` knows a resume that has abandoned it.
+/// The file cannot be read or is not a valid checkpoint of this network, or a resume that `anchor` knows has
+/// dropped its block.
 pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     let text = match std::fs::read_to_string(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
@@ -50,10 +52,10 @@ pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     }))
 }
 
-/// Like [`read`], for a file that must be there.
+/// Like [`read`], but the file must exist.
 ///
 /// # Errors
-/// As [`read`]; there is no such file.
+/// As for [`read`], or the file is missing.
 pub fn require(path: &Path, anchor: &Anchor) -> CliResult<Checkpoint> {
     read(path, anchor)?.ok_or_else(|| {
         CliError::usage(
@@ -63,10 +65,11 @@ pub fn require(path: &Path, anchor: &Anchor) -> CliResult<Checkpoint> {
     })
 }
 
-/// Writes a checkpoint, in the place of an older one, whole or not at all.
+/// Atomically replaces the checkpoint file.
 ///
 /// # Errors
-/// The proof does not hold against the genesis, or the file cannot be written. An older checkpoint then stays.
+/// The proof does not verify against the genesis, or the file cannot be written. An older checkpoint then
+/// stays.
 pub fn write(path: &Path, anchor: &Anchor, proof: &FinalHeaderProof) -> CliResult<()> {
     let block = proof
         .verify(anchor)

@@ -1,14 +1,14 @@
-//! Digests of files that other tools know.
+//! Plain BLAKE3 digests of files, which other tools can check.
 
 use crate::error::{CliError, CliResult};
 use e2l_ledger::Digest;
 use std::fs::File;
 use std::path::Path;
 
-/// A file's BLAKE3, as `b3sum` prints it.
+/// Returns a file's BLAKE3 digest, as `b3sum` prints it.
 ///
 /// # Errors
-/// It cannot be read.
+/// The file cannot be read.
 #[expect(
     clippy::disallowed_methods,
     reason = "a file's digest that other tools know has no domain"

@@ -8,24 +8,24 @@ use e2l_reader::proof_file::{FileError, ProofFile};
 use std::io::Write;
 use std::path::Path;
 
-/// What commands do with a [`ProofFile`].
+/// Extends [`ProofFile`] with checking and writing to disk.
 pub trait ProofOutput {
     /// Checks that `e2l verify` will accept this file. Call it before the file is written.
     ///
     /// # Errors
-    /// The file does not hold for somebody who knows only the genesis of `anchor`.
+    /// The file does not verify from the genesis of `anchor` alone.
     fn check_complete(&self, anchor: &Anchor) -> CliResult<()>;
 
     /// Writes a new file.
     ///
     /// # Errors
-    /// It exists, or cannot be written.
+    /// The file exists, or cannot be written.
     fn write(&self, path: &Path) -> CliResult<()>;
 
     /// Replaces a file atomically.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The file cannot be written.
     fn replace(&self, path: &Path) -> CliResult<()>;
 }
 
@@ -60,7 +60,7 @@ fn text(file: &ProofFile) -> CliResult<String> {
     Ok(text.map_err(|error| CliError::usage(error, "report this as a defect"))? + "\n")
 }
 
-/// A peer's answer does not make a proof file.
+/// The error for a peer's answer from which no proof file can be made.
 impl From<FileError> for CliError {
     fn from(error: FileError) -> Self {
         let next = match error {

@@ -1,13 +1,13 @@
-//! Files that are replaced as a whole.
+//! Atomic replacement of files.
 
 use crate::error::{CliError, CliResult};
 use std::io::Write;
 use std::path::Path;
 
-/// Writes a file in the place of an older one: there is always a whole one, also after a crash.
+/// Atomically replaces a file, so that even a crash leaves either the old or the new content.
 ///
 /// # Errors
-/// It cannot be written.
+/// The file cannot be written.
 pub fn replace_file(path: &Path, bytes: &[u8]) -> CliResult<()> {
     let directory = match path.parent() {
         Some(parent) if parent != Path::new("") => parent,

@@ -1,4 +1,4 @@
-//! What was verified once, in files of the user's cache.
+//! The on-disk cache of verified logs.
 
 use crate::files::cache_dir::cache_dir;
 use e2l_ledger::Digest;
@@ -6,12 +6,12 @@ use e2l_reader::Shelf;
 use std::io::Write;
 use std::path::PathBuf;
 
-/// A directory for one chaincode of one network.
+/// A [`Shelf`] in the user's cache directory, for one contract of one network.
 #[derive(Clone)]
 pub struct CacheShelf(Option<PathBuf>);
 
 impl CacheShelf {
-    /// Where nothing can be written, nothing is kept.
+    /// Opens the cache. If its directory cannot be created, nothing is cached.
     pub fn new(network: &Digest, chaincode: &str) -> Self {
         Self(cache_dir(&format!("usage/{network}/{chaincode}")))
     }

@@ -1,17 +1,18 @@
-//! `collector.toml`, as this crate writes it. The collector's own crate reads it and refuses what it does not
-//! know. Paths start at the directory of the file.
+//! Generates `collector.toml`. The collector parses it with its own types, and refuses unknown fields. Paths
+//! are relative to the file's directory.
 
 use e2l_client::PeerAddress;
 use serde::Serialize;
 use std::time::Duration;
 
-/// Containers of the demo's synthetic source, and its events a second.
+/// The number of containers, and the events per second, of the demo's synthetic source.
 const CONTAINERS: u32 = 10;
 const RATE: f64 = 2.0;
-/// Seconds between two heartbeats in the demo: what runs counts up to the last one.
+/// The demo's heartbeat interval in seconds. It is short, because a running container's usage counts only up
+/// to the last heartbeat.
 const HEARTBEAT: u64 = 10;
 
-/// What a collector is told.
+/// The content of `collector.toml`.
 #[derive(Debug, Clone, Serialize)]
 pub struct CollectorFile {
     genesis: &'static str,
@@ -33,45 +34,45 @@ pub struct CollectorFile {
     testing: Option<TestingFile>,
 }
 
-/// What only the demo and the benchmark set. TOML leaves out what is `None`.
+/// The `[testing]` section, which only the demo and the benchmark set. Fields that are `None` are omitted.
 #[derive(Debug, Clone, Default, Serialize)]
 struct TestingFile {
-    /// Where it writes its measurements when its source ends.
+    /// The file to which the collector writes its measurements when its source ends.
     stats_file: Option<String>,
     batch: Option<BatchFile>,
     synthetic: Option<SyntheticFile>,
 }
 
-/// Bounds of batches.
+/// The `[testing.batch]` section.
 #[derive(Debug, Clone, Serialize)]
 struct BatchFile {
     gather_ms: u64,
 }
 
-/// Where it tells how it is.
+/// The `[metrics]` section.
 #[derive(Debug, Clone, Serialize)]
 struct MetricsFile {
     listen: String,
 }
 
-/// Invented events.
+/// The settings of the synthetic event source.
 #[derive(Debug, Clone, Serialize)]
 pub struct SyntheticFile {
-    /// Events a second; `None`: as fast as they become final.
+    /// Events per second. `None` means as fast as they become final.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rate: Option<f64>,
-    /// Containers that they are about.
+    /// The number of simulated containers.
     pub containers: u32,
-    /// How many, if that is the end.
+    /// The source ends after this many events.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub events: Option<u64>,
-    /// For how many seconds, if that is the end.
+    /// The source ends after this many seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub duration_s: Option<u64>,
 }
 
 impl SyntheticFile {
-    /// Ends after `events` or after `time`; with neither, never.
+    /// Creates a source that ends after `events` or after `time`. With neither, it never ends.
     pub fn new(rate: Option<f64>, containers: u32, events: Option<u64>, time: Option<Duration>) -> Self {
         Self {
             rate,
@@ -83,7 +84,7 @@ impl SyntheticFile {
 }
 
 impl CollectorFile {
-    /// For a collector of `actor` that reads its engine.
+    /// Returns the settings of a collector of `actor` that records Docker.
     pub fn new(actor: &str) -> Self {
         Self {
             genesis: "genesis.json",
@@ -105,7 +106,7 @@ impl CollectorFile {
         self
     }
 
-    /// For one of the demo, which may be told to invent events.
+    /// Returns the settings of the demo's collector, which also work with `--source synthetic`.
     pub fn of_demo(actor: &str) -> Self {
         Self {
             heartbeat_every_s: Some(HEARTBEAT),
@@ -117,7 +118,8 @@ impl CollectorFile {
         }
     }
 
-    /// For a collector of the benchmark that reads an engine.
+    /// Returns the settings of a benchmark collector that records Docker and serves metrics at the address
+    /// `metrics`.
     pub fn beside_engine(actor: &str, metrics: &str, gather_ms: Option<u64>) -> Self {
         Self {
             testing: gather_ms.map(|gather_ms| TestingFile {
@@ -131,7 +133,8 @@ impl CollectorFile {
         }
     }
 
-    /// For a collector of the benchmark, which ends and then writes its measurements.
+    /// Returns the settings of a benchmark collector that generates synthetic events, and writes `stats_file`
+    /// when they end.
     pub fn measured(actor: &str, synthetic: SyntheticFile, stats_file: &str) -> Self {
         Self {
             source: "synthetic",

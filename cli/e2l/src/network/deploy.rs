@@ -1,5 +1,5 @@
-//! A new network's directory: identities and genesis from the identity crate, and every process's
-//! configuration beside them.
+//! Creates a network's directory: keys, certificates and genesis (through `e2l-identity`), and each member's
+//! settings file.
 
 use crate::contracts::component::engine;
 use crate::contracts::file::ContractFile;
@@ -28,18 +28,18 @@ pub struct TermsOptions {
     pub name: String,
     /// How many voters must sign a header to make it final.
     pub finality: Policy,
-    /// Approvals that change the network.
+    /// How many voters must approve a governance proposal.
     pub lifecycle: Policy,
     /// Bounds that every peer enforces.
     pub limits: Limits,
-    /// Keys of labels by which containers are to be found.
+    /// The keys of the labels by which containers are indexed.
     pub labels: BTreeSet<String>,
     /// Contracts that are active from the first block on.
     pub chaincodes: Vec<ContractFile>,
 }
 
 impl TermsOptions {
-    /// The default terms of a network with this name and these contracts.
+    /// Returns the default terms for a network with this name and these contracts.
     pub fn new(name: &str, chaincodes: Vec<ContractFile>) -> Self {
         Self {
             name: name.to_owned(),
@@ -51,7 +51,7 @@ impl TermsOptions {
         }
     }
 
-    /// Reads the contracts, and adds this release's engine.
+    /// Loads the contracts, and adds this release's engine profile.
     ///
     /// # Errors
     /// A contract cannot be read, or peers would refuse it.
@@ -76,18 +76,18 @@ impl TermsOptions {
     }
 }
 
-/// A network whose keys are all made here.
+/// The description of a network whose keys are all generated on this machine.
 #[derive(Debug, Clone)]
 pub struct NetworkOptions {
-    /// Its name, policies, limits and contracts.
+    /// The name, policies, limits and contracts.
     pub terms: TermsOptions,
-    /// Its actors; the first is the default one.
+    /// The actors' names. The first is the default of `--actor`.
     pub actors: Vec<String>,
-    /// Their peers' addresses, in the same order.
+    /// The addresses of the actors' peers, in the same order.
     pub addresses: Vec<String>,
-    /// Collectors by actor.
+    /// The number of collectors of each actor.
     pub collectors: BTreeMap<String, u32>,
-    /// Whether it is the demo's: see [`CollectorFile::of_demo`].
+    /// Whether collectors get the demo's settings: see [`CollectorFile::of_demo`].
     pub is_demo: bool,
 }
 
@@ -97,11 +97,11 @@ struct PeerFile {
     listen: String,
 }
 
-/// Makes the directory. It is not there, or empty.
+/// Creates a whole network in `directory`, which must be missing or empty.
 ///
 /// # Errors
-/// Names or addresses make no sense, the actors are too few for a policy, a component cannot be read, or files cannot be
-/// written.
+/// A name or address is invalid, the actors are too few for a policy, a component cannot be read, or files
+/// cannot be written.
 pub fn create(directory: &Path, options: &NetworkOptions) -> CliResult<NetworkDir> {
     let actors = Vec::from_iter(
         options
@@ -133,10 +133,11 @@ pub fn create(directory: &Path, options: &NetworkOptions) -> CliResult<NetworkDi
     NetworkDir::open(directory)
 }
 
-/// Makes the directory of one actor, without a genesis. `joins` says that the genesis will not name it.
+/// Creates the directory of one actor, without a genesis. `joins` means that the actor joins an existing
+/// network.
 ///
 /// # Errors
-/// A name makes no sense, or files cannot be written.
+/// A name is invalid, or files cannot be written.
 pub fn prepare(directory: &Path, network: &str, plan: &ActorPlan, joins: bool) -> CliResult<ActorFile> {
     let now = OffsetDateTime::now_utc();
     let file = ActorFile {
@@ -158,7 +159,7 @@ pub fn prepare(directory: &Path, network: &str, plan: &ActorPlan, joins: bool) -
     Ok(file)
 }
 
-/// The components that a genesis names by their digests: those of this release, or these files.
+/// Finds the component of each contract in a genesis by its digest, among `files` and the built-in contracts.
 ///
 /// # Errors
 /// A file cannot be read, or none has one of the digests.
@@ -183,7 +184,7 @@ pub fn find_components(
     definitions.iter().map(find).collect()
 }
 
-/// For `map_err` of what makes a network's files.
+/// Converts an error from creating a network's keys and certificates.
 pub(crate) fn refuse(error: IdentityError) -> CliError {
     match error {
         IdentityError::Write { path, source } => CliError::file("write", &path, &source),
@@ -195,7 +196,8 @@ pub(crate) fn refuse(error: IdentityError) -> CliError {
     }
 }
 
-/// `joined` is the actor's peer, if the genesis does not name it.
+/// Writes the settings files of an actor's members. `joined` is the actor's peer, if the genesis does not
+/// name it.
 fn write_configurations(
     directory: &Path,
     actor: &ActorPlan,
@@ -229,8 +231,8 @@ fn write_configurations(
     Ok(())
 }
 
-/// Where a peer with this public address listens. That may be a router's, or a container's host's, so it takes all interfaces. A loopback
-/// address stays as it is.
+/// Returns the listen address for a peer's public address. The public address may belong to a router or a
+/// container's host, so the peer listens on all interfaces. A loopback address stays as it is.
 fn listen_address(address: &str) -> String {
     let (host, port) = address.rsplit_once(':').unwrap_or_default();
     match address.parse::<SocketAddr>() {
@@ -250,19 +252,19 @@ pub(crate) fn write_signer_file(directory: &Path) -> CliResult<()> {
     create_signer_file(&data).map_err(|error| CliError::file("write", &data, &error))
 }
 
-/// Writes a collector's configuration beside its identity.
+/// Writes a collector's settings file.
 ///
 /// # Errors
-/// It cannot be written.
+/// The file cannot be written.
 pub(crate) fn write_collector_file(path: &Path, actor: &str, file: &CollectorFile) -> CliResult<()> {
     let about = format!("A collector of {actor}: e2l-collector --config collector.toml");
     write_toml(path, &about, file)
 }
 
-/// Writes `profile.toml` beside an identity.
+/// Writes `profile.toml` into the directory of a member's certificate and key.
 ///
 /// # Errors
-/// It cannot be written.
+/// The file cannot be written.
 pub fn write_profile(
     directory: &Path,
     actor: &str,

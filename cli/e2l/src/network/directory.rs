@@ -18,24 +18,24 @@ pub const NEW_ACTOR_FILE: &str = "actor.json";
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ActorFile {
-    /// Form of the file: [`ActorFile::VERSION`].
+    /// The format version: [`ActorFile::VERSION`].
     pub version: u32,
     /// The name of the network that the keys are for.
     pub network: String,
-    /// When they were made, seconds since the Unix epoch.
+    /// The time at which the keys were generated, in seconds since the Unix epoch.
     pub prepared: i64,
     /// The actor's name, authorities and peer.
     pub actor: NewActor,
 }
 
 impl ActorFile {
-    /// The form that this release reads and writes.
+    /// The format version that this release reads and writes.
     pub const VERSION: u32 = 1;
 
-    /// Reads one.
+    /// Reads and validates an actor's file.
     ///
     /// # Errors
-    /// It cannot be read, has another form, or has a name or address that cannot be used.
+    /// The file cannot be read, has another version, or has an invalid name or address.
     pub fn read(path: &Path) -> CliResult<Self> {
         let text = std::fs::read_to_string(path).map_err(|error| CliError::file("read", path, &error))?;
         let refuse = |why: &dyn std::fmt::Display| {
@@ -55,7 +55,7 @@ impl ActorFile {
         Ok(file)
     }
 
-    /// Where its peer is, if it runs one.
+    /// Returns the address of the actor's peer, if it runs one.
     pub fn peer(&self) -> Option<PeerAddress> {
         self.actor.peer.as_ref().map(|peer| PeerAddress {
             actor: self.actor.name.clone(),
@@ -65,7 +65,7 @@ impl ActorFile {
     }
 }
 
-/// `network.toml`: what a directory has to say about itself.
+/// The content of `network.toml`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NetworkFile {
@@ -75,7 +75,7 @@ pub struct NetworkFile {
     pub actors: Vec<String>,
 }
 
-/// An opened directory.
+/// An opened network directory, whose genesis has been checked.
 #[derive(Debug, Clone)]
 pub struct NetworkDir {
     path: PathBuf,
@@ -84,7 +84,7 @@ pub struct NetworkDir {
 }
 
 impl NetworkDir {
-    /// Name of the file that tells such a directory from others.
+    /// The genesis's file name. Its presence marks a network directory.
     pub const GENESIS: &'static str = "genesis.json";
     const NETWORK_FILE: &'static str = "network.toml";
 
@@ -93,10 +93,10 @@ impl NetworkDir {
         path.join(Self::GENESIS).is_file()
     }
 
-    /// Opens a directory and checks its genesis.
+    /// Opens a network directory and checks its genesis.
     ///
     /// # Errors
-    /// It is not such a directory, or what it holds is not usable.
+    /// `path` is not a network directory, or its genesis or `network.toml` is invalid.
     pub fn open(path: &Path) -> CliResult<Self> {
         if !path.is_dir() {
             return Err(CliError::usage(
@@ -159,7 +159,7 @@ impl NetworkDir {
     /// Writes `network.toml`.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The file cannot be written.
     pub fn write_order(path: &Path, file: &NetworkFile) -> CliResult<()> {
         write_toml(
             &path.join(Self::NETWORK_FILE),
@@ -168,25 +168,25 @@ impl NetworkDir {
         )
     }
 
-    /// The directory.
+    /// Returns the directory's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Its genesis, checked.
+    /// Returns the checked genesis.
     pub fn genesis(&self) -> &Arc<GenesisFile> {
         &self.genesis
     }
 
-    /// Actors whose material is here, in their order.
+    /// Returns the actors whose keys are in this directory, the default actor first.
     pub fn actors(&self) -> &[String] {
         &self.actors
     }
 
-    /// The named actor, or the first.
+    /// Returns the named actor, or the default actor.
     ///
     /// # Errors
-    /// No such actor is here.
+    /// The directory does not have that actor.
     pub fn actor(&self, named: Option<&str>) -> CliResult<&str> {
         let found = match named {
             Some(name) => self.actors.iter().find(|actor| actor.as_str() == name),
@@ -200,15 +200,16 @@ impl NetworkDir {
         })
     }
 
-    /// Directory of an actor.
+    /// Returns an actor's directory.
     pub fn actor_dir(&self, actor: &str) -> PathBuf {
         self.path.join("actors").join(actor)
     }
 
-    /// An actor's peer, if it has joined or moved after the genesis. The profile of `role` has the newest address.
+    /// Returns the address of an actor's peer if it has joined or moved after the genesis. The profile of
+    /// `role` has the newest address.
     ///
     /// # Errors
-    /// The file that says so cannot be read.
+    /// The profile or the actor's file cannot be read.
     pub fn joined_peer(&self, actor: &str, role: Role) -> CliResult<Option<PeerAddress>> {
         let profile = self.actor_dir(actor).join(role.as_str()).join("profile.toml");
         if profile.exists()
@@ -224,14 +225,14 @@ impl NetworkDir {
         }
     }
 
-    /// Certificate and key with which an actor's admin or client acts.
+    /// Returns the paths of the certificate and the key of an actor's administrator or client.
     pub fn identity_files(&self, actor: &str, role: Role) -> (PathBuf, PathBuf) {
         let directory = self.actor_dir(actor).join(role.as_str());
         let file = |extension: &str| directory.join(format!("{role}.{extension}"));
         (file("pem"), file("key"))
     }
 
-    /// Directories of an actor's collectors, by name.
+    /// Returns the directories of an actor's collectors, sorted by name.
     ///
     /// # Errors
     /// The actor's directory cannot be read.
@@ -248,10 +249,10 @@ impl NetworkDir {
     }
 }
 
-/// Reads a genesis and checks it: configuration, and every actor's approval.
+/// Reads a genesis, and checks its configuration and every founder's signature.
 ///
 /// # Errors
-/// It cannot be read, is not a genesis, or is not approved by all.
+/// The file cannot be read, is not a genesis, or lacks a signature.
 pub fn read_genesis(path: &Path) -> CliResult<GenesisFile> {
     let text =
         std::fs::read_to_string(path).map_err(|error| CliError::file("read the genesis", path, &error))?;
@@ -270,10 +271,10 @@ pub fn read_genesis(path: &Path) -> CliResult<GenesisFile> {
     Ok(genesis)
 }
 
-/// Writes a configuration file with a line on top that says what it is.
+/// Writes a settings file, with `about` as a comment in its first line.
 ///
 /// # Errors
-/// It cannot be written.
+/// The file cannot be written.
 pub fn write_toml<T: Serialize>(path: &Path, about: &str, value: &T) -> CliResult<()> {
     let text = toml::to_string_pretty(value).map_err(|error| {
         CliError::usage(
@@ -284,10 +285,10 @@ pub fn write_toml<T: Serialize>(path: &Path, about: &str, value: &T) -> CliResul
     std::fs::write(path, format!("# {about}\n{text}")).map_err(|error| CliError::file("write", path, &error))
 }
 
-/// Writes a public file as JSON, in the place of an older one.
+/// Atomically writes a world-readable JSON file.
 ///
 /// # Errors
-/// It cannot be written.
+/// The file cannot be written.
 pub fn write_json(path: &Path, value: &impl Serialize) -> CliResult<()> {
     let json =
         serde_json::to_vec_pretty(value).map_err(|error| CliError::file("write", path, &error.into()))?;

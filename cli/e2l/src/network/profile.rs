@@ -1,4 +1,5 @@
-//! `profile.toml`: who the caller is and whom it asks, for deployments where each actor has its own machine.
+//! `profile.toml`: one member's identity and connection settings, for deployments where each actor has its
+//! own machine.
 
 use crate::error::{CliError, CliResult};
 use crate::output::Format;
@@ -14,7 +15,7 @@ pub struct Profile {
     pub genesis: PathBuf,
     /// The caller's certificate.
     pub certificate: PathBuf,
-    /// Its key; mode 0600.
+    /// The caller's private key, which must have mode 0600.
     pub key: PathBuf,
     /// Actors whose peers are asked first, in order; the others follow.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -22,24 +23,24 @@ pub struct Profile {
     /// The last checkpoint, where neither `--checkpoint` nor `E2L_CHECKPOINT` names one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<PathBuf>,
-    /// Output format, where neither `-o` nor `E2L_OUTPUT` says one.
+    /// The output format, unless `-o` or `E2L_OUTPUT` sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub output: Option<Format>,
-    /// Longest wait for an answer, such as `10s`, where neither `--timeout` nor `E2L_TIMEOUT` says one.
+    /// The longest wait for an answer, such as `10s`, unless `--timeout` or `E2L_TIMEOUT` sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<String>,
-    /// A peer that the genesis does not name at this address: the own actor's, if it has joined or moved since.
+    /// The caller's own peer, if it has joined or moved after the genesis.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub joined: Option<JoinedPeer>,
 }
 
-/// A peer that the genesis does not know.
+/// A peer whose address is not in the genesis.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JoinedPeer {
-    /// Its actor.
+    /// The peer's actor.
     pub actor: String,
-    /// Name in its certificate.
+    /// The name in the peer's certificate.
     pub name: String,
     /// `host:port`.
     pub address: String,
@@ -56,10 +57,10 @@ impl From<JoinedPeer> for PeerAddress {
 }
 
 impl Profile {
-    /// Reads a file and resolves its paths.
+    /// Reads a profile, and resolves its relative paths.
     ///
     /// # Errors
-    /// It cannot be read, is not TOML, or holds a field that is not known.
+    /// The file cannot be read, is not TOML, or has an unknown field.
     pub fn load(path: &Path) -> CliResult<Self> {
         let text = std::fs::read_to_string(path)
             .map_err(|error| CliError::file("read the profile", path, &error))?;

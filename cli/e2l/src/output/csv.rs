@@ -1,15 +1,17 @@
-//! CSV as RFC 4180 has it, for spreadsheets too: other people's text is neither a formula there nor moves a terminal's cursor.
+//! CSV according to RFC 4180. Untrusted text is escaped, so that spreadsheets do not run it as a formula and
+//! terminals do not interpret it.
 
 use crate::output::text::{sanitise, sanitise_json};
 use serde_json::Value;
 use std::borrow::Cow;
 
-/// The line of column names.
+/// Returns the header line, with its line ending.
 pub fn csv_header(columns: &[&str]) -> String {
     line(columns.iter().map(|column| (*column).to_owned()))
 }
 
-/// One object's line: texts made harmless, numbers as they are, `null` empty, lists and objects as JSON.
+/// Returns the line of one JSON object. Strings are sanitised, `null` is empty, and arrays and objects are
+/// written as JSON.
 pub fn csv_row(columns: &[&str], object: &Value) -> String {
     line(columns.iter().map(|column| match object.get(column) {
         None | Some(Value::Null) => String::new(),
@@ -18,7 +20,7 @@ pub fn csv_row(columns: &[&str], object: &Value) -> String {
     }))
 }
 
-/// A text as the table shows it, with an apostrophe before what a spreadsheet would take for a formula.
+/// Sanitises a string, and prefixes an apostrophe if a spreadsheet would take it for a formula.
 fn harmless(text: &str) -> Cow<'_, str> {
     let clean = sanitise(text);
     if is_formula(text) || is_formula(&clean) {
@@ -27,7 +29,8 @@ fn harmless(text: &str) -> Cow<'_, str> {
     clean
 }
 
-/// Whether a spreadsheet would compute a cell. Some skip blanks before it, and some take the wide forms of the signs.
+/// Whether a spreadsheet would evaluate the cell. Some skip leading blanks, and some accept the full-width
+/// forms of the signs.
 fn is_formula(text: &str) -> bool {
     let begins = |text: &str, signs: &[char]| text.starts_with(signs);
     let rest = text.trim_start();
@@ -35,9 +38,9 @@ fn is_formula(text: &str) -> bool {
     begins(text, &['\t', '\r', '\n']) || (begins(rest, &signs) && !is_number(rest))
 }
 
-/// A plain number, such as `-5` or `+1.5e3`.
+/// Whether the text is a plain number, such as `-5` or `+1.5e3`.
 fn is_number(text: &str) -> bool {
-    // `parse` takes words as well: `-inf`.
+    // `parse` alone would also accept words such as `-inf`.
     let is_part = |c: char| c.is_ascii_digit() || "+-.eE".contains(c);
     text.chars().all(is_part) && text.parse::<f64>().is_ok()
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::io::{BufWriter, Write};
 
-/// How results are written.
+/// The output format (`-o`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
@@ -25,10 +25,10 @@ pub enum Format {
 }
 
 impl Format {
-    /// Reads the value of `E2L_OUTPUT`; an empty one counts as not set.
+    /// Parses the value of `E2L_OUTPUT`. An empty value counts as unset.
     ///
     /// # Errors
-    /// It is not a format.
+    /// The value is not a format.
     pub fn from_variable(value: Option<&str>) -> CliResult<Option<Self>> {
         let Some(text) = value.filter(|text| !text.is_empty()) else {
             return Ok(None);
@@ -42,13 +42,13 @@ impl Format {
     }
 }
 
-/// Results of one command: for programs as objects, for people as a table.
+/// A command's results, ready to be printed in any [`Format`].
 pub struct Listing<'a, T> {
-    /// Fields of an object, in order, for CSV.
+    /// The fields of an item that CSV shows, in order.
     pub columns: &'a [&'a str],
-    /// The objects.
+    /// The items, for JSON and CSV.
     pub items: &'a [T],
-    /// The same for people.
+    /// The same items as a table.
     pub table: Table,
 }
 
@@ -61,7 +61,7 @@ impl<T: Serialize> Listing<'_, T> {
         print_list(format, self.columns, self.items, || &self.table)
     }
 
-    /// Writes the only object there is; as JSON it is not put in a list.
+    /// Like [`print`](Self::print), but JSON shows a single item as an object rather than an array.
     ///
     /// # Errors
     /// Standard output cannot be written.
@@ -73,7 +73,8 @@ impl<T: Serialize> Listing<'_, T> {
     }
 }
 
-/// Writes a list to standard output, as [`Listing`] does. Objects are made and written one by one, and the table only if it is wanted.
+/// Writes a list to standard output, as [`Listing`] does. Items are serialised one at a time, and the table
+/// is built only for the table format.
 ///
 /// # Errors
 /// Standard output cannot be written.

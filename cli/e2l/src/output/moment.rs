@@ -1,4 +1,4 @@
-//! Moments and durations: as people type them, and as they read them. All output is in UTC; what is typed may be in another time zone.
+//! Parses and formats times and durations. All output is in UTC; input may be in another time zone.
 
 use e2l_usage::DAY;
 use jiff::Timestamp;
@@ -8,11 +8,12 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 use time::macros::format_description;
 
-/// Reads a moment, in nanoseconds since the Unix epoch: RFC 3339, a date, any time that the output shows, seconds since the
-/// epoch, `now`, `today`, `yesterday`, or an age before `now_nano` such as `10m`, `2h` or `1h30m`. What names no zone is in UTC, as the output is.
+/// Parses a time into nanoseconds since the Unix epoch. Accepts RFC 3339, a date, any time that `e2l` prints,
+/// seconds since the epoch, `now`, `today`, `yesterday`, or an age before `now_nano` such as `10m`, `2h` or
+/// `1h30m`. The default time zone is UTC.
 ///
 /// # Errors
-/// Says what is accepted.
+/// A message that lists the accepted forms.
 pub fn parse_moment(text: &str, now_nano: i64) -> Result<i64, String> {
     parse_moment_in(text, now_nano, &TimeZone::UTC)
 }
@@ -20,7 +21,7 @@ pub fn parse_moment(text: &str, now_nano: i64) -> Result<i64, String> {
 /// Like [`parse_moment`], but a text without a time zone is read in `zone`.
 ///
 /// # Errors
-/// Says what is accepted.
+/// A message that lists the accepted forms.
 pub fn parse_moment_in(text: &str, now_nano: i64, zone: &TimeZone) -> Result<i64, String> {
     if text == "now" {
         return Ok(now_nano);
@@ -56,8 +57,9 @@ pub fn parse_moment_in(text: &str, now_nano: i64, zone: &TimeZone) -> Result<i64
         .ok_or_else(|| format!("`{text}` is too long ago"))
 }
 
-/// The moment at which clocks in a zone show what UTC shows at another. Where clocks are put forward, a time that they leave out is as much later;
-/// where they are put back, a time that comes twice is the first one.
+/// Converts a wall-clock time in `zone`, encoded as if it were UTC, to a Unix time in nanoseconds. A time
+/// that daylight saving skips is moved forward by the gap. A time that occurs twice means its first
+/// occurrence.
 pub fn from_local(shown_nano: i64, zone: &TimeZone) -> Option<i64> {
     let shown = Timestamp::from_nanosecond(i128::from(shown_nano)).ok()?;
     let local = TimeZone::UTC.to_datetime(shown);
@@ -65,7 +67,7 @@ pub fn from_local(shown_nano: i64, zone: &TimeZone) -> Option<i64> {
     i64::try_from(moment.as_nanosecond()).ok()
 }
 
-/// What clocks in a zone show at a moment, as the moment at which UTC shows the same.
+/// Converts a Unix time in nanoseconds to the wall-clock time in `zone`, encoded as if it were UTC.
 pub fn to_local(nano: i64, zone: &TimeZone) -> Option<i64> {
     let moment = Timestamp::from_nanosecond(i128::from(nano)).ok()?;
     let shown = zone.to_datetime(moment);
@@ -73,8 +75,9 @@ pub fn to_local(nano: i64, zone: &TimeZone) -> Option<i64> {
     i64::try_from(shown.as_nanosecond()).ok()
 }
 
-/// Reads a date, a time or both, and says whether it names a zone. Where the year or the whole date is missing, as in what [`short_stamp`]
-/// and [`clock`] show, it is the last such moment; clocks may differ by an hour.
+/// Parses a date, a time or both, and returns whether the text names a time zone. If the year or the date is
+/// missing, as in the output of [`short_stamp`] and [`clock`], it chooses the latest match up to an hour from
+/// now, which allows for clock skew.
 fn written(text: &str, now_nano: i64) -> Option<(OffsetDateTime, bool)> {
     let utc = text.strip_suffix(" UTC");
     let text = utc.unwrap_or(text);
@@ -105,7 +108,7 @@ fn nanos(moment: OffsetDateTime) -> Option<i64> {
     i64::try_from(moment.unix_timestamp_nanos()).ok()
 }
 
-/// Seconds with at most nine decimals, as `docker events --since` takes them.
+/// Parses seconds since the Unix epoch with at most nine decimals, as `docker events --since` takes them.
 fn epoch_seconds(text: &str) -> Option<i64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
@@ -120,10 +123,10 @@ fn epoch_seconds(text: &str) -> Option<i64> {
         .checked_add(nano)
 }
 
-/// Reads a duration such as `500ms`, `30s`, `10m`, `1h30m`, `3d`.
+/// Parses a duration such as `500ms`, `30s`, `10m`, `1h30m` or `3d`.
 ///
 /// # Errors
-/// Says what is accepted.
+/// A message that lists the accepted forms.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
     let fail = || format!("`{text}` is not a duration: write 500ms, 30s, 10m, 1h30m or 3d");
     let mut rest = text;
@@ -148,7 +151,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
     if text.is_empty() { Err(fail()) } else { Ok(total) }
 }
 
-/// A duration as people read it: `176 ms`, `45 s`, `1 min 30 s`, `2 h 5 min`, `25 days`. What is below its two largest units is left out.
+/// Formats a duration with its two largest units: `176 ms`, `45 s`, `1 min 30 s`, `2 h 5 min`, `25 days`.
 pub fn span(duration: Duration) -> String {
     let seconds = duration.as_secs();
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
@@ -165,7 +168,7 @@ pub fn span(duration: Duration) -> String {
     }
 }
 
-/// `2026-05-09 22:23:21.123` in UTC.
+/// Formats a Unix time in nanoseconds as `2026-05-09 22:23:21.123`, in UTC.
 pub fn stamp(nano: i64) -> String {
     show(
         nano,
@@ -173,7 +176,7 @@ pub fn stamp(nano: i64) -> String {
     )
 }
 
-/// `05-09 22:23:21` in UTC, where there is no room for more.
+/// Formats a Unix time in nanoseconds as `05-09 22:23:21`, in UTC, for narrow terminals.
 pub fn short_stamp(nano: i64) -> String {
     show(
         nano,
@@ -181,7 +184,7 @@ pub fn short_stamp(nano: i64) -> String {
     )
 }
 
-/// `22:23:21` in UTC.
+/// Formats a Unix time in nanoseconds as `22:23:21`, in UTC.
 pub fn clock(nano: i64) -> String {
     show(nano, format_description!("[hour]:[minute]:[second]"))
 }

@@ -1,9 +1,9 @@
-//! What is said to people goes to standard error, and nothing ends because it cannot be written there.
+//! Messages on standard error. A failure to write them is ignored.
 
 use std::fmt::Arguments;
 use std::io::Write;
 
-/// Says a line to people, on standard error: `eprintln!` without its panic where nobody reads any more or a disk is full.
+/// Prints a line to standard error. Unlike `eprintln!`, it does not panic on a closed pipe or a full disk.
 #[macro_export]
 macro_rules! say {
     ($($text:tt)*) => {
@@ -11,9 +11,9 @@ macro_rules! say {
     };
 }
 
-/// What [`say!`](crate::say) does.
+/// Implements [`say!`](crate::say).
 pub fn say_line(text: Arguments<'_>) {
-    // At once: a line may not be cut by another process's.
+    // Use a single write, so that another process's output cannot split the line.
     let line = format!("{text}\n");
     let _ = std::io::stderr().write_all(line.as_bytes());
 }

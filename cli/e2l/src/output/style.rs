@@ -2,23 +2,23 @@
 
 use std::io::IsTerminal;
 
-/// How a cell looks.
+/// The colour or emphasis of a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Style {
-    /// As it is.
+    /// No style.
     #[default]
     Plain,
-    /// Titles.
+    /// Bold, for titles.
     Bold,
-    /// What matters less.
+    /// Dim, for secondary information.
     Dim,
-    /// Began, or works.
+    /// Green, for starts and successes.
     Good,
-    /// Changed, or needs a look.
+    /// Yellow, for changes and warnings.
     Warn,
-    /// Ended, or failed.
+    /// Red, for ends and failures.
     Bad,
-    /// Names to copy.
+    /// Cyan, for ids and commands that the user may copy.
     Accent,
 }
 
@@ -35,7 +35,7 @@ impl Style {
         }
     }
 
-    /// `text` in this style, if `colour`.
+    /// Wraps `text` in this style's ANSI escape codes, if `colour` is set.
     pub fn paint(self, text: &str, colour: bool) -> String {
         if !colour || self == Self::Plain || text.is_empty() {
             return text.to_owned();
@@ -44,17 +44,18 @@ impl Style {
     }
 }
 
-/// Where standard output or standard error goes.
+/// The width and colour support of standard output or standard error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Terminal {
-    /// Columns; `None` when it is no terminal and `COLUMNS` is not set. Then nothing is cut.
+    /// The width in columns. It is `None`, and nothing is truncated, if the stream is not a terminal and
+    /// `COLUMNS` is unset.
     pub width: Option<usize>,
     /// Whether colours are shown: on a terminal, unless `NO_COLOR` is set or `TERM` is `dumb`.
     pub colour: bool,
 }
 
 impl Terminal {
-    /// Of standard output.
+    /// Detects the properties of standard output.
     pub fn stdout() -> Self {
         let is = std::io::stdout().is_terminal();
         Self::of(is, terminal_size::terminal_size_of(std::io::stdout()))
@@ -65,7 +66,7 @@ impl Terminal {
         super::text::wrapped(text, self.width.unwrap_or(usize::MAX), indent)
     }
 
-    /// Of standard error.
+    /// Detects the properties of standard error.
     pub fn stderr() -> Self {
         let is = std::io::stderr().is_terminal();
         Self::of(is, terminal_size::terminal_size_of(std::io::stderr()))
@@ -88,7 +89,7 @@ impl Terminal {
         }
     }
 
-    /// `text` in a style, if this terminal shows colours.
+    /// Applies `style` to `text`, if this terminal shows colours.
     pub fn paint(&self, style: Style, text: &str) -> String {
         style.paint(text, self.colour)
     }

@@ -4,7 +4,7 @@ use crate::output::style::{Style, Terminal};
 use crate::output::text::{display_width, fit, fit_name, sanitise};
 use std::collections::HashSet;
 
-/// Between two columns.
+/// The number of spaces between two columns.
 const GAP: usize = 2;
 /// Optional columns are left out before names are cut below this width.
 const READABLE_NAME: usize = 22;
@@ -17,16 +17,16 @@ pub struct Column {
     title: &'static str,
     right: bool,
     is_name: bool,
-    /// Narrower than this it is not made; `None`: never cut.
+    /// The width down to which the column may be truncated. `None` means never.
     least: Option<usize>,
-    /// Left out when the terminal is too narrow; the lowest goes first.
+    /// The rank for dropping the column on a narrow terminal. The lowest rank is dropped first.
     optional: Option<u8>,
-    /// At least this wide in a table that grows.
+    /// The minimum width, which leaves room for rows that are streamed later.
     reserve: usize,
 }
 
 impl Column {
-    /// A column that is never cut.
+    /// Creates a left-aligned column that is never truncated or dropped.
     pub fn new(title: &'static str) -> Self {
         Self {
             title,
@@ -38,38 +38,38 @@ impl Column {
         }
     }
 
-    /// For names. They are cut in the middle, and never so far that two look alike.
+    /// Marks a column of names. They are truncated in the middle, and never so far that two look alike.
     pub fn names(mut self) -> Self {
         self.is_name = true;
         self
     }
 
-    /// For numbers.
+    /// Aligns the column to the right.
     pub fn right(mut self) -> Self {
         self.right = true;
         self
     }
 
-    /// May be cut down to `least` columns.
+    /// Allows truncating the column down to `least` characters.
     pub fn shrink(mut self, least: usize) -> Self {
         self.least = Some(least);
         self
     }
 
-    /// May be left out on a narrow terminal; the column with the lowest rank goes first.
+    /// Allows dropping the column on a narrow terminal. The column with the lowest rank is dropped first.
     pub fn optional(mut self, rank: u8) -> Self {
         self.optional = Some(rank);
         self
     }
 
-    /// Keeps room for later rows of a table that grows.
+    /// Sets a minimum width, to leave room for rows that are streamed later.
     pub fn reserve(mut self, width: usize) -> Self {
         self.reserve = width;
         self
     }
 }
 
-/// One cell.
+/// The text and style of a table cell.
 #[derive(Debug, Clone, Default)]
 pub struct Cell {
     text: String,
@@ -77,7 +77,7 @@ pub struct Cell {
 }
 
 impl Cell {
-    /// A cell in a style. Harmful characters are replaced.
+    /// Creates a cell. Control characters in `text` are escaped.
     pub fn new(text: impl AsRef<str>, style: Style) -> Self {
         Self {
             text: sanitise(text.as_ref()).into_owned(),
@@ -92,7 +92,7 @@ impl<T: AsRef<str>> From<T> for Cell {
     }
 }
 
-/// A whole table.
+/// A table whose rows are all known before it is printed.
 #[derive(Debug, Clone)]
 pub struct Table {
     columns: Vec<Column>,
@@ -100,7 +100,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// Without rows.
+    /// Creates a table without rows.
     pub fn new(columns: impl Into<Vec<Column>>) -> Self {
         Self {
             columns: columns.into(),
@@ -123,7 +123,7 @@ impl Table {
         self.rows.is_empty()
     }
 
-    /// Title line and rows, each ended by a newline.
+    /// Returns the title line and all rows, each ended by a newline.
     pub fn render(&self, terminal: Terminal) -> String {
         self.lines(terminal).collect()
     }
@@ -135,19 +135,20 @@ impl Table {
     }
 }
 
-/// Most characters that a column is padded to. A member chooses the longest text, and every row would repeat its length.
+/// The most characters that a column is padded to. Otherwise one member's very long text would inflate every
+/// row.
 const WIDEST: usize = 256;
 
-/// Widths for a table, fixed when its first rows are known: a table that grows stays aligned.
+/// The column widths of a table. They are computed from the first rows, so that streamed rows stay aligned.
 #[derive(Debug, Clone)]
 pub struct Layout {
     columns: Vec<Column>,
-    /// 0: left out.
+    /// The width of each column; 0 for a dropped column.
     widths: Vec<usize>,
     terminal: Terminal,
 }
 
-/// The least width, up to [`WIDEST`], at which different names still look different.
+/// Returns the least width, up to [`WIDEST`], at which different names still look different.
 fn distinct_width<'a>(cells: impl Iterator<Item = &'a Cell>) -> usize {
     let names: HashSet<&str> = cells.map(|cell| cell.text.as_str()).collect();
     let looks = |width: usize| HashSet::<_>::from_iter(names.iter().map(|name| fit_name(name, width))).len();
@@ -205,7 +206,7 @@ impl Layout {
             let Some((_, last)) = ranked.min() else {
                 break;
             };
-            // What was cut for the dropped column's sake gets its room back.
+            // Dropping a column frees room, so the others start again from their full widths.
             let gone: Vec<bool> = self.widths.iter().map(|width| *width == 0).collect();
             for (i, gone) in gone.into_iter().enumerate() {
                 self.widths[i] = if gone || i == last { 0 } else { wanted[i] };
@@ -226,7 +227,7 @@ impl Layout {
         true
     }
 
-    /// The line of titles.
+    /// Returns the line of column titles.
     pub fn title(&self) -> String {
         let titles: Vec<Cell> = self
             .columns
@@ -236,7 +237,7 @@ impl Layout {
         self.line(&titles)
     }
 
-    /// One row, ended by a newline. On a terminal a cell is cut to its column; elsewhere it is never cut.
+    /// Returns one row, ended by a newline. Cells are truncated only if the terminal has a width.
     pub fn line(&self, row: &[Cell]) -> String {
         let mut line = String::new();
         let mut padding = 0;
@@ -251,7 +252,7 @@ impl Layout {
             };
             let blank = width.saturating_sub(display_width(&text));
             let (before, after) = if column.right { (blank, 0) } else { (0, blank) };
-            // Padding is written only before something: no line ends in blanks.
+            // Padding is deferred until the next text, so that no line ends in blanks.
             if !text.is_empty() {
                 line.push_str(&" ".repeat(padding + before));
                 line.push_str(&self.terminal.paint(cell.style, &text));

@@ -1,17 +1,18 @@
-//! Text from the ledger is other people's text: it is measured and made harmless before a terminal sees it.
+//! Measures, truncates and sanitises text. Text from the ledger is untrusted, and must be sanitised before a
+//! terminal sees it.
 
 use std::borrow::Cow;
 use std::ffi::OsStr;
 use std::fmt::{Display, Write};
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-/// Columns that `text` takes on a terminal.
+/// Returns the number of terminal columns that `text` takes.
 pub fn display_width(text: &str) -> usize {
     UnicodeWidthStr::width(text)
 }
 
-/// Replaces what could move the cursor, colour the screen or reorder the line: control characters and
-/// bidirectional overrides. A container's label may hold any of them.
+/// Escapes control characters, invisible characters and bidirectional overrides, which could move the cursor,
+/// change colours or reorder the line. A container's label may hold any of them.
 pub fn sanitise(text: &str) -> Cow<'_, str> {
     if !text.chars().any(is_harmful) {
         return Cow::Borrowed(text);
@@ -47,11 +48,11 @@ fn is_harmful(c: char) -> bool {
         )
 }
 
-/// What stands before every line of a message but the first: as long as `error: `.
+/// The indentation of a message's continuation lines. It is as wide as `error: `.
 pub const INDENT: &str = "       ";
 
-/// A message in which other people's text may stand. Its line breaks stay, and every line but the first is indented, so that none can
-/// pass for a message of its own.
+/// Sanitises a message that may contain untrusted text. Line breaks stay, but continuation lines are
+/// indented, so that none can pass for a separate message.
 pub fn sanitise_message(text: &str) -> String {
     let lines: Vec<String> = text
         .lines()
@@ -66,17 +67,18 @@ pub fn sanitise_message(text: &str) -> String {
     lines.join(&separator)
 }
 
-/// Most columns of what a file says, in a message of ours.
+/// The maximum width of untrusted text that is quoted in a message.
 const MAX_QUOTED: usize = 1000;
 
-/// What is wrong with a file, in its own words: harmless, on one line, and too short to fill a screen.
+/// Prepares untrusted text, such as a parser's error, for a message: sanitised, on one line, and at most 1000
+/// columns wide.
 pub fn quoted(error: impl Display) -> String {
     fit(&sanitise(&error.to_string()), MAX_QUOTED).into_owned()
 }
 
-/// JSON that a terminal may see: what could harm it stands only in strings, and there as an escape that means the same.
+/// Replaces harmful characters in JSON by equivalent `\u` escapes, so that it is safe to print to a terminal.
 pub fn sanitise_json(json: &str) -> Cow<'_, str> {
-    // JSON itself escapes the others, and has line breaks between its parts.
+    // The serialiser has already escaped ASCII control characters in strings. The remaining ones are layout.
     let is_harmful = |c: char| c >= '\u{7f}' && is_harmful(c);
     if !json.chars().any(is_harmful) {
         return Cow::Borrowed(json);
@@ -94,7 +96,7 @@ pub fn sanitise_json(json: &str) -> Cow<'_, str> {
     Cow::Owned(clean)
 }
 
-/// Cuts `text` to `width` columns, with an ellipsis where something is missing.
+/// Truncates `text` to `width` columns, and ends it with an ellipsis if anything was removed.
 pub fn fit(text: &str, width: usize) -> Cow<'_, str> {
     if display_width(text) <= width {
         return Cow::Borrowed(text);
@@ -131,7 +133,7 @@ pub fn fit_name(name: &str, width: usize) -> Cow<'_, str> {
     Cow::Owned(start.chars().chain(end.into_iter().rev()).collect())
 }
 
-/// A word, such as a path, as it stands in a command that is printed to be copied to a shell.
+/// Quotes a word, such as a path, for a shell command that is printed to be copied.
 pub fn shell_quote(word: impl AsRef<OsStr>) -> String {
     let word = word.as_ref().to_string_lossy();
     let is_plain = |c: char| c.is_alphanumeric() || "_@%+=:,./-".contains(c);
@@ -141,8 +143,8 @@ pub fn shell_quote(word: impl AsRef<OsStr>) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// The first twelve characters of a container's or service's id, as the engine's own tools show it. Ids of collectors and of containerd
-/// stay whole: their beginnings would be other ids.
+/// Returns the first twelve characters of a container's or service's id, as Docker shows it. Ids of
+/// collectors and of containerd stay whole, because their prefixes could be other ids.
 pub fn short_id(id: &str) -> &str {
     if id.contains('/') {
         return id;
@@ -150,7 +152,7 @@ pub fn short_id(id: &str) -> &str {
     id.char_indices().nth(12).map_or(id, |(end, _)| &id[..end])
 }
 
-/// A size in decimal units, as in `9.0 GB` and `180 MB`.
+/// Formats a size in decimal units, as in `9.0 GB` and `180 MB`.
 pub fn bytes(bytes: u64) -> String {
     let mut value = bytes as f64;
     for unit in ["B", "kB", "MB", "GB"] {

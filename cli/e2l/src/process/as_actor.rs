@@ -1,15 +1,15 @@
-//! A command of `e2l` in an actor's name, as a process of its own, which reads that actor's directory alone: what works in
-//! the names of several actors reads no key itself.
+//! Runs an `e2l` command for one actor in a child process. A caller that acts for several actors thus reads
+//! no private key itself.
 
 use crate::error::{CliError, CliResult};
 use std::ffi::OsStr;
 use std::path::Path;
 use tokio::process::Command;
 
-/// Runs `e2l` for an actor of a network's directory; returns what it prints.
+/// Runs `e2l` for an actor of a network directory, and returns its standard output.
 ///
 /// # Errors
-/// It cannot be started, or fails: then what it says, and its next step.
+/// The command cannot be started, or fails. The error then has the command's message and next step.
 pub(crate) async fn run_as(network: &Path, actor: &str, arguments: &[&OsStr]) -> CliResult<String> {
     let program = std::env::current_exe().map_err(|error| {
         CliError::usage(
@@ -23,7 +23,8 @@ pub(crate) async fn run_as(network: &Path, actor: &str, arguments: &[&OsStr]) ->
         .args(arguments)
         // The caller's checkpoint is of another network.
         .env_remove("E2L_CHECKPOINT")
-        // Ctrl-C reaches us alone: what is half done would leave a proposal behind that nobody wants.
+        // Keep Ctrl-C from the child: an interrupted command could leave an unwanted governance proposal
+        // behind.
         .process_group(0)
         .kill_on_drop(true)
         .output()
@@ -37,7 +38,7 @@ pub(crate) async fn run_as(network: &Path, actor: &str, arguments: &[&OsStr]) ->
     Err(CliError::refused(format!("{actor}: {what}"), next))
 }
 
-/// What an `e2l` that failed says: its error, and its next step.
+/// Extracts the error message and the next step from a failed command's standard error.
 fn complaint(said: &str) -> (String, String) {
     let Some((_, error)) = said.split_once("error: ") else {
         let nothing = if said.is_empty() { "it said nothing" } else { said };

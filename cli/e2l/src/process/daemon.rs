@@ -1,4 +1,5 @@
-//! A daemon run as a child: its own directory, log file and process group, and gone when we are gone.
+//! Runs a peer or collector as a child process, with its own log file and process group. It exits when the
+//! parent does.
 
 use crate::error::{CliError, CliResult};
 use nix::sys::signal::{Signal, kill};
@@ -13,7 +14,7 @@ use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
-/// Environment variables that a daemon may see: none of them is a secret.
+/// The environment variables that a daemon inherits. None of them is a secret.
 const PASSED_ON: [&str; 12] = [
     "PATH",
     "HOME",
@@ -30,21 +31,21 @@ const PASSED_ON: [&str; 12] = [
 ];
 /// After this long a daemon that was asked to stop is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
-/// Lines of a log that are shown when its daemon dies at once.
+/// The number of log lines that are shown when a daemon exits during its start.
 const LOG_LINES: usize = 5;
 
-/// What to run.
+/// The command line and log file of a daemon.
 #[derive(Debug, Clone)]
 pub struct DaemonSpec {
-    /// For people: `provider's peer`.
+    /// The name in messages, such as `provider's peer`.
     pub name: String,
-    /// File name of the program, which lies beside ours.
+    /// The program's file name. It must be in the directory of the running program.
     pub program: &'static str,
-    /// Its configuration.
+    /// The daemon's settings file.
     pub config: PathBuf,
     /// Arguments after `--config FILE --exit-with-parent`.
     pub arguments: Vec<String>,
-    /// Where its output goes; appended to.
+    /// The file to which the daemon's output is appended.
     pub log: PathBuf,
 }
 
@@ -55,14 +56,14 @@ pub struct Daemon {
     pid: u32,
     started: Instant,
     ready: watch::Receiver<Option<String>>,
-    /// Its other end closes when we end, however we end: the daemon then stops.
+    /// The daemon's standard input. The pipe closes however this process ends, and the daemon then stops.
     _lifeline: Option<ChildStdin>,
 }
 
-/// A program that lies beside the running one.
+/// Returns the path of `program` in the directory of the running executable.
 ///
 /// # Errors
-/// It is not there.
+/// The program is not there.
 pub fn sibling(program: &str) -> CliResult<PathBuf> {
     let own = std::env::current_exe().map_err(|error| {
         CliError::usage(format!("cannot tell where e2l itself is: {error}"), "check /proc")
@@ -81,10 +82,10 @@ pub fn sibling(program: &str) -> CliResult<PathBuf> {
 }
 
 impl Daemon {
-    /// Starts it.
+    /// Spawns the daemon, without waiting until it is [`ready`](Self::ready).
     ///
     /// # Errors
-    /// Its program is missing, or its log cannot be written.
+    /// The program is missing, or its log cannot be written.
     pub fn start(spec: DaemonSpec) -> CliResult<Self> {
         let program = sibling(spec.program)?;
         let log = open_log(&spec.log)?;
@@ -104,7 +105,8 @@ impl Daemon {
         );
         // Only the end of a log is shown, and an error's backtrace would hide its reason. Panics keep theirs.
         command.env("RUST_LIB_BACKTRACE", "0");
-        // A group of its own: Ctrl-C reaches us alone, and we stop them in order.
+        // With its own process group the daemon does not get Ctrl-C, so the parent can stop all daemons in
+        // order.
         command.process_group(0).kill_on_drop(true);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
         let mut child = command
@@ -124,31 +126,32 @@ impl Daemon {
         })
     }
 
-    /// For people.
+    /// Returns the daemon's name in messages.
     pub fn name(&self) -> &str {
         &self.spec.name
     }
 
-    /// Process id.
+    /// Returns the process id.
     pub fn pid(&self) -> u32 {
         self.pid
     }
 
-    /// How long it has been running.
+    /// Returns the time since the daemon was started.
     pub fn age(&self) -> Duration {
         self.started.elapsed()
     }
 
-    /// Waits until it says on standard output that it is `ready`; returns what follows the word.
+    /// Waits until the daemon prints a line that begins with `ready`, and returns the rest of that line.
     ///
     /// # Errors
-    /// It ends before, or stays silent for too long.
+    /// The daemon exits first, or is not ready within `max_wait`.
     pub async fn ready(&mut self, max_wait: Duration) -> CliResult<String> {
         let mut ready = self.ready.clone();
         let said = async {
             match ready.wait_for(Option::is_some).await {
                 Ok(text) => text.clone().unwrap_or_default(),
-                // Its output is closed without the word: it ends, and its status says more.
+                // The output closed without `ready`, so the daemon is exiting. The branch below reports its
+                // exit status.
                 Err(_) => std::future::pending().await,
             }
         };
@@ -162,7 +165,7 @@ impl Daemon {
         }
     }
 
-    /// The error that it has ended with: the last line of its log that begins with `error:`.
+    /// Returns the daemon's fatal error: the last of its final log lines that begins with `error:`.
     pub fn last_error(&self) -> Option<CliError> {
         let log = std::fs::read_to_string(&self.spec.log).ok()?;
         let error = log
@@ -192,29 +195,29 @@ impl Daemon {
         )
     }
 
-    /// Waits until it ends.
+    /// Waits until the daemon exits.
     ///
     /// # Errors
-    /// The operating system does not tell.
+    /// The operating system cannot report the exit status.
     pub async fn ended(&mut self) -> std::io::Result<ExitStatus> {
         self.child.wait().await
     }
 
-    /// Asks it to stop, and waits until it has. Kills it when it does not listen; returns whether it ended by
-    /// itself and well.
+    /// Sends SIGTERM, waits for the exit, and kills the daemon after 20 seconds. Returns whether it exited
+    /// with code 0.
     pub async fn stop(mut self) -> bool {
         self.signal(Signal::SIGTERM);
         match timeout(STOP_TIMEOUT, self.child.wait()).await {
             Ok(status) => status.is_ok_and(|status| status.success()),
             Err(_) => {
-                // It is ours and not reaped yet, so the id cannot be another's.
+                // The child has not been reaped, so its process id cannot have been reused.
                 let _ = self.child.kill().await;
                 false
             }
         }
     }
 
-    /// Ends it as a power cut would.
+    /// Kills the daemon with SIGKILL, to simulate a crash.
     ///
     /// # Errors
     /// The operating system refuses.
@@ -224,17 +227,17 @@ impl Daemon {
 
     fn signal(&self, signal: Signal) {
         if let Some(pid) = self.child.id().and_then(|pid| i32::try_from(pid).ok()) {
-            // Fails only if it has just ended, which is what is wanted.
+            // This fails only if the daemon has just exited.
             let _ = kill(Pid::from_raw(pid), signal);
         }
     }
 }
 
-/// Daemons that do nothing, not even answer, until this is dropped.
+/// A guard that keeps daemons suspended with SIGSTOP until it is dropped.
 pub struct Paused<'a>(Vec<&'a Daemon>);
 
 impl<'a> Paused<'a> {
-    /// Stops them where they are.
+    /// Suspends the daemons.
     pub fn all(daemons: Vec<&'a Daemon>) -> Self {
         daemons.iter().for_each(|daemon| daemon.signal(Signal::SIGSTOP));
         Self(daemons)
@@ -247,7 +250,7 @@ impl Drop for Paused<'_> {
     }
 }
 
-/// How a process ended, in words: `exited with code 2`, `was killed by SIGKILL`.
+/// Describes an exit status, as in `failed with exit code 2` or `was killed by SIGKILL`.
 pub fn describe(status: ExitStatus) -> String {
     use std::os::unix::process::ExitStatusExt;
     match (status.code(), status.signal()) {
@@ -282,7 +285,7 @@ async fn read_output(output: ChildStdout, mut log: File, ready: watch::Sender<Op
     }
 }
 
-/// The last lines of a log, each on a line of its own.
+/// Returns the last lines of a log, sanitised and indented for an error message.
 fn log_tail(path: &Path) -> String {
     let Ok(text) = std::fs::read_to_string(path) else {
         return String::new();

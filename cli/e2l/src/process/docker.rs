@@ -1,4 +1,4 @@
-//! Whether a container engine answers on this machine.
+//! Probes for a Docker Engine on this machine.
 
 use std::io::{Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -6,22 +6,22 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// An engine that does not answer within this time is none.
+/// The timeout of a ping.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Where an engine answers.
+/// The address at which Docker has answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Engine {
-    /// As `DOCKER_HOST` says, or at the usual place: what the collector finds by itself.
+    /// `DOCKER_HOST` or the system's socket, which the collector finds without being told.
     Default,
     /// At this socket.
     Socket(PathBuf),
 }
 
-/// Looks for an engine: `DOCKER_HOST`, else the system's socket, else the user's (rootless) one.
+/// Looks for Docker at `DOCKER_HOST`, else at the system's socket, else at the user's (rootless) socket.
 ///
 /// # Errors
-/// Why none answers, with the next step.
+/// A message that says why Docker does not answer, and what to do.
 pub fn find_engine() -> Result<Engine, String> {
     if let Ok(host) = std::env::var("DOCKER_HOST")
         && !host.is_empty()
@@ -62,10 +62,10 @@ fn ping_host(host: &str) -> Result<(), String> {
     ping(connect().map_err(|error: std::io::Error| error.to_string())?)
 }
 
-/// Whether an engine answers at a socket.
+/// Checks that Docker answers at a Unix socket.
 ///
 /// # Errors
-/// Why not, with the next step.
+/// A message that says why Docker does not answer, and what to do.
 pub fn ping_socket(path: &Path) -> Result<(), String> {
     let connect = || {
         let stream = UnixStream::connect(path)?;

@@ -12,10 +12,10 @@ const TRIED_PORTS: u16 = 2000;
 /// A TCP port stays free until its peer has started, so a second demo could choose it too. The UDP port of the same number serves as a lock.
 static RESERVED: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
 
-/// Loopback addresses that nobody listens on. Until this process ends, no other call returns them, in any process.
+/// Returns free loopback addresses. Until this process ends, no other call returns them, in any process.
 ///
 /// # Errors
-/// There are not enough.
+/// Fewer than `count` ports are free.
 pub fn free_addresses(count: usize) -> CliResult<Vec<String>> {
     let free = (FIRST_PORT..FIRST_PORT + TRIED_PORTS).filter_map(|port| {
         let address = format!("127.0.0.1:{port}");

@@ -5,8 +5,8 @@ use crate::error::CliResult;
 use crate::session::Session;
 use e2l_ledger::{Digest, Domain, StateKey};
 
-/// A component as the ledger has it, as an actor's peer on this machine was given it, or as this program brings it: what came with the
-/// genesis is on no ledger. It has the digest either way.
+/// Finds the component with this digest: on the ledger, in a local peer's directory, or among the built-in
+/// contracts. The last two are needed because the genesis's contracts are not stored on the ledger.
 ///
 /// # Errors
 /// No peer answers, or what it sends is not proven.
@@ -20,7 +20,7 @@ pub async fn component_bytes(session: &Session, digest: &Digest) -> CliResult<Op
         .or_else(|| built_in(digest)))
 }
 
-/// The contract of this release that has this digest.
+/// Returns the built-in contract that has this digest.
 fn built_in(digest: &Digest) -> Option<Vec<u8>> {
     let mut all = ContractFile::OF_RELEASE
         .into_iter()
@@ -29,7 +29,7 @@ fn built_in(digest: &Digest) -> Option<Vec<u8>> {
         .map(Into::into)
 }
 
-/// What cannot be read there, or was altered, is as good as missing: others have it too.
+/// Reads the component from the local peer's directory. An unreadable or altered file counts as missing.
 fn beside_the_peer(session: &Session, digest: &Digest) -> Option<Vec<u8>> {
     let file = session.chaincode_dir()?.join(format!("{digest}.wasm"));
     let bytes = std::fs::read(file).ok()?;

@@ -6,12 +6,12 @@ use crate::reading::event_view::EventView;
 use e2l_reader::{EVENT_FIELDS, EventRecord};
 use std::io::Write;
 
-/// Rows that are looked at before the widths of a table are fixed.
+/// The number of rows that are buffered before a table's column widths are fixed.
 const LOOK_AHEAD: usize = 1000;
 /// The widths are fixed earlier if the attributes of the waiting events have so many bytes.
 const LOOK_AHEAD_BYTES: usize = 16 << 20;
 
-/// A stream of events on its way to standard output.
+/// A writer that streams events in one output format.
 pub struct EventSink<W> {
     out: W,
     format: Format,
@@ -24,8 +24,8 @@ pub struct EventSink<W> {
 }
 
 impl<W: Write> EventSink<W> {
-    /// A sink that has written nothing yet. With `endless`, JSON is written one object a line: a list that
-    /// never ends is not JSON.
+    /// Creates a sink. With `endless`, JSON is written as JSON lines, because an array that never ends is not
+    /// valid JSON.
     pub fn new(out: W, format: Format, view: EventView, terminal: Terminal, endless: bool) -> Self {
         let format = if endless && format == Format::Json {
             Format::Jsonl
@@ -44,10 +44,10 @@ impl<W: Write> EventSink<W> {
         }
     }
 
-    /// Takes one event.
+    /// Writes or buffers one event.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The output cannot be written.
     pub fn push(&mut self, event: &EventRecord) -> CliResult<()> {
         match self.format {
             Format::Table => self.push_row(event)?,
@@ -83,7 +83,7 @@ impl<W: Write> EventSink<W> {
         Ok(())
     }
 
-    /// Fixes the table's widths and writes the rows that waited.
+    /// Fixes the table's column widths and writes the buffered rows.
     fn settle(&mut self) -> CliResult<()> {
         let layout = Layout::new(&self.view.columns(), &self.waiting, self.terminal);
         self.out.write_all(layout.title().as_bytes())?;
@@ -94,10 +94,10 @@ impl<W: Write> EventSink<W> {
         Ok(())
     }
 
-    /// Writes everything taken so far. Later rows keep the widths of the first.
+    /// Writes all buffered events. Later rows keep the column widths of the first.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The output cannot be written.
     pub fn flush(&mut self) -> CliResult<()> {
         if self.format == Format::Table && self.layout.is_none() {
             self.settle()?;
@@ -105,10 +105,10 @@ impl<W: Write> EventSink<W> {
         Ok(self.out.flush()?)
     }
 
-    /// Ends the output; returns how many events it holds.
+    /// Ends the output, and returns the number of events written.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The output cannot be written.
     pub fn finish(mut self) -> CliResult<u64> {
         match self.format {
             Format::Json if self.written == 0 => self.out.write_all(b"[]\n")?,

@@ -1,4 +1,4 @@
-//! Events as people see them: one line each.
+//! Renders events as table rows.
 
 use crate::output::{Cell, Column, Style, Table, Terminal, clock, short_id, short_stamp, span, stamp};
 use e2l_ledger::ValidationCode;
@@ -7,18 +7,18 @@ use e2l_reader::EventRecord;
 use e2l_usage::{Host, Share};
 use std::time::Duration;
 
-/// What is shown of a container whose facts say so, in the place of [`OOM`].
+/// The text shown instead of the attribute [`OOM`] when inspection reports an out-of-memory kill.
 const OOM_KILLED: &str = "out of memory";
 
 /// Narrower terminals get times without year and fraction.
 const WIDE: usize = 120;
 
-/// How much of an event a line shows.
+/// The style of an event's row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lines {
-    /// Of many objects, over days.
+    /// For past events: the full date, and the number of endorsers.
     Ledger,
-    /// As they happen: the time of day, and who endorsed by name.
+    /// For events as they happen: the time of day, and the endorsers' names.
     Live,
 }
 
@@ -31,7 +31,7 @@ pub struct EventView {
 }
 
 impl EventView {
-    /// For a network with so many voting actors.
+    /// Creates a view for a network with `voters` voters.
     pub fn new(lines: Lines, voters: usize, terminal: Terminal) -> Self {
         Self {
             lines,
@@ -40,7 +40,7 @@ impl EventView {
         }
     }
 
-    /// The columns. Those of a live view keep room for what is to come.
+    /// Returns the columns. A live view reserves room for later rows.
     pub fn columns(&self) -> Vec<Column> {
         let live = self.lines == Lines::Live;
         let room = |width| if live { width } else { 0 };
@@ -60,7 +60,7 @@ impl EventView {
         ]
     }
 
-    /// One event's cells.
+    /// Returns one event's cells.
     pub fn row(&self, event: &EventRecord) -> Vec<Cell> {
         let time = match (self.lines, self.short_time) {
             (Lines::Live, _) => clock(event.time_nano),
@@ -115,7 +115,7 @@ fn name(event: &EventRecord) -> &str {
     }
 }
 
-/// Began, changed or ended.
+/// Returns green for actions that start something, red for those that end it, and yellow for changes.
 fn action_style(action: &str) -> Style {
     match action.split(':').next().unwrap_or(action) {
         "create" | "start" | "restart" | "unpause" => Style::Good,
@@ -125,7 +125,7 @@ fn action_style(action: &str) -> Style {
     }
 }
 
-/// Events of several objects, for people.
+/// Returns a table of events about several containers or services.
 pub fn event_table(events: &[EventRecord], voters: usize, terminal: Terminal) -> Table {
     let view = EventView::new(Lines::Ledger, voters, terminal);
     let mut table = Table::new(view.columns());
@@ -133,7 +133,7 @@ pub fn event_table(events: &[EventRecord], voters: usize, terminal: Terminal) ->
     table
 }
 
-/// Events of one container, service or collector, for people.
+/// Returns a table of the history of one container, service or collector.
 pub fn life_table(events: &[EventRecord]) -> Table {
     let mut table = Table::new([
         Column::new("TIME (UTC)"),
@@ -156,14 +156,14 @@ pub fn life_table(events: &[EventRecord]) -> Table {
     table
 }
 
-/// What makes an event unlike an ordinary one, and then what distinguishes it from others of its kind.
+/// Returns the DETAILS cell: first any anomalies, then notable attributes.
 fn details(event: &EventRecord) -> Cell {
     let mut parts = oddities(event);
     parts.extend(particulars(event));
     Cell::new(parts.join(", "), loudness(event))
 }
 
-/// What somebody has forged stands out.
+/// Returns red for conflicts, which suggest forgery, and yellow for late, inferred or invalid events.
 fn loudness(event: &EventRecord) -> Style {
     let odd = event.late || event.observed != "observed" || event.validation_code != ValidationCode::Valid;
     match (&event.conflict, event.swarm) {
@@ -192,7 +192,7 @@ fn oddities(event: &EventRecord) -> Vec<String> {
     );
     if event.late {
         let by = span(Duration::from_millis(event.delay_ms.unsigned_abs()));
-        // The engine's clock was ahead.
+        // A negative delay means that the container engine's clock was ahead.
         let word = if event.delay_ms < 0 { "early" } else { "late" };
         parts.push(format!("{word} by {by}"));
     }
@@ -213,7 +213,7 @@ fn particulars(event: &EventRecord) -> Vec<String> {
         let value = event.attributes.get(key).map(String::as_str);
         value.filter(|value| !value.is_empty())
     };
-    // A label can forge the attribute; what inspection said comes first.
+    // A label can forge the attribute, so the exit code from inspection takes precedence.
     let inspected = event.facts.as_ref().and_then(|facts| facts.exit_code);
     if let Some(code) = inspected
         .map(|code| code.to_string())

@@ -1,13 +1,14 @@
-//! The chaincode that keeps events.
+//! Finds the events contract among the active contracts.
 
 use crate::error::{CliError, CliResult};
 use e2l_ledger::{COLLECTOR, ChaincodeDefinition};
 use e2l_usage::EVENTS_CONTRACT;
 
-/// That of the usual name, else the only one that is not known to be for something else.
+/// Returns the name of the events contract: `eventdb`, else the only active contract besides the billing and
+/// collector contracts.
 ///
 /// # Errors
-/// No active chaincode may be it, or several may.
+/// There is no candidate, or there are several.
 pub fn events_contract(active: &[ChaincodeDefinition]) -> CliResult<String> {
     let others = [COLLECTOR, e2l_billing::CHAINCODE];
     let may_be = active.iter().map(|chaincode| chaincode.name.as_str());

@@ -1,4 +1,4 @@
-//! What the ledger itself says may be missing from it. No absence is claimed without.
+//! Summarises recorded gaps. A command that reports something as absent must also mention them.
 
 use crate::output::{short_id, stamp};
 use e2l_ledger::event::Subject;
@@ -9,13 +9,13 @@ use std::collections::BTreeMap;
 
 /// If there are at most this many gaps, all are named. Otherwise only the newest of each actor is, so that no actor's gaps hide another's.
 const NAMED: usize = 3;
-/// What lists them all.
+/// The hint at the command that lists all gaps.
 const ALL: &str = "`e2l events --type collector --action gap` lists them";
 
-/// Where an event stands on the ledger: its height, and its index in the block.
+/// An event's position on the ledger: its height, and its index in the block.
 type Place = (u64, u32);
 
-/// Gaps that were seen.
+/// A summary of the gaps among the events that were read.
 #[derive(Debug, Default)]
 pub struct Gaps {
     /// The number of gaps of each actor.
@@ -25,7 +25,7 @@ pub struct Gaps {
 }
 
 impl Gaps {
-    /// Notes an event, if it says that others may be missing.
+    /// Adds an event to the summary, if it is a gap.
     pub fn note(&mut self, event: &EventRecord) {
         let place = (event.height, event.index);
         if event.observed != "gap" {
@@ -40,10 +40,10 @@ impl Gaps {
         }
     }
 
-    /// All of it in one sentence; `None` if there are none.
+    /// Describes the gaps in one sentence. Returns `None` if there are none.
     pub fn sentence(&self) -> Option<String> {
         let count: usize = self.counts.values().sum();
-        // Some readings keep only so many gaps of an actor.
+        // Some reads keep at most `GAPS_OF_ACTOR` gaps per actor, so the true count may be higher.
         let is_cut = self.counts.values().any(|count| *count >= GAPS_OF_ACTOR);
         let at_least = if is_cut { "at least " } else { "" };
         let of_each = if count > NAMED { 1 } else { NAMED };
@@ -74,7 +74,7 @@ fn words(event: &EventRecord) -> String {
     };
     let reason = crate::output::sanitise(gap.reason.as_deref().unwrap_or(gap.kind().as_str()));
     let who = event.collector.as_deref().unwrap_or(&event.sender);
-    // One that is about all that the collector watches has the collector's own id.
+    // A gap that affects all of a collector's containers has the collector's own id as its subject.
     let whom = match Subject::of(&event.actor_id) {
         Some(Subject::Collector { .. }) => String::new(),
         _ => format!(" about {}", short_id(&event.actor_id)),

@@ -1,4 +1,4 @@
-//! Logs of the events contract as a whole, proven or on a peer's word.
+//! Reads whole logs of the events contract, with or without verification.
 
 use crate::error::{CliError, CliResult};
 use crate::files::shelf::CacheShelf;
@@ -12,14 +12,14 @@ use e2l_reader::{EventRecord, LogRead, MemoryUse, Shelf, decoded_size};
 use e2l_usage::{Gatherer, SwarmLog};
 use std::sync::Arc;
 
-/// Reads what one chaincode keeps.
+/// A reader of one contract's logs, with a cache and a read limit.
 #[derive(Clone)]
 pub struct Reader<'a> {
     session: &'a Session,
     chaincode: String,
     verify: bool,
     shelf: Option<CacheShelf>,
-    /// What the histories that it has returned take together.
+    /// The total memory of the histories returned so far.
     memory: Arc<MemoryUse>,
     keeps_proofs: bool,
 }
@@ -28,45 +28,45 @@ pub struct Reader<'a> {
 pub struct WholeLog {
     /// The entries, in order.
     pub entries: Vec<LogEntry>,
-    /// As of which height.
+    /// The height as of which the entries are complete.
     pub height: u64,
     /// Time of that block, nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// `None` when the caller did without.
+    /// The proof of completeness; `None` without verification.
     pub proof: Option<LogProof>,
 }
 
-/// That these are all.
+/// The proof that a log's entries are complete.
 pub struct LogProof {
-    /// The block as of which they are.
+    /// The final block as of which the entries are complete.
     pub block: FinalHeader,
-    /// One for each page; empty unless [`Reader::with_all_proofs`] was asked for.
+    /// The proof of each page. Empty unless [`Reader::with_all_proofs`] was called.
     pub pages: Vec<LogPageProof>,
 }
 
-/// What was recorded of one container, service or collector, by those who speak for it alone.
+/// The events of one container, service or collector, from one recorder.
 pub struct History {
-    /// Name of its log.
+    /// The name of the history's log.
     pub log: Vec<u8>,
-    /// Its events, in order.
+    /// The events, in order.
     pub events: Vec<EventRecord>,
-    /// As of which height.
+    /// The height as of which the events are complete.
     pub height: u64,
     /// Time of that block, nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// `None` when the caller did without.
+    /// The proof of completeness; `None` without verification.
     pub proof: Option<LogProof>,
 }
 
 impl History {
-    /// Who has recorded it.
+    /// Returns the actor or collector that recorded this history.
     pub fn recorder(&self) -> String {
         Recording::of_log(&self.log).map_or_else(String::new, Recording::recorder)
     }
 }
 
 impl<'a> Reader<'a> {
-    /// With `verify` everything is read with its proof, else on the peer's word.
+    /// Creates a reader. Without `verify`, the peer's answers are trusted and not cached.
     pub fn new(session: &'a Session, chaincode: &str, verify: bool) -> Self {
         Self {
             session,
@@ -87,10 +87,10 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Lends out a gatherer that uses the cache and shows its progress.
+    /// Calls `read` with a gatherer that uses the cache and shows a progress bar.
     ///
     /// # Errors
-    /// Those of `read`; the checkpoint cannot be read.
+    /// `read` fails, or the checkpoint cannot be read.
     pub async fn gather<T>(
         &self,
         read: impl AsyncFnOnce(Gatherer<'_, LedgerClient>) -> Result<T, VerifyError>,
@@ -99,7 +99,7 @@ impl<'a> Reader<'a> {
         Ok(read(self.gatherer(&verifier, &progress)).await?)
     }
 
-    /// A gatherer that uses this reader's cache.
+    /// Returns a gatherer that uses this reader's cache.
     pub fn gatherer<'g>(
         &'g self,
         verifier: &'g Verifier,
@@ -123,17 +123,17 @@ impl<'a> Reader<'a> {
         Ok(verifier.log(&self.chaincode, log).await?)
     }
 
-    /// On whose behalf.
+    /// Returns the session through which the reader reads.
     pub fn session(&self) -> &'a Session {
         self.session
     }
 
-    /// Whether it asks for proofs.
+    /// Whether the reader verifies the peer's answers.
     pub fn verifies(&self) -> bool {
         self.verify
     }
 
-    /// A log with all its entries.
+    /// Reads all entries of a log.
     ///
     /// # Errors
     /// No peer answers; what it answers is incomplete, or not proven.
@@ -153,7 +153,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Checks answers against the genesis, unless this reader takes the peer's word.
+    /// Returns the session's verifier, or one that trusts the peer if this reader does not verify.
     ///
     /// # Errors
     /// The checkpoint cannot be read.
@@ -173,7 +173,7 @@ impl<'a> Reader<'a> {
         Ok(read.into_iter().map(|read| SwarmLog::of(read?)).collect())
     }
 
-    /// What a Swarm check needs of a log.
+    /// Reads the part of a log that a Swarm check needs.
     ///
     /// # Errors
     /// As for [`Reader::history`].
@@ -181,10 +181,10 @@ impl<'a> Reader<'a> {
         Ok(SwarmLog::read(&self.verifier()?, &self.chaincode, log, self.shelf()).await?)
     }
 
-    /// A log of events. All histories that one reader returns share the read limit.
+    /// Reads a log and decodes its events. All histories that one reader returns share the read limit.
     ///
     /// # Errors
-    /// As for [`Reader::log`]; it holds something else than events.
+    /// As for [`Reader::log`], or an entry is not an event.
     pub async fn history(&self, log: &[u8]) -> CliResult<History> {
         let read = self.read(log).await?;
         let sizes = read

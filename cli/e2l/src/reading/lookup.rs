@@ -1,4 +1,4 @@
-//! Resolves a name or the start of an id by the reader's [`Lookup`], and words the result.
+//! Resolves a name or an id prefix with the reader's [`Lookup`], and words the messages about the result.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{sanitise, stamp};
@@ -9,35 +9,36 @@ use e2l_reader::{Endorsers, EventRecord, Place, actor_of};
 use e2l_usage::{Lookup, Match, Meaning, SHORT_ID};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Objects that are listed when a text stands for several.
+/// The most candidates that are listed when a text is ambiguous.
 const MAX_CANDIDATES: usize = 10;
-/// What to do then.
+/// The next step for an ambiguous text.
 const NAME_ONE: &str = "give the whole id of the one you mean, or say whose recordings count";
 
-/// What is looked up.
+/// A name or id that the user has given, with the filters of the search.
 #[derive(Clone, Copy)]
 pub struct Wanted<'a> {
-    /// A name, an id or the start of one.
+    /// A name, an id or an id prefix.
     pub text: &'a str,
-    /// `container` or `service`; both without.
+    /// `container` or `service`; `None` for both.
     pub kind: Option<&'a str>,
-    /// Whose recordings count, as `ACTOR` or `ACTOR/NAME`; everybody's without.
+    /// Whose recordings count, as `ACTOR` or `ACTOR/NAME`; `None` for everybody's.
     pub recorded_by: Option<&'a str>,
 }
 
-/// What a text stands for: one id, a name, or nothing.
+/// The result of a lookup: one id, the bearers of a name, or nothing.
 pub struct Resolved<'a> {
     wanted: Wanted<'a>,
     lookup: Lookup,
-    /// As of which block that holds, and whether it is proven.
+    /// A phrase for messages: the block of the lookup, and whether it was verified.
     scope: String,
 }
 
 impl<'a> Wanted<'a> {
-    /// Resolves the text by the ledger's lists, or else by a search through all events.
+    /// Resolves the text through the ledger's indexes, or else by a search through all events.
     ///
     /// # Errors
-    /// It is the start of several ids, or of one and the name of another object; an answer is not proven.
+    /// The text is a prefix of several ids, or both an id prefix and another object's name. Or an answer is
+    /// not proven.
     pub async fn resolve(self, reader: &Reader<'_>) -> CliResult<Resolved<'a>> {
         let Self {
             text,
@@ -49,10 +50,10 @@ impl<'a> Wanted<'a> {
         self.checked(reader, read.await?)
     }
 
-    /// Like [`resolve`](Self::resolve), without the search.
+    /// Like [`resolve`](Self::resolve), but uses only the indexes.
     ///
     /// # Errors
-    /// The same.
+    /// As for [`resolve`](Self::resolve).
     pub async fn resolve_by_lists(self, reader: &Reader<'_>) -> CliResult<Resolved<'a>> {
         let Self {
             text,
@@ -111,12 +112,12 @@ impl Resolved<'_> {
         self.lookup.by_id.is_empty() && !self.lookup.by_name.is_empty() && self.lookup.searched.is_none()
     }
 
-    /// The one id that begins with the text, if it is no name.
+    /// Returns the id that begins with the text, if there is one.
     pub fn id(&self) -> Option<&str> {
         self.lookup.by_id.first().map(|one| one.id.as_str())
     }
 
-    /// The ids of what it stands for, the newest first. Very old bearers of a name may be missing.
+    /// Returns the matching ids, newest first. Very old bearers of a name may be missing.
     pub fn ids(&self) -> Vec<String> {
         match self.lookup.meaning() {
             Meaning::Id(id) => vec![id],
@@ -125,10 +126,10 @@ impl Resolved<'_> {
         }
     }
 
-    /// The ids of all that it stands for, sorted.
+    /// Returns all matching ids, sorted.
     ///
     /// # Errors
-    /// There are too many.
+    /// More than 1000 objects have had the name.
     pub fn all_ids(&self) -> CliResult<Vec<String>> {
         if self.lookup.is_cut {
             let what = format!(
@@ -140,10 +141,11 @@ impl Resolved<'_> {
         Ok(BTreeSet::from_iter(self.ids()).into_iter().collect())
     }
 
-    /// The newest object that it stands for. Tells the user which that is.
+    /// Returns the id of the newest match, and prints a note that says which one was chosen.
     ///
     /// # Errors
-    /// There is none. Or the actors disagree: whoever records a container of that name would decide what the others see.
+    /// Nothing matches, or the actors disagree on the newest match. Otherwise any actor could redirect the
+    /// lookup by recording a container of that name.
     pub fn newest(&self, reader: &Reader<'_>) -> CliResult<String> {
         let (text, ids, named) = (sanitise(self.wanted.text), self.ids(), &self.lookup.by_name);
         let id = ids.first().ok_or_else(|| self.absent(reader))?;
@@ -170,7 +172,7 @@ impl Resolved<'_> {
         Ok(id.clone())
     }
 
-    /// The error for a text that a search has not found.
+    /// Returns the error for a text that a search has not found.
     fn absent(&self, reader: &Reader<'_>) -> CliError {
         let Wanted {
             text,
@@ -210,7 +212,7 @@ impl Resolved<'_> {
     }
 }
 
-/// Each actor's first match.
+/// Returns each actor's newest match. `matches` is sorted newest first.
 fn newest_of_actors(matches: &[Match]) -> BTreeMap<&str, &Match> {
     matches
         .iter()
@@ -219,7 +221,7 @@ fn newest_of_actors(matches: &[Match]) -> BTreeMap<&str, &Match> {
         .collect()
 }
 
-/// The newest match of each actor, and then the others as far as there is room: nobody crowds out what others have recorded.
+/// Lists each actor's newest match first and then the others, so that no actor's matches crowd out another's.
 fn lines(matches: &[Match]) -> String {
     let mut seen = BTreeSet::new();
     let all = newest_of_actors(matches).into_values().chain(matches);
@@ -227,7 +229,7 @@ fn lines(matches: &[Match]) -> String {
     list(once.map(|one| format!("{}  recorded by {}", sanitise(&one.id), one.recorder)))
 }
 
-/// The first of some lines, one below the other.
+/// Joins up to ten lines as an indented list, and says how many more there are.
 pub fn list(lines: impl Iterator<Item = String>) -> String {
     let mut lines: Vec<String> = lines.collect();
     if lines.len() > MAX_CANDIDATES {

@@ -4,7 +4,7 @@ use e2l_ledger::{Digest, ValidationCode};
 use e2l_reader::EventRecord;
 use std::collections::BTreeMap;
 
-/// An ordinary one, of a collector, without attributes.
+/// Returns an ordinary container start without attributes.
 pub fn sample() -> EventRecord {
     EventRecord {
         tx_id: Digest::ZERO,

@@ -1,4 +1,5 @@
-//! Histories that tell whether containers are the Swarm tasks that their labels claim.
+//! Supplies the histories with which a [`SwarmCheck`] confirms that containers are the Swarm tasks that their
+//! labels claim.
 
 use crate::error::CliError;
 use crate::reading::events_contract::events_contract;
@@ -8,16 +9,17 @@ use e2l_reader::MemoryUse;
 use e2l_usage::{Histories, SwarmCheck, SwarmLog};
 use std::time::{Duration, Instant};
 
-/// Reads them from the caller's peers.
+/// Reads histories from the session's peers.
 pub struct OfPeers<'a> {
     session: &'a Session,
-    /// Which contract keeps events, once that was looked for.
+    /// The name of the events contract, once it is known.
     chaincode: Option<String>,
     verify: bool,
     began: Instant,
 }
 
-/// With `verify` every statement is read with its proof, else on the peer's word. Without a chaincode it is looked for when it is needed.
+/// Creates a Swarm check. Without `verify`, the peer's answers are trusted. Without `chaincode`, the events
+/// contract is looked up on first use.
 pub fn swarm_check<'a>(
     session: &'a Session,
     chaincode: Option<&str>,
@@ -54,7 +56,7 @@ impl Histories for OfPeers<'_> {
     }
 
     async fn short_logs(&mut self, logs: &[Vec<u8>]) -> Result<Vec<Option<SwarmLog>>, CliError> {
-        // One log alone is read whole with one request.
+        // Batching gains nothing for a single log.
         if logs.len() < 2 {
             return Ok(Vec::new());
         }

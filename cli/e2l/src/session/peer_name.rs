@@ -1,4 +1,4 @@
-//! The name of a new peer.
+//! Checks the name of a new peer.
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;

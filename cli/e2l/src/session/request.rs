@@ -1,4 +1,4 @@
-//! An admin's call: signed, brought to the ledger, and proven to be there.
+//! Signs an administrator's request, submits it, and verifies its receipt.
 
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
@@ -10,14 +10,15 @@ use e2l_transport::ClientError;
 use e2l_transport::wire::refusal::Reason;
 use std::time::Duration;
 
-/// How often, and how far apart, a receipt is asked for.
+/// The number of attempts to fetch a receipt, and the pause between them.
 const RECEIPT_TRIES: usize = 25;
 const RECEIPT_PAUSE: Duration = Duration::from_millis(200);
 
-/// Signs a call in the caller's name, submits it and waits until it is proven final, whatever its code.
+/// Signs a call as the caller, submits it, and waits for its verified receipt. The transaction may have any
+/// validation code.
 ///
 /// # Errors
-/// A peer refuses it, none answers, or none proves it.
+/// A peer refuses the request, no peer answers, or no peer proves the transaction.
 pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransaction> {
     postdated_request(session, call, 0).await
 }
@@ -44,7 +45,7 @@ pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> Cl
     session.note(&format!("transaction {tx_id}: sent, waiting until it is final"));
     match session.client().submit(envelope.into()).await {
         Ok(_) => proven(session, &tx_id).await,
-        // The nonce is new, so the first copy is the client's own: it has waited in vain, and sent the request again.
+        // The nonce is new, so the duplicate is this client's own retry after a timeout.
         Err(ClientError::Refused {
             reason: Reason::Duplicate,
             ..
@@ -58,7 +59,8 @@ pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> Cl
     }
 }
 
-/// What became of a transaction that a peer has called final. Another peer that is asked may be a moment behind.
+/// Fetches the verified receipt of a transaction that a peer has reported as final. Retries, because the peer
+/// that is asked may lag.
 async fn proven(session: &Session, tx_id: &Digest) -> CliResult<VerifiedTransaction> {
     let verifier = session.verifier()?;
     for _ in 0..RECEIPT_TRIES {

@@ -1,8 +1,9 @@
-//! Collectors as they are named: `provider/host-1`, or in full `provider/collector/host-1`.
+//! Collector names: `provider/host-1`, or in full `provider/collector/host-1`.
 
 use e2l_ledger::event::Subject;
 
-/// Reads either form; returns the short one. An actor's name alone stands for all its collectors.
+/// Parses a collector's name in either form, and returns the short form. An actor's name alone means all its
+/// collectors.
 pub fn collector_name(text: &str) -> Result<String, std::convert::Infallible> {
     Ok(match Subject::of(text) {
         Some(Subject::Collector { actor, name }) => format!("{actor}/{name}"),

@@ -29,7 +29,7 @@ pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
     size.ok_or_else(|| format!("`{text}` is not a size: write one such as 500MiB or 2GiB"))
 }
 
-/// Limits with some of them set anew.
+/// Returns `limits` with the named limits changed.
 ///
 /// # Errors
 /// A name is not a limit, or a value is outside its range.

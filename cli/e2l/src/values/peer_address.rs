@@ -1,11 +1,11 @@
-//! Where peers are found, as people write it.
+//! Peer addresses on the command line.
 
 use e2l_ledger::{InvalidAddress, check_address};
 
-/// Reads a peer's address, `host:port`.
+/// Parses a peer's address, `host:port`.
 ///
 /// # Errors
-/// Says what is wrong and what is accepted.
+/// The address is malformed. The error describes the accepted form.
 pub fn peer_address(text: &str) -> Result<String, InvalidAddress> {
     check_address(text).map(|()| text.to_owned())
 }

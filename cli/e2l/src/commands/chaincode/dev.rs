@@ -1,7 +1,7 @@
-//! `e2l chaincode dev`: what is saved is built, tested and deployed to a network on this machine, again and again.
+//! `e2l chaincode dev`: builds, tests and deploys a contract to a local network whenever its source changes.
 //!
-//! The loop signs nothing itself. It runs one child process per actor to propose or approve, so no process reads two
-//! actors' keys. It approves without review, and therefore accepts only local development networks.
+//! The loop signs nothing itself. It runs one child process per actor to propose or approve, so no process
+//! reads two actors' keys. It approves without review, and therefore accepts only local development networks.
 
 mod deployment;
 mod place;
@@ -22,7 +22,7 @@ use round::{Bench, RoundEnd};
 use std::path::Path;
 use watch::SourceWatch;
 
-/// A developer's loop.
+/// The options of `e2l chaincode dev`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct DevArgs {
     #[command(flatten)]
@@ -38,11 +38,11 @@ pub struct DevArgs {
     events: DemoSource,
 }
 
-/// Runs until Ctrl-C, or once.
+/// Runs the loop until Ctrl-C, or one round with `--once`.
 ///
 /// # Errors
-/// There is no crate, the network is none for development or does not start. With `--once` also: the contract does not
-/// compile, fails its tests, or cannot be deployed.
+/// The directory holds no crate, or the network is not a local development network or does not start. With
+/// `--once` also: the contract does not compile, fails its tests, or cannot be deployed.
 pub async fn dev(args: &DevArgs, global: &Global, around: &Surroundings<'_>) -> CliResult<()> {
     let directory = args.source.directory();
     let source = SourceTree::read(&directory).map_err(|error| {
@@ -111,7 +111,7 @@ async fn again_and_again(bench: &Bench<'_>, mut source: SourceTree) -> CliResult
     Ok(())
 }
 
-/// Where the contract's functions can be called.
+/// Prints the commands with which the deployed contract can be called.
 fn hint(bench: &Bench<'_>) {
     let (e2l, network) = (own_name(), network_flag(bench.place.directory()));
     let text = format!(

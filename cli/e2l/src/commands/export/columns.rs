@@ -1,38 +1,39 @@
-//! What exported rows have in each column.
+//! The columns of exported tables, and the file formats.
 
 use e2l_reader::EVENT_FIELDS;
 use e2l_usage::{CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, run_fields};
 
-/// What a column holds. Every value may be missing.
+/// A column's type. All columns are nullable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// Text.
     Text,
     /// A list or an object, as JSON.
     Json,
-    /// A whole number of 64 bits.
+    /// A 64-bit signed integer.
     Integer,
-    /// Yes or no.
+    /// A boolean.
     Flag,
-    /// A moment: Parquet has it as a number, from the field of the same name that ends in `_nano`.
+    /// A timestamp. Parquet takes its value from the row's field with the same name and the suffix `_nano`.
     Moment,
-    /// An exact number with so many decimals.
+    /// An exact decimal with this many fractional digits.
     Decimal(u8),
 }
 
 /// One column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Column {
-    /// Its name, also that of the field in an object.
+    /// The column's name, which is also the field's name in a JSON row.
     pub name: &'static str,
-    /// What it holds.
+    /// The column's type.
     pub kind: Kind,
 }
 
-/// Fields that differ from peer to peer, or as time goes on: the same export is to give the same files to everybody.
+/// Event fields that are not exported. They differ between peers or change over time, and everybody must get
+/// identical files.
 const LEFT_OUT: [&str; 4] = ["swarm", "swarm_why", "finality", "endorsed_by"];
 
-/// Rows that can be exported.
+/// The tables that can be exported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum What {
@@ -45,7 +46,7 @@ pub enum What {
 }
 
 impl What {
-    /// Its name.
+    /// Returns the name that the table has in paths and on the command line.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Events => "events",
@@ -54,7 +55,7 @@ impl What {
         }
     }
 
-    /// Its columns.
+    /// Returns the table's columns, in file order.
     pub fn columns(self) -> Vec<Column> {
         let column = |name: &&'static str| Column {
             name,
@@ -81,7 +82,7 @@ impl What {
                 Kind::Integer
             }
             "late" | "exact" => Kind::Flag,
-            // Of one run it is yes or no, of a day a number.
+            // A boolean for a single run, but a count for a day's usage.
             "out_of_memory" if self == Self::Runs => Kind::Flag,
             "out_of_memory" => Kind::Integer,
             "time" | "block_time" | "started" | "ended" => Kind::Moment,
@@ -93,7 +94,7 @@ impl What {
     }
 }
 
-/// Form of the files.
+/// The format of the exported files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FileFormat {
@@ -106,7 +107,7 @@ pub enum FileFormat {
 }
 
 impl FileFormat {
-    /// How file names end.
+    /// Returns the file name extension, without the dot.
     pub fn extension(self) -> &'static str {
         match self {
             Self::Jsonl => "jsonl",

@@ -1,4 +1,4 @@
-//! Files of rows.
+//! Writes rows as JSON lines, CSV or Parquet.
 
 use super::columns::{Column, FileFormat, Kind};
 use crate::error::{CliError, CliResult};
@@ -16,16 +16,17 @@ use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::sync::Arc;
 
-/// Rows that are in memory at a time.
+/// The most rows in a Parquet row group, which is buffered in memory.
 const GROUP: usize = 10_000;
-/// A group of rows also ends when they take about so many bytes of memory. Usual events take a few thousand each.
+/// A row group also ends when its rows take about this many bytes of memory. A typical event takes a few
+/// thousand.
 const GROUP_BYTES: usize = 256 << 20;
 
 /// A file to which rows are added one by one.
 pub struct RowFile<'a> {
     columns: &'a [Column],
     out: Out,
-    /// Rows so far.
+    /// The number of rows added so far.
     pub rows: u64,
 }
 
@@ -35,16 +36,16 @@ enum Out {
     Parquet {
         writer: Box<SerializedFileWriter<File>>,
         waiting: Vec<Value>,
-        /// Their [`weight`].
+        /// The total [`weight`] of the buffered rows.
         bytes: usize,
     },
 }
 
 impl<'a> RowFile<'a> {
-    /// Without rows.
+    /// Begins a table in `file`.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The file cannot be written.
     pub fn new(file: File, format: FileFormat, columns: &'a [Column]) -> CliResult<Self> {
         let out = match format {
             FileFormat::Jsonl => Out::Jsonl(BufWriter::new(file)),
@@ -66,10 +67,10 @@ impl<'a> RowFile<'a> {
         })
     }
 
-    /// Adds a row, an object with the columns' fields.
+    /// Adds a row: a JSON object with one field for each column.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The file cannot be written.
     pub fn push(&mut self, row: Value) -> CliResult<()> {
         self.rows += 1;
         match &mut self.out {
@@ -98,10 +99,10 @@ impl<'a> RowFile<'a> {
         Ok(())
     }
 
-    /// Writes all to the disk.
+    /// Writes the buffered rows, and syncs the file to disk.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The file cannot be written.
     pub fn finish(self) -> CliResult<()> {
         match self.out {
             Out::Jsonl(out) | Out::Csv(out) => {
@@ -124,7 +125,8 @@ impl<'a> RowFile<'a> {
     }
 }
 
-/// About how many bytes of memory a value takes. It is the same on every machine, because it decides on a file's bytes.
+/// Estimates a value's memory in bytes. The estimate is the same on every machine, because row group
+/// boundaries affect the file's digest.
 fn weight(value: &Value) -> usize {
     64 + match value {
         Value::String(text) => text.len(),
@@ -169,7 +171,7 @@ fn parquet_file(file: File, columns: &[Column]) -> Result<SerializedFileWriter<F
     SerializedFileWriter::new(file, Arc::new(parse_message_type(&schema)?), Arc::new(properties))
 }
 
-/// Writes the rows that wait.
+/// Writes the buffered rows as one row group.
 fn write_group(
     writer: &mut SerializedFileWriter<File>,
     columns: &[Column],
@@ -217,7 +219,7 @@ fn write_column(
     }
 }
 
-/// Writes a column's values; what is missing only shows in the levels.
+/// Writes a column's values. Nulls appear only in Parquet's definition levels.
 fn write_values<T: DataType>(
     out: &mut SerializedColumnWriter<'_>,
     rows: &[Value],
@@ -230,7 +232,7 @@ fn write_values<T: DataType>(
     Ok(())
 }
 
-/// A decimal fraction such as `12.5` as a whole number of its last decimals.
+/// Converts a decimal such as `12.5` to an integer in units of 10^-`scale`.
 fn unscaled(text: &str, scale: u8) -> Option<i128> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let scale = usize::from(scale);

@@ -1,4 +1,4 @@
-//! The manifest of an export: its files with their digests, and the newest block that they rest on.
+//! The manifest of an export: its files with their digests, and the block as of which they are complete.
 
 use super::columns::{FileFormat, What};
 use super::proofs::{ENDING, PROOFS, read_changes, verify_day};
@@ -19,13 +19,12 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
-/// Name of the file.
-/// pandas and Spark skip files whose names begin with `_`.
+/// The manifest's file name. pandas and Spark skip files whose names begin with `_`.
 pub const MANIFEST: &str = "_manifest.json";
 /// Version of the manifest's format.
 const VERSION: u32 = 1;
 
-/// The one word that tells a manifest from a proof file.
+/// The value of the field `kind`, which distinguishes a manifest from a proof file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ManifestKind {
@@ -33,48 +32,48 @@ pub enum ManifestKind {
     Export,
 }
 
-/// See the module.
+/// The description of an export: its files with their digests, and the block as of which they are complete.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Manifest {
-    /// Always the same.
+    /// Marks the file as a manifest.
     pub kind: ManifestKind,
-    /// Version of this file's form.
+    /// The version of the manifest's format.
     pub version: u32,
     /// Hash of the network's genesis.
     pub network: Digest,
-    /// The chaincode that keeps the events.
+    /// The name of the events contract.
     pub chaincode: String,
-    /// What the rows are.
+    /// The exported table.
     pub rows_of: What,
-    /// Form of the files.
+    /// The format of the data files.
     pub format: FileFormat,
     /// Whether the export has the proofs of its rows.
     pub proofs: bool,
     /// The only actor or collector whose recordings the rows have, as `ACTOR` or `ACTOR/NAME`. Without it they have everybody's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recorded_by: Option<String>,
-    /// One for each day, in order.
+    /// One data file for each day, in ascending order.
     pub files: Vec<DayFile>,
-    /// The block as of which they are all that there was, with proof that it is final.
+    /// The finality proof of the block as of which the files are complete.
     pub as_of: Option<ProofFile>,
 }
 
-/// The rows of one day.
+/// The manifest's entry for one day's data file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DayFile {
     /// The day, in UTC.
     pub day: String,
-    /// Path from the manifest's directory.
+    /// The file's path, relative to the manifest's directory.
     pub path: String,
-    /// Rows in it.
+    /// The number of rows in the file.
     pub rows: u64,
-    /// Its length.
+    /// The file's size in bytes.
     pub bytes: u64,
-    /// Its BLAKE3, as `b3sum` prints it.
+    /// The file's BLAKE3 digest, as `b3sum` prints it.
     pub blake3: Digest,
-    /// Events that the ledger had of the day.
+    /// The number of events that the ledger had for this day.
     pub events: u64,
     /// Whether the next export may keep the file. An event of any later day can change a day's runs and usage, so these are only kept
     /// when an interrupted export goes on.
@@ -86,7 +85,7 @@ pub struct DayFile {
 }
 
 impl Manifest {
-    /// Without files.
+    /// Creates a manifest that lists no files yet.
     pub fn new(network: Digest, chaincode: &str, rows_of: What, format: FileFormat) -> Self {
         Self {
             kind: ManifestKind::Export,
@@ -102,7 +101,7 @@ impl Manifest {
         }
     }
 
-    /// Path of a day's file, as data lakes have it: `year=2026/month=12/day=20/events.parquet`.
+    /// Returns the path of a day's file, partitioned as in Hive: `year=2026/month=12/day=20/events.parquet`.
     pub fn path(&self, day: Day) -> String {
         let day = day
             .to_string()
@@ -111,7 +110,7 @@ impl Manifest {
         format!("year={day}/{}.{}", self.rows_of.as_str(), self.format.extension())
     }
 
-    /// The height up to which the files are complete.
+    /// Returns the height up to which the files are complete, or 0 if none is recorded.
     pub fn height(&self) -> u64 {
         self.as_of
             .as_ref()
@@ -119,12 +118,12 @@ impl Manifest {
             .unwrap_or_default()
     }
 
-    /// The proof of the block up to which the files are complete. This does not verify it.
+    /// Returns the finality proof of the block up to which the files are complete, without verifying it.
     pub fn as_of_proof(&self) -> Option<FinalHeaderProof> {
         self.as_of.as_ref()?.only().ok()
     }
 
-    /// The days that have files. Consecutive days are written as `FIRST to LAST`.
+    /// Lists the days that have files. Consecutive days are written as `FIRST to LAST`.
     pub fn days(&self) -> Vec<String> {
         let days: Vec<Day> = self
             .files
@@ -139,7 +138,7 @@ impl Manifest {
         stretches.map(words).collect()
     }
 
-    /// The logs that have a day's events: one for each actor whose recordings the export has.
+    /// Returns the names of the logs that hold a day's events: one for each exported actor.
     pub fn day_logs(&self, anchor: &Anchor, day: Day) -> Vec<Vec<u8>> {
         let actors = actors_of(anchor).into_iter();
         let exported =
@@ -147,7 +146,7 @@ impl Manifest {
         exported.map(|actor| of_day(&actor, day)).collect()
     }
 
-    /// Whether two are of the same rows in the same form.
+    /// Whether both manifests describe the same table of the same network, with the same format and filter.
     pub fn is_like(&self, other: &Self) -> bool {
         let of = |manifest: &Self| {
             let Self {
@@ -161,10 +160,10 @@ impl Manifest {
         of(self) == of(other) && self.recorded_by == other.recorded_by
     }
 
-    /// Reads the manifest of a directory; `None` if it has none.
+    /// Reads the manifest at `path`. Returns `None` if the file does not exist.
     ///
     /// # Errors
-    /// It cannot be read, or is something else.
+    /// The file cannot be read, or [`parse`](Self::parse) fails.
     pub fn read(path: &Path) -> CliResult<Option<Self>> {
         let text = match std::fs::read_to_string(path) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
@@ -173,10 +172,10 @@ impl Manifest {
         Self::parse(&text, path).map(Some)
     }
 
-    /// Reads a manifest's text, which lies at `path`.
+    /// Parses a manifest. `path` appears only in error messages.
     ///
     /// # Errors
-    /// It is something else, or of another release.
+    /// The text is not a manifest, or has an unknown version of the format or of the rules.
     pub fn parse(text: &str, path: &Path) -> CliResult<Self> {
         let malformed = |error: serde_json::Error| {
             CliError::usage(
@@ -210,21 +209,21 @@ impl Manifest {
         Ok(manifest)
     }
 
-    /// Writes it in the place of an older one: there is always a whole one.
+    /// Atomically replaces the manifest in `directory`.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// The file cannot be written.
     pub fn write(&self, directory: &Path) -> CliResult<()> {
         let text = serde_json::to_string_pretty(self)
             .map_err(|error| CliError::usage(error, "report this as a defect"))?;
         replace_file(&directory.join(MANIFEST), text.as_bytes())
     }
 
-    /// Checks that every file is unchanged, and that the block is final. If the export has proofs, it also checks that the rows are
-    /// those of the ledger.
+    /// Checks that every file is unchanged, and that the block is final. If the export has proofs, it also
+    /// checks that the rows are those of the ledger.
     ///
     /// # Errors
-    /// The first thing that does not hold.
+    /// The first check that fails.
     pub fn verify(&self, directory: &Path, genesis: &Anchor) -> CliResult<()> {
         let refused =
             |what: String| CliError::refused(what, "do not rely on it: export again, or ask whoever sent it");
@@ -284,7 +283,7 @@ impl Manifest {
     }
 }
 
-/// Every file below a directory except the manifest and the proofs.
+/// Lists every file below a directory except the manifest and the proofs.
 fn data_files(directory: &Path) -> CliResult<BTreeSet<PathBuf>> {
     let (mut found, mut left) = (BTreeSet::new(), vec![directory.to_owned()]);
     while let Some(place) = left.pop() {

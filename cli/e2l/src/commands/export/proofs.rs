@@ -21,21 +21,22 @@ use std::sync::Arc;
 
 /// Name of the directory of proofs within an export. Spark and Trino skip names that begin with an underscore.
 pub const PROOFS: &str = "_proofs";
-/// The ending of its files.
+/// The extension of the files in [`PROOFS`].
 pub const ENDING: &str = "proof";
-/// A day's directory for the answers that give its rows.
+/// The subdirectory of a day's proofs that holds the answers from which its rows are computed.
 pub const ROWS: &str = "rows";
-/// A day's directory for the number of its events. Every update of the export renews it.
+/// The subdirectory of a day's proofs that proves its number of events. Every update of the export renews it.
 pub const HEAD: &str = "head";
 /// The directory for the changes of the configuration. All days share it, because one actor alone can add many changes.
 const CHANGES: &str = "changes";
 
-/// Where one part of a day's proofs is.
+/// Returns the directory of one part ([`ROWS`] or [`HEAD`]) of a day's proofs.
 pub fn place(export: &Path, day: Day, part: &str) -> PathBuf {
     export.join(PROOFS).join(day.to_string()).join(part)
 }
 
-/// Answers from a directory, from peers, or from both. With both, the peers' pages are written to the directory.
+/// A [`Source`] that answers from a directory, from peers, or from both. With both, the peers' pages are
+/// stored in the directory.
 pub struct ExportSource {
     directory: Option<PathBuf>,
     peers: Option<LedgerClient>,
@@ -78,7 +79,8 @@ impl ExportSource {
         }
     }
 
-    /// Keeps the first answer to each question and returns it. The ledger grows meanwhile, and the rows must follow from what is kept.
+    /// Stores and returns the first answer to each question. The ledger grows meanwhile, and the rows must
+    /// follow from the stored answers.
     fn keep(&self, question: &str, answer: Bytes) -> CliResult<Bytes> {
         if let Some(first) = self.read(question)? {
             return Ok(first);
@@ -130,7 +132,7 @@ impl Source for ExportSource {
     }
 }
 
-/// The names under which the changes after a height are stored, in order.
+/// Returns the names under which the configuration changes after a height are stored, in order.
 fn change_questions(after: u64) -> impl Iterator<Item = String> {
     (0_u64..).map(move |number| format!("change {number} after {after}"))
 }
@@ -138,7 +140,8 @@ fn change_questions(after: u64) -> impl Iterator<Item = String> {
 /// Replaces the export's changes of the configuration by those that `anchor` has verified.
 ///
 /// # Errors
-/// It lacks a configuration up to the height `needed`, or a file cannot be written. The former changes then stay.
+/// `anchor` lacks a configuration up to the height `needed`, or a file cannot be written. The former changes
+/// then stay.
 pub fn write_changes(export: &Path, anchor: &Anchor, needed: u64) -> CliResult<()> {
     if anchor.newest_from() < needed {
         return Err(CliError::not_proven(
@@ -175,7 +178,7 @@ pub async fn read_changes(export: &Path, genesis: &Anchor) -> CliResult<Anchor> 
     }
 }
 
-/// How many events a day has.
+/// Returns the proven number of events on a day.
 ///
 /// # Errors
 /// There is no answer, or it is not proven.
@@ -195,7 +198,7 @@ pub async fn events_on(verifier: &Verifier<ExportSource>, manifest: &Manifest, d
 /// Checks that all answers so far were given as of `height` or later.
 ///
 /// # Errors
-/// One is older, and may lack events.
+/// An answer is older, so it may lack events.
 pub fn check_age(verifier: &Verifier<impl Source>, height: u64) -> Result<(), Unproven> {
     match verifier.oldest_answer().map(|block| block.header.height) {
         Some(shown) if shown < height => Err(Unproven::Older {

@@ -39,7 +39,7 @@ pub async fn write_day<S: Source<Error = CliError>>(
     Ok(count)
 }
 
-/// The containers of a day.
+/// Reads the containers that ran on a day.
 async fn containers<S: Source<Error = CliError>>(
     gatherer: &Gatherer<'_, S>,
     manifest: &Manifest,
@@ -75,7 +75,7 @@ async fn events<S: Source<Error = CliError>>(
     Ok(())
 }
 
-/// The runs that began on the day.
+/// Writes the runs that began on the day.
 fn runs(gathered: &Gathered, day: Day, rows: &mut RowFile<'_>) -> CliResult<()> {
     let (period, mut found) = (time_of(day), Vec::new());
     for container in &gathered.containers {
@@ -91,7 +91,7 @@ fn runs(gathered: &Gathered, day: Day, rows: &mut RowFile<'_>) -> CliResult<()> 
         .try_for_each(|(run, container)| rows.push(run_object(container, gathered.watch(container), run)))
 }
 
-/// Each container's usage on the day.
+/// Writes each container's usage on the day.
 fn usage(gathered: &Gathered, day: Day, rows: &mut RowFile<'_>) -> CliResult<()> {
     let period = time_of(day);
     for container in &gathered.containers {

@@ -13,7 +13,7 @@ impl Staged {
     /// Creates an empty directory that is to replace `target`.
     ///
     /// # Errors
-    /// It cannot be created.
+    /// The directory cannot be created.
     pub fn beside(target: PathBuf) -> CliResult<Self> {
         let staged = Self { target };
         let path = staged.path();
@@ -22,7 +22,8 @@ impl Staged {
         Ok(staged)
     }
 
-    /// Where the new files go. The name is fixed, so that the next export removes what a killed one has left.
+    /// Returns the staging directory. Its name is fixed, so that the next export removes what a killed one
+    /// has left.
     pub fn path(&self) -> PathBuf {
         self.target.with_extension("new")
     }

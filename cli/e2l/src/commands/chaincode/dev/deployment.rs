@@ -1,5 +1,5 @@
-//! A contract comes to a development network as to any other: one actor proposes it, the others approve. Each does so in a
-//! process of its own, which reads that actor's key alone.
+//! Deploys a contract by an ordinary governance proposal: one actor proposes, the others approve. Each actor
+//! acts in a child process that reads only its own key.
 
 use super::place::DevPlace;
 use super::report::Report;
@@ -13,23 +13,25 @@ use e2l_ledger::governance::{ProposalRecord, ProposalStatus};
 use std::ffi::OsStr;
 use std::time::Duration;
 
-/// Blocks that a proposal of the loop can be approved for: what is left behind by accident soon counts no more.
+/// For how many blocks a governance proposal can be approved. It is short, so that an abandoned one soon
+/// expires.
 const LIFETIME: &str = "1000";
 
-/// How often the loop looks whether a contract is prepared.
+/// The interval at which a contract's preparation is polled.
 const RECHECK: Duration = Duration::from_millis(100);
 
-/// What has come into force.
+/// A successful deployment.
 pub(super) struct Deployed {
     pub proposal: Digest,
-    /// First height that it is executed at.
+    /// The first height at which peers execute the contract.
     pub from_height: u64,
 }
 
-/// Has all actors put a component in force under a name.
+/// Proposes `component` under `name`, has the other actors approve it, and waits until it is active.
 ///
 /// # Errors
-/// The ledger refuses, its preparation or migration fails, or no peer answers; what was proposed is withdrawn then.
+/// The ledger refuses the proposal, the preparation or migration fails, or no peer answers. If an approval
+/// fails, the proposal is withdrawn.
 pub(super) async fn deploy(
     place: &DevPlace,
     component: &Component,
@@ -84,7 +86,7 @@ async fn propose(place: &DevPlace, component: &Component, name: &str, actor: &st
     })
 }
 
-/// Has actors approve until nothing more is needed; returns those that have.
+/// Has actors approve until the proposal is no longer open. Returns the actors that approved.
 async fn approve<'a>(place: &DevPlace, id: &Digest, others: &'a [String]) -> CliResult<Vec<&'a str>> {
     let mut approved = Vec::new();
     for actor in others {
@@ -108,7 +110,8 @@ async fn is_open(place: &DevPlace, id: &Digest) -> CliResult<bool> {
     Ok(record.is_open(block.header.height))
 }
 
-/// Closes a proposal that came to nothing, as far as that is possible: an actor may have only eight open ones.
+/// Tries to close a failed governance proposal by rejecting it, because an actor may have only eight open
+/// ones.
 async fn withdraw(place: &DevPlace, id: &Digest, others: &[String]) {
     for actor in others {
         if !is_open(place, id).await.unwrap_or(false) {
@@ -119,7 +122,7 @@ async fn withdraw(place: &DevPlace, id: &Digest, others: &[String]) {
     }
 }
 
-/// The proposal's record when its contract is no longer being prepared.
+/// Waits until the contract's preparation has ended, and returns the governance proposal's record.
 async fn prepared(place: &DevPlace, id: &Digest, report: &Report) -> CliResult<ProposalRecord> {
     let mut told = false;
     loop {

@@ -1,4 +1,4 @@
-//! The network that a contract is developed on: one that runs on this machine, or one of the loop's own.
+//! The development network: either a running local network that the user names, or one that the loop starts.
 
 use super::DevArgs;
 use crate::demo::{DemoArgs, Narrator, Started, StopSignal, start};
@@ -14,7 +14,7 @@ use std::path::Path;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-/// The loop's own network, in the contract's crate.
+/// The directory of the network that the loop starts, relative to the contract's crate.
 const OWN: &str = "target/e2l-network";
 
 /// A network whose actors are all on this machine.
@@ -22,24 +22,24 @@ pub(super) struct DevPlace {
     network: NetworkDir,
     /// The actor that proposes.
     proposer: String,
-    /// Its client: it reads, and signs nothing.
+    /// The proposer's read-only session.
     pub session: Session,
     own: Option<Own>,
 }
 
-/// Processes that end with the loop.
+/// The handle of a network that the loop has started and must stop.
 struct Own {
     stop: oneshot::Sender<()>,
-    /// Names of those that did not stop as they should.
+    /// Yields the names of the daemons that did not stop cleanly.
     stopped: JoinHandle<Vec<String>>,
 }
 
 impl DevPlace {
-    /// Takes the network that is named, else starts one for the crate in `directory`; `None` if it was time to stop before
-    /// it ran.
+    /// Connects to the named network, or starts one for the crate in `directory`. Returns `None` if `stop`
+    /// fires during the start.
     ///
     /// # Errors
-    /// What is named is not wholly on this machine, or does not run; the own one does not start.
+    /// The named network is not wholly on this machine or does not run, or the new one does not start.
     pub async fn enter(
         args: &DevArgs,
         global: &Global,
@@ -84,7 +84,7 @@ impl DevPlace {
         };
         let proposer = network.actor(resolved.actor.as_deref())?.to_owned();
         let session = Session::open(resolved, Role::Client)?;
-        // Before anybody is asked, and again with what was changed since.
+        // Check the genesis before contacting any peer, and then the current configuration.
         is_for_development(&network, &session.config())?;
         let config = session.current_config().await?;
         is_for_development(&network, &config)?;
@@ -101,14 +101,14 @@ impl DevPlace {
         self.network.path()
     }
 
-    /// The actors that decide, the one that proposes first.
+    /// Returns the voters, with the proposer first.
     pub fn actors(&self, config: &NetworkConfig) -> Vec<String> {
         let voters = config.voters().map(|(actor, _)| actor.name.clone());
         let others = voters.filter(|actor| *actor != self.proposer);
         std::iter::once(self.proposer.clone()).chain(others).collect()
     }
 
-    /// Stops what was started here.
+    /// Stops the network if the loop has started it.
     ///
     /// # Errors
     /// A process had to be killed.
@@ -116,7 +116,7 @@ impl DevPlace {
         let Some(own) = self.own else { return Ok(()) };
         let directory = self.network.path().display().to_string();
         say!("\nStopping the network in {directory}...");
-        // Its receiver is gone only if that task has ended.
+        // Sending fails only if the supervising task has already ended.
         let _ = own.stop.send(());
         let bad = own
             .stopped
@@ -133,7 +133,7 @@ impl DevPlace {
     }
 }
 
-/// Keeps the processes running until it is asked to stop them.
+/// Supervises the daemons until a stop is requested, and then stops them.
 async fn keep(mut started: Started, mut asked: oneshot::Receiver<()>) -> Vec<String> {
     let mut narrator = Narrator::new(Terminal::stderr(), None);
     loop {
@@ -148,7 +148,8 @@ async fn keep(mut started: Started, mut asked: oneshot::Receiver<()>) -> Vec<Str
     started.stop().await
 }
 
-/// What is saved is approved in every actor's name, unread: that is for networks on which nothing rests.
+/// Checks that all peers are on loopback and all administrators' keys are here. The loop approves code
+/// unreviewed in every actor's name, which is only acceptable on such a network.
 fn is_for_development(network: &NetworkDir, config: &NetworkConfig) -> CliResult<()> {
     for (actor, peer) in config.voters() {
         if !is_loopback(&peer.address) {
@@ -178,7 +179,7 @@ fn missing(actor: &str, certificate: &Path) -> CliError {
     )
 }
 
-/// Whether an address `host:port` leads to this machine alone.
+/// Whether the host of `host:port` is a loopback address.
 fn is_loopback(address: &str) -> bool {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
     let host = host.trim_start_matches('[').trim_end_matches(']');

@@ -1,4 +1,4 @@
-//! What a round came to, for people as it goes on and for programs when it ends.
+//! Reports a round: step by step in the table format, and as one record at its end in JSON and CSV.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{Format, Style, Terminal, csv_header, csv_row};
@@ -20,14 +20,14 @@ const COLUMNS: [&str; 13] = [
     "error",
     "took_ms",
 ];
-/// Names of changed files that a line shows.
+/// The most changed files that a round's title names.
 const SHOWN_FILES: usize = 3;
 
-/// A round, for programs.
+/// A round's record in JSON and CSV.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct RoundView {
     pub round: u64,
-    /// Files that were saved since the round before.
+    /// The files that changed since the previous round.
     pub changed: Vec<String>,
     /// `deployed`, `unchanged`, `not built`, `tests failed`, `not deployed`.
     pub result: &'static str,
@@ -35,11 +35,11 @@ pub(super) struct RoundView {
     pub version: Option<String>,
     pub bytes: Option<usize>,
     pub digest: Option<String>,
-    /// Steps of test cases, and those of them that ended otherwise than expected.
+    /// The number of test steps that ran; `failed` counts those with an unexpected result.
     pub steps: Option<usize>,
     pub failed: Option<usize>,
     pub proposal: Option<String>,
-    /// First height that is executed by this version.
+    /// The first height at which peers execute this version.
     pub active_from: Option<u64>,
     pub error: Option<String>,
     pub took_ms: u64,
@@ -52,7 +52,7 @@ pub(super) struct Report {
 }
 
 impl Report {
-    /// A round begins.
+    /// Prints the title of a round.
     pub fn begin(&self, view: &RoundView) {
         let mut names: Vec<&str> = view
             .changed
@@ -76,17 +76,17 @@ impl Report {
         }
     }
 
-    /// A step is done.
+    /// Prints a finished step.
     pub fn line(&self, label: &str, text: &str) {
         self.painted(Style::Plain, label, text);
     }
 
-    /// A step, or the round, is done well.
+    /// Prints a success in green.
     pub fn good(&self, label: &str, text: &str) {
         self.painted(Style::Good, label, text);
     }
 
-    /// A step did not work.
+    /// Prints a failure in red.
     pub fn bad(&self, label: &str, text: &str) {
         self.painted(Style::Bad, label, text);
     }
@@ -99,11 +99,11 @@ impl Report {
     }
 
     fn write(&self, line: &str) {
-        // Whether anybody reads shows at the end of the round.
+        // A closed standard output is reported by `end`.
         let _ = writeln!(std::io::stdout(), "{line}");
     }
 
-    /// A round ends.
+    /// Ends a round: prints its record, or a blank line in the table format.
     ///
     /// # Errors
     /// Standard output cannot be written.

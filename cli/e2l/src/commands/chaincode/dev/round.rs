@@ -17,20 +17,20 @@ use std::time::{Duration, Instant};
 
 /// How a round ends.
 pub(super) enum RoundEnd {
-    /// The ledger executes what was built.
+    /// The built contract is active on the ledger.
     Done,
-    /// It does not, and the reason.
+    /// Building, testing or deploying failed.
     Failed(CliError),
-    /// It was time to stop.
+    /// A signal interrupted the round.
     Stopped,
 }
 
-/// What every round has at hand.
+/// The state that all rounds share.
 pub(super) struct Bench<'a> {
     pub place: &'a DevPlace,
     /// Name to deploy under; the contract's own unless given.
     pub name: Option<&'a str>,
-    /// Where what is compiled on the way stays.
+    /// The cache directory for intermediate build artefacts.
     pub kept: Option<PathBuf>,
     pub directory: &'a Path,
     pub report: Report,
@@ -38,7 +38,7 @@ pub(super) struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    /// Makes a round of a source. Whatever goes wrong in it is told, and is no error of the loop.
+    /// Builds, tests and deploys `source`. A failed step is reported and returned as [`RoundEnd::Failed`].
     ///
     /// # Errors
     /// Standard output cannot be written.
@@ -54,7 +54,7 @@ impl Bench<'_> {
         view.took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         let end = match ended {
             Ok(()) => RoundEnd::Done,
-            // Half a round is nothing to tell of.
+            // An interrupted round is not reported.
             Err(_) if self.stop.is_set() => return Ok(RoundEnd::Stopped),
             Err(error) => {
                 view.error = Some(error.to_string());
@@ -80,7 +80,7 @@ impl Bench<'_> {
         self.deploy(view, &component).await
     }
 
-    /// Whether there is time for another step.
+    /// Fails if a stop was requested.
     fn go_on(&self) -> CliResult<()> {
         if self.stop.is_set() {
             return Err(stopped());
@@ -91,7 +91,7 @@ impl Bench<'_> {
     async fn build(&self, view: &mut RoundView, source: &Arc<SourceTree>) -> CliResult<Component> {
         let began = Instant::now();
         let (source, kept) = (Arc::clone(source), self.kept.clone());
-        // What the first build compiles takes a while: that something happens should be seen.
+        // The first build is slow, so it shows the compiler's progress.
         let quiet = view.round > 1;
         let stop = self.stop.clone();
         let place = format!("what is built from {}", self.directory.display());
@@ -108,7 +108,7 @@ impl Bench<'_> {
         })
         .await?;
         let name = self.name.unwrap_or(&component.name);
-        // The ledger would refuse it too, after all the rest.
+        // Check the name now: the ledger would refuse an invalid one only after the tests and the proposal.
         out_path(None, name, name, "wasm")?;
         self.report.line(
             "built",
@@ -185,7 +185,7 @@ fn stopped() -> CliError {
     CliError::refused("it was stopped before it was done", "run it again")
 }
 
-/// The compiler's own words have been shown already.
+/// Converts a build error. The compiler's diagnostics have already been printed.
 fn unbuilt(error: BuildError) -> CliError {
     match error {
         BuildError::Compile(_) => {
@@ -196,7 +196,7 @@ fn unbuilt(error: BuildError) -> CliError {
     }
 }
 
-/// Runs what takes a while and waits for processes, beside all else.
+/// Runs blocking work on tokio's blocking thread pool.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> CliResult<T> + Send + 'static) -> CliResult<T> {
     let done = tokio::task::spawn_blocking(work).await;
     done.unwrap_or_else(|error| Err(CliError::usage(error, "report this as a defect")))

@@ -1,4 +1,4 @@
-//! Notices that a source is another one than before.
+//! Detects changes of a contract's source by polling.
 
 use crate::say;
 use e2l_chaincode_builder::{BuildError, SourceTree};
@@ -6,19 +6,19 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// Shortest time between two looks.
+/// The shortest interval between two polls.
 const EVERY: Duration = Duration::from_millis(250);
-/// Looking takes at most one part in so many of the time.
+/// The pause after a poll is at least this many times as long as the poll took.
 const SHARE: u32 = 20;
 
-/// A source that is looked at again and again, all of it: what counts is exactly what is built.
+/// Polls the whole source tree, so that exactly the files that are built count as changes.
 pub(super) struct SourceWatch {
     directory: PathBuf,
     settling: Settling,
 }
 
 impl SourceWatch {
-    /// Watches the crate in `directory`; what was `known` of it is no change.
+    /// Watches the crate in `directory` for differences from `known`.
     pub fn new(directory: PathBuf, known: SourceTree) -> Self {
         let settling = Settling {
             known,
@@ -28,7 +28,7 @@ impl SourceWatch {
         Self { directory, settling }
     }
 
-    /// Waits until the source is another one; returns it with the names of the files that differ.
+    /// Waits until the source has changed. Returns the new source and the names of the changed files.
     pub async fn changed(&mut self) -> (SourceTree, Vec<String>) {
         let mut pause = EVERY;
         loop {
@@ -53,24 +53,24 @@ impl SourceWatch {
     }
 }
 
-/// What a look comes to.
+/// The result of one poll.
 #[derive(Debug, PartialEq, Eq)]
 enum Seen {
-    /// All is as it was, or is being saved.
+    /// The source is unchanged, or is still being saved.
     Nothing,
-    /// It cannot be read, for more than a moment; told once.
+    /// Two polls in a row failed for this reason. Reported once.
     Unreadable(String),
-    /// It is another one, and these files differ.
+    /// These files have changed.
     Changed(Vec<String>),
 }
 
-/// Takes a source for another one when two looks in a row saw the same: whoever saves has finished then.
+/// Debounces changes: a change counts when two polls in a row read the same source, so saving has finished.
 struct Settling {
-    /// What was acted on last.
+    /// The source that was last built.
     known: SourceTree,
-    /// What was seen last, if it is neither that nor acted on.
+    /// The changed source of the previous poll, which awaits confirmation.
     before: Option<SourceTree>,
-    /// Why it could not be read, and whether that was told.
+    /// The previous poll's error, and whether it was reported.
     unreadable: Option<(String, bool)>,
 }
 
@@ -95,7 +95,8 @@ impl Settling {
         Seen::Changed(names)
     }
 
-    /// An editor that puts a new file in the place of the old one leaves a moment without any: that is not worth a word.
+    /// Notes a failed poll. A single failure is ignored, because a file is briefly missing while an editor
+    /// replaces it.
     fn fail(&mut self, why: String) -> Seen {
         self.before = None;
         match &mut self.unreadable {
@@ -113,7 +114,8 @@ impl Settling {
     }
 }
 
-/// Files that one has and the other has not, or has with another content; those of the crate by their names in it.
+/// Returns the files that were added, removed or changed. The crate's own files are named relative to the
+/// crate.
 fn differing(old: &SourceTree, new: &SourceTree) -> Vec<String> {
     let names: BTreeSet<&String> = old.files().keys().chain(new.files().keys()).collect();
     let own = format!("{}/", new.crate_dir());
