@@ -1,4 +1,4 @@
-//! What is on the ledger, event by event: nothing lost, nothing twice.
+//! Reads the ledger back, and counts lost and duplicated events.
 
 use crate::stage::Stage;
 use e2l_cli::error::{CliError, CliResult};
@@ -8,19 +8,20 @@ use futures::StreamExt;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Events of all collectors, read back with proof.
+/// A comparison of the events that collectors accepted with those on the ledger.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Accounts {
-    /// That the collectors took.
+    /// The number of events that the collectors accepted.
     pub taken: u64,
-    /// Taken and not on the ledger.
+    /// The number of accepted events that are not on the ledger.
     pub lost: u64,
-    /// On the ledger more than once.
+    /// The number of extra copies of events on the ledger.
     pub duplicated: u64,
 }
 
 impl Accounts {
-    /// Reads the whole ledger. `taken` events were numbered by each collector from 1 on.
+    /// Reads and verifies the whole ledger. `taken` is the total of accepted events, which each collector
+    /// numbers from 1.
     ///
     /// # Errors
     /// The ledger cannot be read back, or is not proven.

@@ -1,4 +1,4 @@
-//! What is measured.
+//! The benchmark's command line.
 
 use crate::collector::CollectorArgs;
 use crate::figures::{figure, grouped};
@@ -7,7 +7,7 @@ use e2l_cli::error::{CliError, CliResult};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// How long a benchmark runs when neither --events nor --duration says.
+/// The duration of a load when neither `--events` nor `--duration` is given.
 const DEFAULT_SECONDS: u64 = 20;
 
 /// What is measured.
@@ -49,7 +49,7 @@ pub struct LoadArgs {
     /// Containers that the events are about, of all collectors together
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..))]
     pub containers: u32,
-    /// Until the collectors are stopped; for what ends in another way.
+    /// Whether the collectors run until they are stopped, for scenarios that end the load themselves.
     #[arg(skip)]
     pub endless: bool,
     /// Keep network, ledgers and logs in this new directory
@@ -76,10 +76,10 @@ impl Default for LoadArgs {
 }
 
 impl LoadArgs {
-    /// Checks what the parser cannot.
+    /// Validates the options beyond what clap checks.
     ///
     /// # Errors
-    /// A rate that is none; fewer events than collectors.
+    /// The rate or the duration is not positive, or there are fewer events than collectors.
     pub fn check(&self) -> CliResult<()> {
         if self.rate.is_some_and(|rate| !rate.is_finite() || rate <= 0.0) {
             return Err(CliError::usage(
@@ -105,14 +105,15 @@ impl LoadArgs {
         Ok(())
     }
 
-    /// Events of collector `index`, where their number is set.
+    /// Returns collector `index`'s share of `--events`.
     pub fn share(&self, index: u32) -> Option<u64> {
         let collectors = u64::from(self.collectors);
         self.events
             .map(|all| all / collectors + u64::from(u64::from(index) < all % collectors))
     }
 
-    /// How long events are made, where their number is not set.
+    /// Returns for how long events are generated. `None` if the load is endless or ends after a number of
+    /// events.
     pub fn time(&self) -> Option<Duration> {
         match self.events {
             _ if self.endless => None,
@@ -121,7 +122,7 @@ impl LoadArgs {
         }
     }
 
-    /// The load in words.
+    /// Describes the load for reports.
     pub fn words(&self) -> String {
         let load = match self.rate {
             Some(rate) => format!("open loop, {} events/s offered", figure(rate)),

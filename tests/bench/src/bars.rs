@@ -1,29 +1,29 @@
-//! What was to be reached.
+//! The performance targets ("bars") against which measurements are judged.
 
-/// A bar, and what lies beyond it.
+/// A target, and a more ambitious stretch goal.
 #[derive(Debug, Clone, Copy)]
 pub struct Bar {
-    /// With its unit.
+    /// The target, in the unit of the measurement.
     pub bar: f64,
-    /// The same.
+    /// The stretch goal, in the same unit.
     pub beyond: f64,
-    /// Whether more is better.
+    /// Whether higher values are better.
     pub more: bool,
 }
 
-/// What a measured value says about its bar.
+/// The comparison of a measurement with its [`Bar`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// As good as what lies beyond.
+    /// The stretch goal is met.
     Beyond,
-    /// As good as the bar.
+    /// The target is met.
     Reached,
-    /// Not as good.
+    /// The target is missed.
     Missed,
 }
 
 impl Bar {
-    /// At least `bar`.
+    /// Creates a target for a value that should be high.
     pub const fn at_least(bar: f64, beyond: f64) -> Self {
         Self {
             bar,
@@ -32,7 +32,7 @@ impl Bar {
         }
     }
 
-    /// At most `bar`.
+    /// Creates a target for a value that should be low.
     pub const fn at_most(bar: f64, beyond: f64) -> Self {
         Self {
             bar,
@@ -41,7 +41,7 @@ impl Bar {
         }
     }
 
-    /// What a value says.
+    /// Compares a measurement with the target and the stretch goal.
     pub fn judge(&self, value: f64) -> Verdict {
         let as_good_as = |bar: f64| if self.more { value >= bar } else { value <= bar };
         match (as_good_as(self.beyond), as_good_as(self.bar)) {
@@ -52,45 +52,46 @@ impl Bar {
     }
 }
 
-/// Final on all three, events a second.
+/// Events per second that become final on all three peers.
 pub const THROUGHPUT: Bar = Bar::at_least(30_000.0, 50_000.0);
-/// Whole network, microseconds per event.
+/// CPU time of the whole network at saturation, in microseconds per event.
 pub const CPU: Bar = Bar::at_most(50.0, 30.0);
-/// At a fixed rate, milliseconds.
+/// The 99th percentile of latency at a fixed rate, in milliseconds.
 pub const P99: Bar = Bar::at_most(2000.0, 1000.0);
-/// Whole network at 20 events a second, microseconds per event.
+/// CPU time of the whole network at 20 events per second, in microseconds per event.
 pub const CPU_20: Bar = Bar::at_most(2700.0, 1000.0);
-/// The same at 200 events a second: a quarter of what PostgreSQL takes with a commit for each event.
+/// CPU time of the whole network at 200 events per second, in microseconds per event. The target is a quarter
+/// of what PostgreSQL takes with a commit for each event.
 pub const CPU_200: Bar = Bar::at_most(500.0, 250.0);
 /// An event's compacted bytes at 20 events a second, as a multiple of those at saturation.
 pub const DISK_20: Bar = Bar::at_most(2.0, 1.5);
-/// One idle peer, percent of a core.
+/// CPU use of one idle peer, in percent of a core.
 pub const IDLE_CPU: Bar = Bar::at_most(0.5, 0.1);
-/// One idle peer, MB.
+/// Private memory of one idle peer, in MB.
 pub const IDLE_MEMORY: Bar = Bar::at_most(40.0, 20.0);
-/// One peer at any size of the state, MB.
+/// Peak memory of one peer at any size of the state, in MB.
 pub const PEER_MEMORY: Bar = Bar::at_most(500.0, 250.0);
-/// Per event and peer, bytes.
+/// Compacted disk space per event and peer, in bytes.
 pub const DISK: Bar = Bar::at_most(600.0, 300.0);
-/// All processes at saturation, MB.
+/// Memory of all processes at saturation, in MB.
 pub const MEMORY: Bar = Bar::at_most(600.0, 300.0);
-/// Median gap when the leader is killed, milliseconds.
+/// The median pause in finality when the leader is killed, in milliseconds.
 pub const FAILOVER: Bar = Bar::at_most(2500.0, 1500.0);
-/// One collector, events a second.
+/// Throughput of one collector, in events per second.
 pub const SINGLE: Bar = Bar::at_least(10_000.0, 25_000.0);
-/// One collector beside an idle engine, percent of a core.
+/// CPU use of a collector beside an idle container engine, in percent of a core.
 pub const COLLECTOR_IDLE_CPU: Bar = Bar::at_most(0.1, 0.02);
-/// The same, MiB.
+/// Memory of a collector beside an idle container engine, in MiB.
 pub const COLLECTOR_IDLE_RSS: Bar = Bar::at_most(24.0, 16.0);
-/// One collector at 100 events a second of an engine, percent of a core.
+/// CPU use of a collector that records 100 events per second, in percent of a core.
 pub const COLLECTOR_CPU: Bar = Bar::at_most(2.0, 1.0);
-/// The same, MiB.
+/// Memory of a collector that records 100 events per second, in MiB.
 pub const COLLECTOR_RSS: Bar = Bar::at_most(32.0, 24.0);
-/// Milliseconds.
+/// The 99th percentile of the time to read and verify a history, in milliseconds.
 pub const HISTORY_P99: Bar = Bar::at_most(10.0, 3.0);
-/// Start to serving, seconds.
+/// The time from a peer's start until it serves, in seconds.
 pub const RESTART: Bar = Bar::at_most(5.0, 1.0);
-/// Last tenth against first tenth, percent.
+/// Throughput in the last tenth of a long run, in percent of that in the first tenth.
 pub const SUSTAINED: Bar = Bar::at_least(90.0, 98.0);
 /// Throughput under overload, percent of the peak.
 pub const PLATEAU: Bar = Bar::at_least(90.0, 100.0);

@@ -1,4 +1,4 @@
-//! What collectors measure themselves.
+//! The measurements that collectors write to their `stats_file`.
 
 use crate::histogram::Histogram;
 use e2l_cli::error::{CliError, CliResult};
@@ -8,27 +8,27 @@ use std::path::Path;
 /// A collector's `stats_file`, or those of several added up.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct CollectorStats {
-    /// Events that are in the spool: what was offered.
+    /// The number of events written to the spool: the offered load.
     pub taken: u64,
     /// Events that became final.
     pub events: u64,
     /// When the first batch was sent, nanoseconds since the Unix epoch; 0 before.
     pub first_sent_nano: i64,
-    /// From the moment an event was meant to happen until its collector knew that it was final.
+    /// Latencies from an event's scheduled time until its collector knew that it was final.
     pub histogram: Histogram,
-    /// Pauses between two batches that became final: beginning and end.
+    /// The start and end of each long pause between two final batches, in nanoseconds since the Unix epoch.
     pub pauses: Vec<(i64, i64)>,
-    /// CPU that inventing the events took, microseconds.
+    /// The CPU time for generating the events, in microseconds.
     pub generator_cpu_us: u64,
-    /// When it was written, nanoseconds since the Unix epoch.
+    /// The time at which the file was written, in nanoseconds since the Unix epoch.
     pub written_nano: i64,
 }
 
 impl CollectorStats {
-    /// Reads what a collector wrote.
+    /// Reads a collector's `stats_file`.
     ///
     /// # Errors
-    /// It wrote nothing, or something else.
+    /// The file is missing or malformed.
     pub fn read(path: &Path) -> CliResult<Self> {
         let text = std::fs::read_to_string(path).map_err(|error| {
             CliError::usage(
@@ -42,15 +42,15 @@ impl CollectorStats {
         })
     }
 
-    /// All collectors together.
+    /// Adds up the measurements of all collectors.
     ///
     /// # Errors
-    /// There is none, or no event became final.
+    /// `all` is empty, or no event became final.
     pub fn merge(all: Vec<Self>) -> CliResult<Self> {
         let merged = all.into_iter().reduce(|mut a, b| {
             a.histogram.merge(&b.histogram);
             a.pauses.extend(b.pauses);
-            // One that has sent nothing yet says 0.
+            // A collector that has sent nothing reports 0.
             let firsts = [a.first_sent_nano, b.first_sent_nano]
                 .into_iter()
                 .filter(|nano| *nano > 0);

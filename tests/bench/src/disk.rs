@@ -1,4 +1,4 @@
-//! What a peer's files take on the disk, by what they are for.
+//! The disk space of a peer's data directory, by kind of file.
 
 use serde::Serialize;
 use std::path::Path;
@@ -17,7 +17,7 @@ pub struct DiskUse {
 }
 
 impl DiskUse {
-    /// What lies in a peer's data directory.
+    /// Measures a peer's data directory.
     pub fn of(data: &Path) -> Self {
         let mut found = Self::default();
         found.add(data, false);
@@ -31,7 +31,7 @@ impl DiskUse {
         };
         for entry in entries.filter_map(Result::ok) {
             let path = entry.path();
-            // Removed by its owner meanwhile, as a compaction does.
+            // A compaction may have removed the file meanwhile.
             let Ok(meta) = entry.metadata() else { continue };
             if meta.is_dir() {
                 self.add(&path, raft || path.file_name().is_some_and(|name| name == "raft"));
@@ -49,12 +49,12 @@ impl DiskUse {
         }
     }
 
-    /// All of it.
+    /// Returns the total in bytes.
     pub fn total(&self) -> u64 {
         self.raft + self.tables + self.wal + self.other
     }
 
-    /// What came since `earlier`.
+    /// Returns the growth since `earlier`.
     pub fn since(&self, earlier: &Self) -> Self {
         Self {
             raft: self.raft.saturating_sub(earlier.raft),

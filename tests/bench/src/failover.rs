@@ -1,4 +1,4 @@
-//! The leader is killed under load, again and again: how long nothing becomes final, and whether anything is lost.
+//! Kills the leader repeatedly under load. Measures the pause in finality, and checks that no event is lost.
 
 use crate::accounts::Accounts;
 use crate::args::LoadArgs;
@@ -16,25 +16,26 @@ use tokio::time::{Instant, sleep};
 
 /// Longest wait for finals after a kill, and for the killed peer to catch up.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Between two looks.
+/// The polling interval.
 const EVERY: Duration = Duration::from_millis(50);
-/// With all peers at work, before a kill.
+/// The time for which all peers run undisturbed before a kill.
 const QUIET: Duration = Duration::from_secs(2);
-/// A pause that a kill causes begins at most so long after it: what was answered by then is under way.
+/// A pause is attributed to a kill if it begins at most this long after it, because replies may still be in
+/// flight.
 const CAUSED_NANO: i64 = 1_000_000_000;
 
-/// What leader kills cost.
+/// The effect of killing the leader.
 #[derive(Debug, Clone, Serialize)]
 pub struct FailoverReport {
     /// Events a second offered meanwhile.
     pub offered_events_per_second: Option<f64>,
     /// Longest pause in finals that any collector saw at each kill, milliseconds; 0 where none saw one of 50 ms.
     pub gaps_ms: Vec<f64>,
-    /// Median of them.
+    /// The median of `gaps_ms`.
     pub median_ms: f64,
-    /// The longest.
+    /// The maximum of `gaps_ms`.
     pub max_ms: f64,
-    /// Nothing may be lost or duplicated.
+    /// The counts of lost and duplicated events, which must be 0.
     pub accounts: Accounts,
 }
 
@@ -68,7 +69,7 @@ pub async fn failover(stage: &mut Stage, args: &LoadArgs, kills: u32) -> CliResu
     })
 }
 
-/// Returns when it was killed; by then it is back and has what it missed.
+/// Kills the leader, restarts it, and waits until it has caught up. Returns the time of the kill.
 async fn kill_leader(stage: &mut Stage) -> CliResult<i64> {
     let sight = look(stage.session.client()).await;
     let leader = sight.leader().map(str::to_owned);

@@ -1,4 +1,4 @@
-//! Numbers as people read them.
+//! Number formatting for reports.
 
 /// Bytes as MB.
 pub fn megabytes(bytes: u64) -> String {
@@ -18,7 +18,7 @@ pub fn grouped(number: u64) -> String {
     text
 }
 
-/// Three digits that count, or all before the point.
+/// Formats a number with about three significant digits. Numbers from 100 on are rounded to integers.
 pub fn figure(value: f64) -> String {
     let text = match value.abs() {
         size if size >= 100.0 => return grouped(value.round() as u64),

@@ -1,4 +1,4 @@
-//! What a peer costs while nothing is submitted.
+//! Measures a peer's CPU and memory without load.
 
 use crate::measure::start;
 use crate::proc::ProcSample;
@@ -12,7 +12,7 @@ use tokio::time::sleep;
 /// The peers finish their start within this time.
 const WARM_UP: Duration = Duration::from_secs(3);
 
-/// The costliest of three idle peers.
+/// The highest values among three idle peers.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct IdleReport {
     /// Percent of one core.
@@ -23,10 +23,10 @@ pub struct IdleReport {
     pub rss_bytes: u64,
 }
 
-/// Starts the peers, and watches them for some time.
+/// Starts the peers, and measures them for `time`.
 ///
 /// # Errors
-/// One does not start.
+/// A peer does not start.
 pub async fn idle(stage: &mut Stage, time: Duration) -> CliResult<IdleReport> {
     start(stage).await?;
     sleep(WARM_UP).await;

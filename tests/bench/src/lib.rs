@@ -98,7 +98,7 @@ async fn run(args: &BenchArgs, format: Format) -> CliResult<()> {
     report.judge()
 }
 
-/// One load on a network of its own.
+/// Measures one load on a new network.
 async fn run_load(args: &LoadArgs, stop: &StopSignal) -> CliResult<Report> {
     on_stage(Stage::build(args)?, stop, async |stage| {
         measure::measure(stage, args).await
@@ -106,7 +106,7 @@ async fn run_load(args: &LoadArgs, stop: &StopSignal) -> CliResult<Report> {
     .await
 }
 
-/// Runs something on a network, and stops the network however it ends.
+/// Runs a scenario, and then stops the network, also after a failure or a signal.
 async fn on_stage<T>(
     mut stage: Stage,
     stop: &StopSignal,

@@ -1,4 +1,4 @@
-//! The suite's table.
+//! The suite's summary table, in Markdown.
 
 use crate::bars::{Bar, Verdict};
 use crate::figures::figure;
@@ -14,7 +14,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// A value with a bar.
+    /// Creates a row that compares a value with its target.
     pub fn judged(what: impl Into<String>, value: f64, unit: &str, bar: Bar) -> Self {
         Self {
             what: what.into(),
@@ -29,7 +29,7 @@ impl Row {
         }
     }
 
-    /// Something without a bar.
+    /// Creates a row without a target.
     pub fn shown(what: impl Into<String>, measured: impl Into<String>) -> Self {
         Self {
             what: what.into(),
@@ -40,7 +40,7 @@ impl Row {
         }
     }
 
-    /// What must be so.
+    /// Creates a row for a requirement, which is met if `is_so`.
     pub fn demanded(
         what: impl Into<String>,
         measured: impl Into<String>,
@@ -60,7 +60,7 @@ impl Row {
     }
 }
 
-/// A cell must not end early, nor begin a line.
+/// Escapes bars and line breaks, which would end a cell or a row.
 fn escape(cell: &str) -> String {
     cell.replace('|', "\\|").replace(['\n', '\r'], " ")
 }

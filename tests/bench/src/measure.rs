@@ -1,4 +1,4 @@
-//! One load, measured.
+//! Runs one load, and assembles its report.
 
 use crate::args::LoadArgs;
 use crate::collector_stats::CollectorStats;
@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep};
 
 /// Longest wait for a process to be ready and for a leader.
 pub const START: Duration = Duration::from_secs(60);
-/// Between two looks.
+/// The polling interval.
 const EVERY: Duration = Duration::from_millis(100);
 
 /// Runs the load and measures it.
@@ -109,21 +109,21 @@ pub async fn wait_for_leader(stage: &Stage, actors: &[String]) -> CliResult<()> 
     ))
 }
 
-/// What collectors have written.
+/// Reads the collectors' measurements.
 ///
 /// # Errors
-/// One has written nothing.
+/// A file is missing or malformed.
 pub fn read_stats(files: &[PathBuf]) -> CliResult<Vec<CollectorStats>> {
     files.iter().map(|file| CollectorStats::read(file)).collect()
 }
 
-/// Processes that wanted a CPU in the last minute, on average.
+/// Returns the one-minute load average.
 pub fn load_average() -> Option<f64> {
     let text = std::fs::read_to_string("/proc/loadavg").ok()?;
     text.split_whitespace().next()?.parse().ok()
 }
 
-/// What the peers had used before the load.
+/// The peers' resource counters before the load.
 struct Baseline {
     processes: Vec<ProcSample>,
     stages: Vec<BTreeMap<String, Duration>>,
@@ -143,7 +143,7 @@ impl Baseline {
         }
     }
 
-    /// Mean of the peers; none if one does not count.
+    /// Returns the mean number of fsyncs per peer since the baseline, or `None` if a peer does not report it.
     async fn syncs_since(&self, stage: &Stage) -> Option<f64> {
         let now = syncs(stage).await;
         let each = now.iter().zip(&self.syncs);
@@ -189,7 +189,7 @@ fn processes(
     peers.chain(collectors).collect()
 }
 
-/// The costliest first.
+/// Returns the peers' CPU time by thread name, highest first.
 fn stages(stage: &Stage, before: &Baseline, sampler: &Sampler, events: u64) -> Vec<StageReport> {
     let each: Vec<_> = stage.peers.iter().map(|peer| sampler.stages(peer)).collect();
     let mut names: Vec<&String> = each.iter().flat_map(BTreeMap::keys).collect();

@@ -1,4 +1,4 @@
-//! What it costs that nobody needs to be believed: signatures on every block, and reads that are verified.
+//! Measures the cost of verifiability: signatures on every block, and verified reads.
 
 use crate::proc::ProcSample;
 use crate::stage::Stage;
@@ -30,7 +30,7 @@ pub struct ProofCost {
     pub endorsement_us_per_event: f64,
     /// Reading the ledger, verified.
     pub verified: ReadCost,
-    /// Reading the same without verification.
+    /// Reading the ledger without verification.
     pub unverified: ReadCost,
 }
 
@@ -47,7 +47,7 @@ pub struct ReadCost {
     pub peers_us_per_event: f64,
 }
 
-/// Measures on the ledgers of a load of `events` in `blocks`.
+/// Measures signatures and reads on a ledger that has `events` events in `blocks` blocks.
 ///
 /// # Errors
 /// The ledger cannot be read back.

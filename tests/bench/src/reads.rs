@@ -1,4 +1,4 @@
-//! Histories and ranges read with proof, while events are written.
+//! Measures verified reads of histories and ranges while events are written.
 
 use crate::args::LoadArgs;
 use crate::histogram::{Histogram, Latency};
@@ -21,10 +21,10 @@ use tokio::time::Instant;
 
 /// Events of a range.
 const RANGE: u64 = 100;
-/// Events from whose containers the histories are chosen.
+/// The histories are chosen from the containers of the first so many events.
 const CHOICE: u64 = 5000;
 
-/// What readers see while collectors write.
+/// The latencies of reads under a write load.
 #[derive(Debug, Clone, Serialize)]
 pub struct ReadsReport {
     /// Events on the ledger when reading began.
@@ -37,14 +37,14 @@ pub struct ReadsReport {
     pub range: ReadReport,
 }
 
-/// One kind of read, one after the other.
+/// The statistics of sequential reads of one kind.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct ReadReport {
-    /// How many.
+    /// The number of reads.
     pub reads: u64,
-    /// Events of one, mean.
+    /// The mean number of events per read.
     pub events_per_read: f64,
-    /// Until the last event was verified.
+    /// The time until a read's last event was verified.
     pub latency_ms: Latency,
 }
 
@@ -118,7 +118,7 @@ pub async fn reads(
     })
 }
 
-/// Histories of containers that are on the ledger.
+/// Returns the log names of some containers' histories.
 async fn some_logs(stage: &Stage) -> CliResult<Vec<Vec<u8>>> {
     let request = wire::EventsRequest {
         from_height: 1,

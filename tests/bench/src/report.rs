@@ -1,4 +1,4 @@
-//! What was measured, for programs.
+//! The results of one load, as they appear in JSON.
 
 use crate::args::LoadArgs;
 use crate::collector_stats::CollectorStats;
@@ -14,65 +14,66 @@ use std::time::Duration;
 /// All results.
 #[derive(Debug, Clone, Serialize)]
 pub struct Report {
-    /// Of event2ledger.
+    /// The version of event2ledger.
     pub release: &'static str,
-    /// That all processes share.
+    /// The number of CPUs, which all processes share.
     pub cpus: usize,
-    /// Below the ledgers: `disk` or `memory`.
+    /// The file system that holds the ledgers: `disk`, `memory` or `unknown`.
     pub filesystem: &'static str,
     /// Load average of the machine before the peers were started.
     pub load_before: Option<f64>,
     /// The load in words.
     pub load: String,
-    /// None for a closed loop.
+    /// The offered rate; `None` for a closed loop.
     pub offered_events_per_second: Option<f64>,
     /// Collector processes.
     pub collectors: u32,
-    /// That the events are about.
+    /// The number of simulated containers.
     pub containers: u32,
     /// Events that the collectors took.
     pub offered: u64,
     /// Events that became final.
     pub events: u64,
-    /// From the first send to the last final on all peers.
+    /// The time from the first send until the last event was final on all peers.
     pub seconds: f64,
-    /// Final on all peers.
+    /// The rate at which events became final on all peers.
     pub events_per_second: f64,
     /// Throughput in the last tenth of the time, as part of that in the first.
     pub last_tenth_to_first: f64,
     /// From the intended moment of an event until its collector knew that it was final; all collectors together.
     pub latency_ms: Latency,
-    /// CPU.
+    /// The CPU time per event.
     pub cpu_us_per_event: Cpu,
-    /// Sum of the processes' peaks.
+    /// The sum of the processes' peak memory.
     pub peak_rss_bytes: u64,
-    /// Most at one time.
+    /// The highest total memory of all processes at one time.
     pub peak_rss_at_once_bytes: u64,
-    /// Mean of the peers.
+    /// The growth of a data directory per event, averaged over the peers.
     pub disk_bytes_per_event_and_peer: f64,
     /// The first peer's ledger after a full compaction, without the Raft log.
     pub compacted_bytes_per_event: f64,
-    /// Mean of the peers: what the kernel wrote for them, compactions and logs included.
+    /// The bytes written to disk per event, including compactions and logs, averaged over the peers.
     pub written_bytes_per_event_and_peer: f64,
     /// Blocks that became final.
     pub blocks: u64,
-    /// Mean.
+    /// The mean number of events per block.
     pub events_per_block: f64,
-    /// Times a peer made its logs durable, per block, mean of the peers; none if they do not count it.
+    /// The fsyncs of the write-ahead logs per block, averaged over the peers; `None` if they do not report
+    /// them.
     pub fsyncs_per_block: Option<f64>,
     /// Costs of signatures and verified reads.
     pub proofs: ProofCost,
     /// Each process.
     pub processes: Vec<ProcessReport>,
-    /// Peers' CPU by what their threads are for.
+    /// The peers' CPU time by thread name.
     pub stages: Vec<StageReport>,
     /// Each ledger at the end.
     pub peers: Vec<PeerReport>,
-    /// Every event is on every ledger, once, and all ledgers are the same.
+    /// Whether every event is on every ledger exactly once, and all ledgers are identical.
     pub agreed: bool,
-    /// Second by second.
+    /// Throughput, latency and memory for each second.
     pub timeline: Vec<Second>,
-    /// How to read it.
+    /// Notes on how to interpret the figures.
     pub notes: Vec<String>,
 }
 
@@ -96,22 +97,22 @@ pub struct ProcessReport {
     pub process: String,
     /// User and system time during the load.
     pub cpu_seconds: f64,
-    /// The same per event of the whole load.
+    /// That CPU time per event of the whole load, in microseconds.
     pub cpu_us_per_event: f64,
-    /// Of which inventing events.
+    /// The part of `cpu_us_per_event` that is spent generating events.
     pub generator_us_per_event: f64,
     /// Largest resident set.
     pub peak_rss_bytes: u64,
-    /// What the kernel wrote for it during the load.
+    /// The bytes that the process wrote to disk during the load.
     pub written_bytes: u64,
 }
 
-/// What was read of one process: CPU during the load, CPU of its generator, peak of memory, bytes written.
+/// The resources that one process used during the load.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Used {
     /// User and system time during the load.
     pub cpu: Duration,
-    /// Inventing events.
+    /// The CPU time for generating events.
     pub generator: Duration,
     /// Largest resident set, bytes.
     pub peak_rss: u64,
@@ -120,7 +121,7 @@ pub struct Used {
 }
 
 impl ProcessReport {
-    /// From what the kernel says.
+    /// Creates the report of a process for a load of `events` events.
     pub fn new(name: &str, used: Used, events: u64) -> Self {
         Self {
             process: name.to_owned(),
@@ -133,17 +134,17 @@ impl ProcessReport {
     }
 }
 
-/// CPU of one stage, in all peers.
+/// The CPU time of the peers' threads that have one name.
 #[derive(Debug, Clone, Serialize)]
 pub struct StageReport {
     /// Name of the threads.
     pub stage: String,
-    /// In each peer, in their order.
+    /// Microseconds per event, for each peer.
     pub cpu_us_per_event: Vec<f64>,
 }
 
 impl StageReport {
-    /// Of all peers together.
+    /// Returns the sum over all peers.
     pub fn total(&self) -> f64 {
         self.cpu_us_per_event.iter().sum()
     }
@@ -154,22 +155,22 @@ impl StageReport {
 pub struct PeerReport {
     /// Its actor.
     pub peer: String,
-    /// Final ones; none if it did not answer.
+    /// The number of final transactions; `None` if the peer did not answer.
     pub transactions: Option<u64>,
-    /// The same.
+    /// The final height; `None` if the peer did not answer.
     pub final_height: Option<u64>,
-    /// Hash of its newest header.
+    /// The digest of the newest header.
     pub header: Option<String>,
-    /// Commitment to its state.
+    /// The root of the state tree.
     pub state_root: Option<String>,
-    /// What the load added.
+    /// The growth of the data directory during the load.
     pub disk: DiskUse,
-    /// All of it.
+    /// That growth per event.
     pub disk_bytes_per_event: f64,
 }
 
 impl PeerReport {
-    /// From what the peer says, if it answers.
+    /// Creates the report from the peer's status, if it has answered.
     pub fn new(actor: &str, status: Option<&StatusReply>, disk: DiskUse, events: u64) -> Self {
         Self {
             peer: actor.to_owned(),
@@ -203,7 +204,7 @@ pub fn micros_per(used: Duration, events: u64) -> f64 {
     used.as_secs_f64() * 1e6 / events.max(1) as f64
 }
 
-/// What a report is made of, besides what the collectors measured.
+/// The inputs of a [`Report`], besides the collectors' own measurements.
 pub struct Parts {
     /// See [`Report::filesystem`].
     pub filesystem: &'static str,
@@ -286,10 +287,10 @@ impl Report {
         }
     }
 
-    /// Fails unless every event is on every ledger, and all are the same.
+    /// Checks that every event is on every ledger, and that all ledgers are identical.
     ///
     /// # Errors
-    /// They are not, or a peer did not say.
+    /// The ledgers differ or lack events, or a peer did not answer.
     pub fn judge(&self) -> CliResult<()> {
         if self.agreed {
             return Ok(());
@@ -308,7 +309,7 @@ impl Report {
 }
 
 impl Cpu {
-    /// Of processes of which the first so many are peers.
+    /// Sums the CPU time of `processes`, of which the first `peers` are peers.
     fn of(processes: &[ProcessReport], peers: usize) -> Self {
         let (peers, collectors) = processes.split_at(peers.min(processes.len()));
         let sum = |some: &[ProcessReport]| some.iter().map(|process| process.cpu_us_per_event).sum::<f64>();
@@ -326,7 +327,7 @@ impl Cpu {
     }
 }
 
-/// Of this machine.
+/// Returns the number of CPUs that this process may use.
 pub fn cpus() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }

@@ -1,4 +1,4 @@
-//! How long a peer takes to serve again, and to catch up with what came while it was away.
+//! Measures how long a peer takes to restart, and to catch up with the blocks that it missed.
 
 use crate::args::LoadArgs;
 use crate::measure::{start, wait_for_leader};
@@ -12,34 +12,34 @@ use serde::Serialize;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Longest wait for a peer to serve, and to catch up.
+/// The longest wait for a peer to serve, and for a peer that catches up to gain a block.
 const TIMEOUT: Duration = Duration::from_secs(600);
-/// Between two looks.
+/// The polling interval.
 const EVERY: Duration = Duration::from_millis(50);
-/// Whose peer goes away; its actor has no collector here.
+/// The actor whose peer is stopped. It has no collector in this scenario.
 const AWAY: &str = "user";
 
-/// A peer that comes back.
+/// The cost of restarting a peer.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct RestartReport {
     /// Events on the ledger.
     pub events: u64,
-    /// Blocks that they are in.
+    /// The number of blocks that hold the events.
     pub blocks: u64,
-    /// From the start of a peer that has them all until it serves, seconds.
+    /// The time from the start of an up-to-date peer until it serves, in seconds.
     pub serving_seconds: f64,
     /// The largest resident set that a peer has had, bytes.
     pub peak_rss_bytes: u64,
-    /// From the start of a peer that has none of them until it has all, seconds.
+    /// The time from the start of a peer that missed all events until it has them, in seconds.
     pub catch_up_seconds: f64,
-    /// The same as a rate.
+    /// The rate of that catch-up.
     pub catch_up_events_per_second: f64,
 }
 
-/// A load of events with one peer away. Each event is of a new container.
+/// Returns the load for this scenario, in which each event is about a new container.
 pub fn load(events: u64) -> LoadArgs {
     LoadArgs {
-        // The first two actors'.
+        // Only the first two actors get a collector.
         collectors: 2,
         events: Some(events),
         containers: u32::try_from(events).unwrap_or(u32::MAX),
@@ -47,7 +47,7 @@ pub fn load(events: u64) -> LoadArgs {
     }
 }
 
-/// Measures with the events of `args`, as [`load`] makes it.
+/// Runs the scenario. `args` comes from [`load`].
 ///
 /// # Errors
 /// Something does not start, or the peer does not catch up.

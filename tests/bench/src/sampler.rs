@@ -1,4 +1,4 @@
-//! Looks at all processes and ledgers while a load runs.
+//! Samples all processes and ledgers while a load runs.
 
 use crate::collector_stats::CollectorStats;
 use crate::histogram::Histogram;
@@ -15,27 +15,27 @@ use tokio::time::{Instant, sleep};
 
 /// Longest wait after the collectors ended until every peer has everything.
 const SETTLE: Duration = Duration::from_secs(60);
-/// Longest time for which nothing at all becomes final.
+/// A load fails if nothing becomes final for this long.
 const STALL: Duration = Duration::from_secs(60);
-/// Between two looks at the processes.
+/// The sampling interval.
 const EVERY: Duration = Duration::from_millis(100);
-/// Every so many looks also ask the peers, and read what the collectors measure and what each thread used. At low rates, more
-/// requests would be a large part of the peers' work.
+/// Every so many samples also read the peers' status, the collectors' measurements and the threads' CPU
+/// times. At low rates, more requests would be a large part of the peers' work.
 const FULL: u32 = 10;
 
-/// What was seen.
+/// The samples taken during a load.
 #[derive(Default)]
 pub struct Sampler {
     samples: BTreeMap<u32, ProcSample>,
     threads: BTreeMap<u32, Threads>,
     collectors: BTreeMap<String, CollectorStats>,
-    /// Second by second.
+    /// The samples over time.
     pub timeline: Timeline,
     looks: u32,
 }
 
 impl Sampler {
-    /// Until every collector has ended.
+    /// Samples until every collector has exited.
     ///
     /// # Errors
     /// A peer ends, or nothing becomes final any more.
@@ -64,7 +64,7 @@ impl Sampler {
         }
     }
 
-    /// Looks once. Returns how many transactions are final on all peers, or 0 if they were not asked.
+    /// Takes one sample. Returns how many transactions are final on all peers, or 0 if they were not asked.
     async fn look(&mut self, stage: &Stage) -> u64 {
         self.processes(stage);
         let is_full = self.looks.is_multiple_of(FULL);
@@ -106,7 +106,7 @@ impl Sampler {
     /// Reads what the collectors have measured in the last second.
     fn measurements(&mut self, stage: &Stage) {
         for collector in &stage.collectors {
-            // Not there yet, or being replaced: the next look finds it.
+            // The file is not there yet, or is being replaced. The next sample reads it.
             let Ok(stats) = CollectorStats::read(&collector.stats_file()) else {
                 continue;
             };
@@ -123,7 +123,7 @@ impl Sampler {
     /// Remembers how many transactions are final on all peers.
     fn note(&mut self, sight: &Sight, stage: &Stage) -> u64 {
         let least = sight.peers.values().map(|status| status.transactions).min();
-        // One that does not answer is not known to have less.
+        // Skip the sample if a peer did not answer, because its count is unknown.
         let all = sight.peers.len() == stage.peers.len();
         let Some(everywhere) = least.filter(|_| all) else {
             return 0;
@@ -132,7 +132,8 @@ impl Sampler {
         everywhere
     }
 
-    /// Until every peer has all events final and the same state. Returns when the last of them got there.
+    /// Waits up to a minute until all peers have `events` final events and the same height. Returns their
+    /// statuses, and the time at which the last peer had all events.
     pub async fn settle(&mut self, stage: &Stage, events: u64) -> (Sight, i64) {
         self.measurements(stage);
         let deadline = Instant::now() + SETTLE;
@@ -159,7 +160,7 @@ impl Sampler {
         }
     }
 
-    /// The latest sample of a process; one that is gone has ended.
+    /// Returns the latest sample of a process. One that was never sampled counts as ended.
     pub fn sample(&self, process: &Process) -> ProcSample {
         let gone = ProcSample {
             ended: true,
@@ -168,7 +169,7 @@ impl Sampler {
         self.samples.get(&process.daemon.pid()).copied().unwrap_or(gone)
     }
 
-    /// CPU of a process by stage.
+    /// Returns a process's CPU time by thread name.
     pub fn stages(&self, process: &Process) -> BTreeMap<String, Duration> {
         let threads = self.threads.get(&process.daemon.pid());
         threads.map_or_else(BTreeMap::new, |threads| {

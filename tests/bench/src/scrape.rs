@@ -1,4 +1,4 @@
-//! What peers and collectors count themselves, from their metrics.
+//! Reads single values from a daemon's Prometheus endpoint.
 
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -9,16 +9,16 @@ use tokio::time::timeout;
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest answer, bytes.
 const MOST: u64 = 1 << 20;
-/// Times a peer has made its databases' logs durable.
+/// The metric that counts a peer's fsyncs of its write-ahead logs.
 pub const SYNCS: &str = "e2l_peer_syncs_total";
 
-/// A number from the metrics at an address; `None` if nobody answers or that is not counted.
+/// Returns one metric, or `None` if the endpoint does not answer or lacks it.
 pub async fn scrape(address: &str, name: &str) -> Option<u64> {
     let [value] = scrape_all(address, [name]).await?;
     Some(value as u64)
 }
 
-/// Several numbers of one moment; `None` if nobody answers or one of them is not counted.
+/// Returns several metrics from one scrape, or `None` if the endpoint does not answer or lacks one.
 pub async fn scrape_all<const N: usize>(address: &str, names: [&str; N]) -> Option<[f64; N]> {
     let text = timeout(TIMEOUT, get(address)).await.ok()?.ok()?;
     let mut values = [0.0; N];

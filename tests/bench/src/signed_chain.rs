@@ -1,4 +1,4 @@
-//! Batches as a collector signs them: numbered, and each one names the one before.
+//! Signs batches as a collector does: numbered, and each with the digest of its predecessor.
 
 use crate::stage::collector_dir;
 use e2l_cli::error::{CliError, CliResult};
@@ -18,10 +18,10 @@ pub struct SignedChain {
 }
 
 impl SignedChain {
-    /// Of collector `index` of the network, which has submitted nothing yet.
+    /// Loads the identity of collector `index`, and begins at its first batch.
     ///
     /// # Errors
-    /// It has no identity there.
+    /// The collector's certificate or key cannot be loaded.
     pub fn of(network: &NetworkDir, index: u32) -> CliResult<Self> {
         let home = collector_dir(network, index);
         let identity =
@@ -50,12 +50,13 @@ impl SignedChain {
         self.sequence
     }
 
-    /// Goes on after a batch that is on the ledger, with so many events before and in it.
+    /// Continues after a batch that is on the ledger. `events` is the number of events up to and including
+    /// that batch.
     pub fn go_on_after(&mut self, sequence: u64, digest: Digest, events: u64) {
         (self.sequence, self.previous, self.events) = (sequence, digest, events);
     }
 
-    /// The next batch, as it is submitted. Numbers the events.
+    /// Numbers the events, and returns them as the next signed and encoded batch.
     pub fn next(&mut self, events: Vec<Event>) -> Vec<u8> {
         let calls = events.into_iter().map(|event| {
             self.events += 1;

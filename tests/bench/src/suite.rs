@@ -1,4 +1,4 @@
-//! `e2l bench suite`: everything that is promised, measured one after the other, in one directory of reports.
+//! `e2l bench suite`: runs all scenarios one after the other, and writes their reports to one directory.
 
 mod loads;
 mod scenarios;
@@ -80,7 +80,7 @@ pub enum Part {
     Sustained,
 }
 
-/// Numbers of a suite.
+/// The sizes of the scenarios, from the options and their defaults.
 struct Sizes {
     runs: u32,
     seconds: u64,
@@ -109,12 +109,12 @@ impl SuiteArgs {
     }
 }
 
-/// Runs everything. What fails is in the table, and the rest is measured all the same.
+/// Runs the requested parts. A failed part is noted in the table, and the others still run.
 ///
 /// # Errors
 /// The directory cannot be used; something failed; the suite was stopped.
 pub async fn run(args: &SuiteArgs, stop: &StopSignal) -> CliResult<()> {
-    // What every row needs is missed once, before the first.
+    // Report a wrong `E2L_CHAINCODE` once, rather than in every part.
     ContractFile::find(None)?;
     new_directory(&args.out)?;
     let mut suite = Suite {
@@ -171,7 +171,7 @@ impl Suite<'_> {
         self.rows.push(Row::shown(what, measured));
     }
 
-    /// Runs a load as often as is asked for, and gives the median by `key`; none if it failed.
+    /// Runs a load `--runs` times, and returns the median run by `key`. Returns `None` if all runs failed.
     async fn median(
         &mut self,
         name: &str,
@@ -201,7 +201,7 @@ impl Suite<'_> {
         Ok(reports.into_iter().nth(middle))
     }
 
-    /// Runs something on a network of its own; none if it failed.
+    /// Runs a scenario on its own network. Returns `None` if it failed.
     async fn scenario<T: Serialize>(
         &mut self,
         name: &str,

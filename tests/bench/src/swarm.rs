@@ -1,4 +1,4 @@
-//! Many connected collectors that have little to say.
+//! Measures many connected collectors that each send few events.
 
 use crate::accounts::Accounts;
 use crate::histogram::{Histogram, Latency};
@@ -17,21 +17,21 @@ use serde::Serialize;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
-/// Handshakes under way.
+/// The most concurrent TLS handshakes.
 const HANDSHAKES: usize = 32;
 
-/// What many connections cost.
+/// The results with many connections.
 #[derive(Debug, Clone, Serialize)]
 pub struct SwarmReport {
     /// Connections that were wanted, each with a certificate of its own.
     pub wanted: u32,
-    /// That a peer took and kept.
+    /// The number of connections that were established.
     pub connected: u64,
-    /// Why others were not, once each.
+    /// The distinct error messages.
     pub failures: Vec<String>,
-    /// To connect all, seconds.
+    /// The time to connect all collectors, in seconds.
     pub connect_seconds: f64,
-    /// All together.
+    /// The total rate of all collectors.
     pub offered_events_per_second: f64,
     /// Events that became final.
     pub events: u64,
@@ -39,13 +39,13 @@ pub struct SwarmReport {
     pub latency_ms: Latency,
     /// Largest resident set of each peer, bytes.
     pub peer_peak_rss_bytes: Vec<u64>,
-    /// Nothing may be lost or duplicated.
+    /// The counts of lost and duplicated events, which must be 0.
     pub accounts: Accounts,
-    /// What it is not.
+    /// A note on how the simulated collectors differ from real ones.
     pub note: &'static str,
 }
 
-/// What one member saw.
+/// The result of one simulated collector.
 #[derive(Default)]
 struct Seen {
     latencies: Histogram,
@@ -129,15 +129,15 @@ pub async fn swarm(
     })
 }
 
-/// As many open files as this process, and the peers that it starts, may have: each connection is one.
+/// Raises the limit of open files to its maximum, for this process and the peers that it starts.
 fn allow_files() {
     if let Ok((_, most)) = getrlimit(Resource::RLIMIT_NOFILE) {
-        // Where it is refused, the connections that fail say why.
+        // If this fails, the connections that fail report the cause.
         let _ = setrlimit(Resource::RLIMIT_NOFILE, most, most);
     }
 }
 
-/// When to speak.
+/// The schedule on which the collectors send events.
 struct Load {
     start: Instant,
     start_nano: i64,

@@ -1,5 +1,5 @@
-//! One of many collectors that are kept in one process: a certificate and a connection of its own, batches that are
-//! chained and signed as a collector's are. It has no spool: what it measures is many connections, not durability.
+//! A simulated collector, of which many run in one process. It has its own certificate, connection and chain
+//! of signed batches. It has no spool, because the scenario measures connections and not durability.
 
 use crate::signed_chain::SignedChain;
 use crate::stage::actor_of;
@@ -17,12 +17,12 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// Longest time to bring one batch to the ledger.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Before a batch that was refused or not answered is sent again.
+/// The pause before a refused or unanswered batch is sent again.
 const AGAIN: Duration = Duration::from_millis(200);
 /// A stream that does not answer for so long is opened again.
 const SILENCE: Duration = Duration::from_secs(10);
 
-/// See the module.
+/// A simulated collector with its own connection.
 pub struct SwarmMember {
     chain: SignedChain,
     client: LedgerClient,
@@ -31,10 +31,10 @@ pub struct SwarmMember {
 }
 
 impl SwarmMember {
-    /// Collector `index` of the network.
+    /// Creates collector `index` of the network, without connecting.
     ///
     /// # Errors
-    /// It has no identity there.
+    /// The collector's certificate or key cannot be loaded.
     pub fn open(network: &NetworkDir, index: u32) -> CliResult<Self> {
         let chain = SignedChain::of(network, index)?;
         Ok(Self {
@@ -45,19 +45,19 @@ impl SwarmMember {
         })
     }
 
-    /// Opens its stream.
+    /// Opens the submission stream.
     ///
     /// # Errors
-    /// No peer takes one.
+    /// No peer accepts the stream.
     pub async fn connect(&mut self) -> CliResult<()> {
         self.stream = Some(self.client.submit_stream(2).await?);
         Ok(())
     }
 
-    /// Brings one event to the ledger; returns when it is final.
+    /// Submits one event, and waits until it is final.
     ///
     /// # Errors
-    /// It is refused for good, or not final after a minute.
+    /// The event is not final after a minute of retries.
     pub async fn submit(&mut self, time_nano: i64) -> CliResult<()> {
         let event = self.event(time_nano, unix_now_nano());
         let envelope = self.chain.next(vec![event]);
@@ -71,7 +71,7 @@ impl SwarmMember {
             if Instant::now() > deadline {
                 return Err(failed);
             }
-            // The same bytes again: the ledger takes them once.
+            // Resending is safe: the ledger takes a batch only once.
             sleep(AGAIN).await;
         }
     }
@@ -92,7 +92,7 @@ impl SwarmMember {
         }
     }
 
-    /// About 600 bytes.
+    /// Returns an event of about 600 bytes.
     fn event(&self, time_nano: i64, received_nano: i64) -> Event {
         let name = format!("shop_api.1.{}", &self.container[..25]);
         let attributes = [
@@ -130,7 +130,7 @@ impl SwarmMember {
     }
 }
 
-/// A client in the name of a collector, of its actor's peer first.
+/// Returns a client with a collector's identity, which prefers its actor's peer.
 pub fn client_of(network: &NetworkDir, index: u32, chain: &SignedChain) -> CliResult<LedgerClient> {
     let genesis = &network.genesis().genesis;
     let trust = Arc::new(StaticTrust(Arc::new(genesis.in_force())));

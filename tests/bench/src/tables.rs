@@ -1,4 +1,4 @@
-//! What was measured, for people.
+//! Prints the report of one load, as tables or as JSON or CSV.
 
 use crate::figures::{grouped, megabytes};
 use crate::proof_cost::ReadCost;
@@ -40,7 +40,7 @@ const COLUMNS: [&str; 28] = [
 ];
 
 impl Report {
-    /// Writes it to standard output.
+    /// Prints the report to standard output.
     ///
     /// # Errors
     /// Standard output cannot be written.

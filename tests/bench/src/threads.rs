@@ -1,9 +1,9 @@
-//! CPU of a process by what its threads are for: they are told apart by their names.
+//! Attributes a process's CPU time to stages, which are told apart by thread names.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Time of threads that ended before they were looked at.
+/// The stage for the CPU time of threads that exited before they were sampled.
 pub const ENDED: &str = "threads that ended";
 
 /// Latest CPU time of each thread that was seen, with its name.
@@ -11,7 +11,7 @@ pub const ENDED: &str = "threads that ended";
 pub struct Threads(BTreeMap<u32, (String, Duration)>);
 
 impl Threads {
-    /// Looks at the threads of a process.
+    /// Samples the threads of a process.
     pub fn look(&mut self, pid: u32) {
         let Ok(tasks) = std::fs::read_dir(format!("/proc/{pid}/task")) else {
             return;
@@ -19,7 +19,7 @@ impl Threads {
         for task in tasks.filter_map(Result::ok) {
             let read = |name: &str| std::fs::read_to_string(task.path().join(name)).ok();
             let id = task.file_name().to_str().and_then(|id| id.parse().ok());
-            // A thread may end between two of these lines.
+            // A thread may exit between these reads.
             if let (Some(id), Some(name), Some(time)) = (id, read("comm"), read("schedstat").and_then(on_cpu))
             {
                 self.0.insert(id, (stage_of(&name), time));
@@ -32,7 +32,8 @@ impl Threads {
         self.0.values().map(|(_, time)| *time).sum()
     }
 
-    /// CPU by stage, of a process that used `total`: what no living thread accounts for was of threads that ended.
+    /// Returns the CPU time by stage, for a process that used `total`. The unaccounted rest goes to
+    /// [`ENDED`].
     pub fn by_stage(&self, total: Duration) -> BTreeMap<String, Duration> {
         let mut stages = BTreeMap::<String, Duration>::new();
         for (stage, time) in self.0.values() {
@@ -52,7 +53,7 @@ pub fn on_cpu(schedstat: String) -> Option<Duration> {
     Some(Duration::from_nanos(nanos))
 }
 
-/// A thread's name without its number: `rocksdb:low3` is one of `rocksdb:low`.
+/// Strips the number from a thread's name: `rocksdb:low3` belongs to the stage `rocksdb:low`.
 fn stage_of(name: &str) -> String {
     let name = name.trim_end();
     let stage = name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '-');

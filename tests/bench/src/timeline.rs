@@ -5,10 +5,10 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 
 const SECOND: i64 = 1_000_000_000;
-/// A shorter rest at the end is no second of its own, nanoseconds.
+/// A final interval shorter than this many nanoseconds is dropped.
 const LEAST: i64 = SECOND / 4;
 
-/// What was seen while it ran.
+/// The timestamped samples of a load.
 #[derive(Debug, Default)]
 pub struct Timeline {
     /// Moments, and how many events were final on all peers then.
@@ -22,13 +22,13 @@ pub struct Timeline {
 /// One second.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Second {
-    /// Its end, seconds from the first send.
+    /// The end of the second, in seconds since the first send.
     pub at: f64,
     /// Events that became final on all peers, a second.
     pub events_per_second: f64,
-    /// Of the events that collectors knew to be final in it; none if there was none.
+    /// The median latency of the events that became final in this second, if there were any.
     pub latency_p50_ms: Option<f64>,
-    /// The same.
+    /// The 99th percentile of those latencies.
     pub latency_p99_ms: Option<f64>,
     /// Resident memory of all processes, bytes.
     pub rss_bytes: u64,
@@ -50,7 +50,7 @@ impl Timeline {
         self.memory.push((nano, bytes));
     }
 
-    /// When so many were final on all peers, if they were.
+    /// Returns the time at which `events` events were final on all peers, if that has happened.
     pub fn reached(&self, events: u64) -> Option<i64> {
         let first = self.finals.iter().find(|(_, count)| *count >= events);
         first.map(|(nano, _)| *nano)
@@ -72,7 +72,7 @@ impl Timeline {
         found.map_or(0, |(_, bytes)| *bytes)
     }
 
-    /// Events final on all peers at a moment; between two looks they grow evenly.
+    /// Returns the number of events final on all peers at a time, interpolated linearly between samples.
     fn finals_at(&self, nano: i64) -> f64 {
         let after = self.finals.partition_point(|(at, _)| *at < nano);
         let Some(&(later, more)) = self.finals.get(after) else {
@@ -95,7 +95,7 @@ impl Timeline {
     pub fn seconds(&self, start: i64, end: i64) -> Vec<Second> {
         let mut latencies = BTreeMap::<i64, Histogram>::new();
         for (nano, histogram) in &self.latencies {
-            // It covers the second before: its middle decides.
+            // A histogram covers the preceding second, so its midpoint chooses the bin.
             let bin = (nano - SECOND / 2 - start).div_euclid(SECOND);
             latencies.entry(bin.max(0)).or_default().merge(histogram);
         }

@@ -1,6 +1,5 @@
-//! The least that reading an engine's events costs on this machine: a thread that does nothing but wait for bytes and count the
-//! lines in them. What a core does in a percent of its time differs from machine to machine, and from day to day on one; the
-//! ratio of a collector's cost to this one hardly does.
+//! The baseline for a collector's CPU use: a thread that only reads Docker's event stream and counts its
+//! lines. Absolute CPU figures vary between machines and days, but the ratio to this baseline hardly does.
 
 use crate::collector::usage::percent;
 use crate::threads::on_cpu;
@@ -12,23 +11,24 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// What is asked for: the kinds that collectors read, from now on.
+/// The request for new container and service events, as collectors send it.
 const REQUEST: &str = "GET /events?filters=%7B%22type%22%3A%5B%22container%22%2C%22service%22%5D%7D HTTP/1.1\r\nHost: engine\r\n\r\n";
 
-/// What reading did and cost.
+/// The baseline reader's result.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub struct BareReader {
-    /// Events that it read.
+    /// The number of events read.
     pub events: u64,
     /// User and system time, percent of one core.
     pub cpu_percent: f64,
 }
 
 impl BareReader {
-    /// Reads the events of the engine at a socket as long as something else takes; what that gave comes with it.
+    /// Reads the events of the container engine at `socket` while `what` runs. Returns the output of `what`
+    /// and the reader's cost.
     ///
     /// # Errors
-    /// The engine does not answer, or this kernel does not tell what a thread costs.
+    /// The container engine does not answer, or the kernel does not report a thread's CPU time.
     pub async fn during<T>(socket: &Path, what: impl Future<Output = T>) -> CliResult<(T, Self)> {
         let fail = |error: std::io::Error| {
             CliError::usage(
@@ -49,12 +49,12 @@ impl BareReader {
     }
 }
 
-/// Ends the reading when it is dropped.
+/// Shuts the connection down when dropped, which ends the reading thread.
 struct Closer(UnixStream);
 
 impl Drop for Closer {
     fn drop(&mut self) {
-        // The engine may have ended it.
+        // The container engine may have closed the connection already.
         let _ = self.0.shutdown(Shutdown::Both);
     }
 }
@@ -81,7 +81,7 @@ fn read(mut stream: UnixStream) -> std::io::Result<BareReader> {
     })
 }
 
-/// CPU time of this thread.
+/// Returns the CPU time of the calling thread.
 fn own_time() -> std::io::Result<Duration> {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat")?;
     on_cpu(text).ok_or_else(|| std::io::Error::other("/proc/thread-self/schedstat holds no number"))

@@ -1,10 +1,10 @@
-//! What the collector counts itself.
+//! Reads a collector's own counters from its metrics endpoint.
 
 use crate::scrape::scrape_all;
 use e2l_cli::error::{CliError, CliResult};
 use serde::Serialize;
 
-/// Their names in its metrics.
+/// The names of the metrics that are read.
 const NAMES: [&str; 4] = [
     "e2l_collector_final_events_total",
     "e2l_collector_final_batches_total",
@@ -12,23 +12,23 @@ const NAMES: [&str; 4] = [
     "e2l_collector_latency_p99_seconds",
 ];
 
-/// Counts since its start.
+/// A collector's counters since its start.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Counted {
     /// Events that became final.
     pub events: u64,
     /// Batches that became final.
     pub batches: u64,
-    /// How long that took.
+    /// The latency of the final events.
     pub latency_ms: Latency,
 }
 
-/// From reading an event until it was known to be final, milliseconds.
+/// The time from reading an event until it was known to be final, in milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 pub struct Latency {
-    /// Half were faster.
+    /// The median.
     pub p50: f64,
-    /// 99 of 100 were faster.
+    /// The 99th percentile.
     pub p99: f64,
 }
 

@@ -1,5 +1,5 @@
-//! A container engine, as the benchmark asks it to do things: over one connection that stays open, because a process per
-//! request would cost more than what is measured.
+//! A minimal Docker client. It keeps one connection open, because a `docker` process per request would cost
+//! more than what is measured.
 
 use e2l_cli::error::{CliError, CliResult};
 use std::path::{Path, PathBuf};
@@ -11,27 +11,27 @@ use tokio::time::timeout;
 
 /// Longest wait for an answer: a busy engine takes seconds for a start.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Longest answer, bytes.
+/// The maximum size of a response, in bytes.
 const MOST: usize = 1 << 20;
 /// The image of the benchmark's containers: a static busybox.
 const IMAGE: &str = "e2l-bench:1";
-/// Where Debian's `busybox-static` has it.
+/// The paths at which Debian's `busybox-static` installs the program.
 const BUSYBOX: [&str; 2] = ["/bin/busybox", "/usr/bin/busybox"];
 
-/// See the module.
+/// A client of the Docker Engine at a Unix socket.
 pub struct Engine {
     socket: PathBuf,
     connection: Option<BufReader<UnixStream>>,
 }
 
-/// An answer.
+/// An HTTP response.
 struct Answer {
     status: u16,
     body: Vec<u8>,
 }
 
 impl Engine {
-    /// The engine at a socket; connects at the first request.
+    /// Creates a client, which connects on its first request.
     pub fn at(socket: &Path) -> Self {
         Self {
             socket: socket.to_owned(),
@@ -39,7 +39,7 @@ impl Engine {
         }
     }
 
-    /// Gives it the benchmark's image, unless it has it from a run that was killed.
+    /// Imports the benchmark's image, unless an interrupted run has left it there.
     ///
     /// # Errors
     /// There is no static busybox, or the engine refuses.
@@ -53,7 +53,7 @@ impl Engine {
         self.expect("POST", path, &archive, &[200]).await.map(|_| ())
     }
 
-    /// Takes the benchmark's image from it again, and containers that an interrupted run has left of it.
+    /// Removes the benchmark's image, and all containers of that image.
     ///
     /// # Errors
     /// The engine refuses.
@@ -93,7 +93,7 @@ impl Engine {
             .ok_or_else(|| refused("the engine's answer names no container"))
     }
 
-    /// Starts it.
+    /// Starts a container.
     ///
     /// # Errors
     /// The engine refuses.
@@ -101,7 +101,7 @@ impl Engine {
         self.act(id, "start").await
     }
 
-    /// Kills it.
+    /// Kills a container.
     ///
     /// # Errors
     /// The engine refuses.
@@ -109,7 +109,7 @@ impl Engine {
         self.act(id, "kill").await
     }
 
-    /// Gives it a name.
+    /// Renames a container.
     ///
     /// # Errors
     /// The engine refuses.
@@ -117,7 +117,7 @@ impl Engine {
         self.act(id, &format!("rename?name={name}")).await
     }
 
-    /// Removes it, whatever it does.
+    /// Removes a container, even if it is running.
     ///
     /// # Errors
     /// The engine refuses.
@@ -234,7 +234,7 @@ async fn line(connection: &mut BufReader<UnixStream>) -> std::io::Result<String>
     Ok(text.trim_end().to_owned())
 }
 
-/// A root directory with nothing but a busybox that sleeps, as `tar` packs it.
+/// Returns a tar archive of a root file system that holds only busybox, as `/bin/sleep`.
 fn archive() -> CliResult<Vec<u8>> {
     let busybox = BUSYBOX.iter().map(Path::new).find(|path| path.is_file());
     let busybox = busybox.ok_or_else(|| {

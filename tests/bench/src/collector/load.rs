@@ -1,4 +1,4 @@
-//! A steady load of an engine's own events.
+//! Makes Docker emit events at a steady rate.
 
 use crate::collector::engine::Engine;
 use e2l_cli::error::CliResult;
@@ -8,10 +8,10 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 /// Events of one container's whole life: create, start, kill, die, destroy. The collector inspects at three of them.
 pub const LIFE: f64 = 5.0;
-/// Between the start and the kill.
+/// The time between a container's start and its kill.
 const LIVES: Duration = Duration::from_millis(200);
 
-/// What a load has done.
+/// The result of a load.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Done {
     /// Events that the engine was made to emit.
@@ -20,8 +20,8 @@ pub struct Done {
     pub seconds: f64,
 }
 
-/// So many events a second for a time: each second one container lives and goes, where the rate has room for that, and
-/// another one is renamed for the rest. A rename is the cheapest event that an engine has.
+/// Makes Docker emit `rate` events per second for `time`. From 20 per second on, one container is created,
+/// run and removed each second. All other events are renames, which are Docker's cheapest.
 ///
 /// # Errors
 /// The engine refuses.
@@ -42,7 +42,7 @@ async fn rename(socket: &Path, rate: f64, end: Instant) -> CliResult<u64> {
     let id = engine.create().await?;
     let renamed = rename_until(&mut engine, &id, rate, end).await;
     engine.remove(&id).await?;
-    // Its creation and its end are events too.
+    // Creating and removing the container are events too.
     Ok(renamed? + 2)
 }
 
@@ -72,7 +72,7 @@ async fn live(socket: &Path, lives: bool, end: Instant) -> CliResult<u64> {
         engine.remove(&id).await?;
         lived?;
         events += LIFE as u64;
-        // One that took longer than a second delays the next.
+        // A container that took longer than a second delays the next.
         due = (due + Duration::from_secs(1)).max(Instant::now());
     }
     Ok(events)

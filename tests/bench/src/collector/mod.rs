@@ -1,4 +1,5 @@
-//! `e2l bench collector`: what one collector costs the host beside whose engine it runs, and how much it can take.
+//! `e2l bench collector`: measures a collector's CPU and memory beside a real Docker Engine, its effect on
+//! container starts, and its throughput.
 
 mod bare_reader;
 mod counted;
@@ -29,15 +30,15 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use usage::Usage;
 
-/// Until a collector that has just been started only does what it does all the time.
+/// The wait for a newly started collector to reach its steady state.
 const WARM_UP: Duration = Duration::from_secs(5);
-/// The same before container starts are timed.
+/// The wait for a newly started collector to subscribe to events, before container starts are timed.
 const SUBSCRIBED: Duration = Duration::from_secs(1);
-/// Starts of one side of a pair.
+/// The number of container starts in each half of a pair.
 const STARTS: u32 = 3;
-/// Longest wait until what was emitted is final.
+/// The longest wait until all emitted events are final.
 const DRAIN: Duration = Duration::from_secs(30);
-/// Between two looks whether it is.
+/// The polling interval during that wait.
 const LOOK: Duration = Duration::from_millis(500);
 
 /// What is measured.
@@ -89,10 +90,10 @@ impl CollectorArgs {
     }
 }
 
-/// Measures, beside a real engine.
+/// Runs the requested measurements.
 ///
 /// # Errors
-/// No engine answers at a socket, or it refuses; something does not start.
+/// Docker does not answer or refuses a request, or a daemon does not start.
 pub async fn run(args: &CollectorArgs, stop: &StopSignal) -> CliResult<CollectorReport> {
     if !args.rate.is_finite() || args.rate <= 0.0 {
         return Err(CliError::usage("--rate must be above 0", "the bar is for 100"));
@@ -135,7 +136,7 @@ pub async fn run(args: &CollectorArgs, stop: &StopSignal) -> CliResult<Collector
     Ok(report)
 }
 
-/// The socket of the engine that is meant.
+/// Returns the named socket, or else that of the local Docker Engine.
 fn socket(named: Option<&Path>) -> CliResult<PathBuf> {
     let none = |why: String| {
         CliError::usage(
@@ -203,7 +204,7 @@ async fn beside(
 /// The collector that is measured.
 struct Watched {
     daemon: Daemon,
-    /// Address of its metrics.
+    /// The address of the collector's metrics endpoint.
     metrics: String,
 }
 
@@ -256,7 +257,7 @@ async fn loaded(collector: &Watched, args: &CollectorArgs, socket: &Path) -> Cli
     })
 }
 
-/// With and without it in turn; every other pair the other way round.
+/// Times container starts with and without a collector. The order alternates, to cancel drift.
 async fn pairs(stage: &Stage, args: &CollectorArgs, socket: &Path) -> CliResult<StartTimes> {
     say!("Measuring: {} pairs of {STARTS} container starts...", args.pairs);
     let mut pairs = Vec::new();
@@ -276,7 +277,8 @@ async fn pairs(stage: &Stage, args: &CollectorArgs, socket: &Path) -> CliResult<
     Ok(StartTimes::of(&pairs))
 }
 
-/// The peers stand still: what they do about the events is not the collector's, and would be done elsewhere.
+/// Times container starts beside a collector. The peers are suspended, because in production they run on
+/// other machines.
 async fn with_collector(stage: &Stage, args: &CollectorArgs, socket: &Path) -> CliResult<Starts> {
     let collector = Watched::start(stage, args, socket, SUBSCRIBED).await?;
     let starts = without_peers(stage, socket).await;
@@ -285,7 +287,7 @@ async fn with_collector(stage: &Stage, args: &CollectorArgs, socket: &Path) -> C
 }
 
 async fn without_collector(stage: &Stage, socket: &Path) -> CliResult<Starts> {
-    // As long as the other side waits.
+    // Wait as long as the half with a collector does.
     sleep(SUBSCRIBED).await;
     without_peers(stage, socket).await
 }

@@ -1,4 +1,4 @@
-//! What a collector costs, for people and programs.
+//! The results of `e2l bench collector`, as a table and as JSON or CSV.
 
 use crate::bars::{self, Bar, Verdict};
 use crate::collector::bare_reader::BareReader;
@@ -32,9 +32,9 @@ pub struct Loaded {
     pub emitted_per_second: f64,
     /// Events that the engine was made to emit.
     pub emitted: u64,
-    /// Events that became final meanwhile and in the seconds after: others' containers count too.
+    /// Events that became final during and just after the load, including those of unrelated containers.
     pub events: u64,
-    /// Batches that they were in.
+    /// The number of batches that held these events.
     pub batches: u64,
     /// CPU and memory.
     pub usage: Usage,
@@ -49,24 +49,24 @@ pub struct CollectorReport {
     pub release: &'static str,
     /// Processors.
     pub cpus: usize,
-    /// What the spool lies on.
+    /// The kind of file system that holds the spool.
     pub filesystem: &'static str,
-    /// Processes that wanted a CPU in the minute before.
+    /// The one-minute load average before the measurement.
     pub load_before: Option<f64>,
-    /// Beside an engine that does nothing.
+    /// CPU and memory beside an idle container engine.
     pub idle: Option<Usage>,
-    /// Beside one that works.
+    /// The measurements under a steady load.
     pub loaded: Option<Loaded>,
-    /// What no collector can cost less than, at the same rate.
+    /// The baseline: the cost of only reading the events, at the same rate.
     pub bare_reader: Option<BareReader>,
-    /// Invented events through spool, signature and submission until they are final, a second.
+    /// Synthetic events per second that pass spool, signing and submission and become final.
     pub throughput: Option<f64>,
-    /// Starts of containers with and without it.
+    /// Container start times with and without a collector.
     pub starts: Option<StartTimes>,
 }
 
 impl CollectorReport {
-    /// Writes it to standard output.
+    /// Prints the report to standard output.
     ///
     /// # Errors
     /// Standard output cannot be written.

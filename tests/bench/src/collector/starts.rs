@@ -1,5 +1,5 @@
-//! Whether containers start later because somebody watches: starts with and without a collector, in pairs that follow each
-//! other, since a machine's mood changes more from minute to minute than a collector changes anything.
+//! Measures whether a collector slows container starts. Starts with and without one are timed in adjacent
+//! pairs, because the machine's speed drifts by more than the effect.
 
 use crate::collector::engine::Engine;
 use e2l_cli::error::CliResult;
@@ -10,7 +10,7 @@ use std::time::Instant;
 /// Start times of one side of a pair, milliseconds.
 pub type Starts = Vec<f64>;
 
-/// Starts so many containers one after the other; how long the engine took for each, milliseconds.
+/// Starts `count` containers one after the other, and returns each start's duration in milliseconds.
 ///
 /// # Errors
 /// The engine refuses.
@@ -29,25 +29,25 @@ pub async fn time_starts(socket: &Path, count: u32) -> CliResult<Starts> {
     Ok(starts)
 }
 
-/// What pairs of starts say. All in milliseconds.
+/// Statistics of paired container starts, in milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 pub struct StartTimes {
     /// Pairs.
     pub pairs: usize,
     /// Median of the starts with a collector.
     pub with_ms: f64,
-    /// Median of those without.
+    /// Median of the starts without a collector.
     pub without_ms: f64,
     /// Median of the pairs' differences, with minus without.
     pub difference_ms: f64,
-    /// A quarter of the differences is below.
+    /// The first quartile of the differences.
     pub difference_q1_ms: f64,
-    /// A quarter of them is above.
+    /// The third quartile of the differences.
     pub difference_q3_ms: f64,
 }
 
 impl StartTimes {
-    /// From pairs, each with and without.
+    /// Summarises pairs of start times, each as (with a collector, without).
     pub fn of(pairs: &[(Starts, Starts)]) -> Self {
         let all = |side: fn(&(Starts, Starts)) -> &Starts| {
             quantile(
@@ -69,7 +69,7 @@ impl StartTimes {
     }
 }
 
-/// Between two values in proportion; 0 of none.
+/// Returns a quantile by linear interpolation, or 0 for no values.
 fn quantile(mut values: Vec<f64>, share: f64) -> f64 {
     values.sort_by(f64::total_cmp);
     let Some(last) = values.len().checked_sub(1) else {

@@ -1,4 +1,4 @@
-//! What one process uses over a time.
+//! Measures one process's CPU and memory over an interval.
 
 use crate::proc::ProcSample;
 use crate::threads::Threads;
@@ -6,7 +6,7 @@ use serde::Serialize;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Between two looks: a thread that ends is known up to its last one.
+/// The sampling interval. A thread that exits is counted only up to its last sample.
 const EVERY: Duration = Duration::from_millis(200);
 
 /// CPU and memory over a time.
@@ -23,7 +23,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Looks at a process as long as something else takes, and gives what that gave.
+    /// Samples a process while `what` runs. Returns the output of `what` and the process's usage.
     pub async fn during<T>(pid: u32, what: impl Future<Output = T>) -> (T, Self) {
         let mut threads = Threads::default();
         threads.look(pid);
@@ -50,7 +50,7 @@ impl Usage {
     }
 }
 
-/// What a share of a time is, in percent.
+/// Returns `share` in percent of `time`.
 pub fn percent(share: Duration, time: Duration) -> f64 {
     100.0 * share.as_secs_f64() / time.as_secs_f64().max(f64::MIN_POSITIVE)
 }

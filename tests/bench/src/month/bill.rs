@@ -1,4 +1,4 @@
-//! A bill for a service's month: issued, and checked with no peer.
+//! Issues a bill for one service's month, and verifies it offline.
 
 use super::containers::STORE;
 use super::reading::{Reading, read, said};
@@ -7,14 +7,14 @@ use e2l_cli::error::{CliError, CliResult};
 use e2l_ledger::event::Day;
 use serde::Serialize;
 
-/// What it takes.
+/// The cost of issuing and verifying a bill.
 #[derive(Debug, Clone, Serialize)]
 pub struct BillReport {
-    /// Containers that it is for.
+    /// The number of containers in the bill.
     pub containers: u64,
-    /// Computing it and putting it on the ledger.
+    /// The cost of computing the statement and recording it on the ledger.
     pub issue: Reading,
-    /// Computing it anew from the proofs in its file.
+    /// The cost of recomputing the statement from the proofs in its file.
     pub verify: Reading,
     /// Size of that file, bytes.
     pub file_bytes: u64,

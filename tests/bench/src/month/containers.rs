@@ -1,11 +1,12 @@
-//! The containers of a month: short jobs, one after the other, each with the events that an engine tells of one that is stopped.
+//! Generates a month of events: a steady series of short jobs, each with the events that Docker emits for a
+//! container that is stopped.
 
 use e2l_ledger::event::{Event, EventKind, Facts, Observation, Resources};
 use rand::rngs::StdRng;
 use rand::{RngCore, SeedableRng};
 use std::collections::BTreeMap;
 
-/// Events of a life.
+/// The number of events per container.
 pub const EVENTS: u64 = 6;
 /// How long a container runs, seconds.
 const SECONDS: i64 = 600;
@@ -20,10 +21,11 @@ pub const HOUR: i64 = 3600 * SECOND;
 /// The service of a thousand containers.
 pub const SHOP: &str = "shop";
 const OF_SHOP: u64 = 1000;
-/// A service of about as many containers, all on the first engine: a tariff names whose recording counts.
+/// A service with about a thousand containers, all on the first container engine, because a tariff names
+/// whose recordings count.
 pub const STORE: &str = "store";
 
-/// What one engine runs within a time.
+/// The containers that one container engine runs in a period.
 #[derive(Debug, Clone, Copy)]
 pub struct Containers {
     /// Number of the engine.
@@ -32,9 +34,9 @@ pub struct Containers {
     pub engines: u32,
     /// Containers of this engine.
     pub count: u64,
-    /// When the first begins, nanoseconds since the Unix epoch.
+    /// The start of the period, in nanoseconds since the Unix epoch.
     pub from: i64,
-    /// Until when the last has ended.
+    /// The end of the period, by which the last container has ended.
     pub to: i64,
 }
 
@@ -43,7 +45,7 @@ impl Containers {
     pub fn events(self) -> impl Iterator<Item = Event> {
         let length = self.to - self.from - SECONDS * SECOND;
         let step = length / i64::try_from(self.count.max(1)).unwrap_or(i64::MAX);
-        // So many more have begun when the first ends.
+        // The number of containers that run at the same time.
         let at_once = u64::try_from(SECONDS * SECOND / step.max(1)).unwrap_or_default();
         (0..self.count.saturating_add(at_once)).flat_map(move |turn| {
             let begun = (turn < self.count).then(|| self.begin(turn, step));

@@ -1,4 +1,4 @@
-//! A month of containers on the ledger, and how long `e2l usage` takes to say what ran.
+//! Writes a month of containers to the ledger, and times `e2l usage` and billing on it.
 
 mod bill;
 mod containers;
@@ -27,15 +27,15 @@ use tokio::time::{Instant, sleep};
 pub const COLLECTORS: u32 = 3;
 /// Events of a batch.
 const BATCH: usize = 500;
-/// Batches under way.
+/// The most batches in flight.
 const WINDOW: u64 = 4;
-/// How often a collector goes on after a failure, and how long it waits before.
+/// How often a writer retries after a failure, and the pause before each retry.
 const MOST_FAILURES: u32 = 100;
 const PAUSE: Duration = Duration::from_secs(2);
 const DAY: i64 = 86_400_000_000_000;
 const DAYS: i64 = 30;
 
-/// What it takes.
+/// The cost of reading a month's usage.
 #[derive(Debug, Clone, Serialize)]
 pub struct MonthReport {
     /// Events on the ledger.
@@ -46,11 +46,11 @@ pub struct MonthReport {
     pub written_events_per_second: f64,
     /// Usage of one service with 1,000 containers, all proven.
     pub one_service: Reading,
-    /// Usage of all services, when nothing was read before.
+    /// Usage of all services, with an empty cache.
     pub all_first: Reading,
-    /// The same once more.
+    /// Usage of all services, with a warm cache.
     pub all_again: Reading,
-    /// The same by image.
+    /// Usage by image, with a warm cache.
     pub by_image: Reading,
     /// A bill for one service of a thousand containers.
     pub bill: BillReport,
@@ -99,7 +99,8 @@ pub async fn month(stage: &mut Stage, events: u64) -> CliResult<MonthReport> {
     })
 }
 
-/// Writes the batches that end before `until` and are not on the ledger yet. When a leader goes, or a peer is busy, it goes on from where the ledger stands.
+/// Submits the batches that end before `until` and are not on the ledger yet. After a failure, it resumes
+/// from the collector's last batch on the ledger.
 async fn write(stage: &Stage, index: u32, containers: Containers, until: i64) -> CliResult<()> {
     let mut chain = SignedChain::of(&stage.network, index)?;
     let client: LedgerClient = client_of(&stage.network, index, &chain)?;

@@ -1,4 +1,4 @@
-//! A command of `e2l`, measured.
+//! Runs an `e2l` command, and measures its time and memory.
 
 use crate::proc::ProcSample;
 use crate::stage::Stage;
@@ -11,32 +11,32 @@ use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
-/// Between two looks at its memory.
+/// The interval at which the command's memory is sampled.
 const EVERY: Duration = Duration::from_millis(20);
 
-/// What a command took.
+/// The cost of one command.
 #[derive(Debug, Clone, Copy, Serialize)]
 pub struct Reading {
-    /// From its start to its end.
+    /// The wall-clock time in seconds.
     pub seconds: f64,
-    /// Its largest resident set, bytes.
+    /// The peak resident set in bytes.
     pub peak_rss_bytes: u64,
-    /// What it wrote to standard output, bytes.
+    /// The size of its standard output in bytes.
     pub output_bytes: u64,
 }
 
-/// Runs `e2l` as the first actor's client. What it keeps is kept beside the network.
+/// Runs `e2l` for the first actor, with a cache in the network's directory.
 ///
 /// # Errors
-/// It cannot be started, or fails.
+/// The command cannot be started, or fails.
 pub async fn read(stage: &Stage, arguments: &[&str]) -> CliResult<Reading> {
     said(stage, arguments).await.map(|(reading, _)| reading)
 }
 
-/// The same with what it writes to standard output.
+/// Like [`read`], but also returns the command's standard output.
 ///
 /// # Errors
-/// It cannot be started, or fails.
+/// The command cannot be started, or fails.
 pub async fn said(stage: &Stage, arguments: &[&str]) -> CliResult<(Reading, Vec<u8>)> {
     let program = sibling("e2l")?;
     let failed = |why: String| {

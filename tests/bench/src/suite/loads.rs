@@ -1,4 +1,4 @@
-//! Loads of the suite: what the network takes, and what it does at fixed rates.
+//! The suite's loads: saturation, overload and fixed rates.
 
 use super::Suite;
 use crate::args::LoadArgs;
@@ -22,7 +22,8 @@ impl Suite<'_> {
         for rate in self.sizes.rates {
             let args = LoadArgs {
                 rate: Some(f64::from(*rate)),
-                // A container's first event also files it. That must not be most of a short run.
+                // A container's first event also creates its index entries. That must not dominate a short
+                // run.
                 containers: (u64::from(*rate) * self.sizes.seconds / 100).clamp(1, 1000) as u32,
                 ..self.load()
             };
@@ -140,7 +141,7 @@ impl Suite<'_> {
         }
     }
 
-    /// Three times what the network takes.
+    /// Offers three times the saturation throughput.
     async fn overload(&mut self, peak: &Report) -> CliResult<()> {
         let args = LoadArgs {
             rate: Some((peak.events_per_second * 3.0).max(1.0).round()),
