@@ -3,6 +3,7 @@
 use crate::commands::bench::BenchArgs;
 use crate::commands::chaincode::ChaincodeCommand;
 use crate::commands::console::ConsoleArgs;
+use crate::commands::demo::DemoArgs;
 use crate::commands::doctor::DoctorArgs;
 use crate::commands::events::EventsArgs;
 use crate::commands::export::ExportArgs;
@@ -15,7 +16,6 @@ use crate::commands::status::StatusArgs;
 use crate::commands::tariff::TariffCommand;
 use crate::commands::usage::UsageArgs;
 use crate::commands::verify::VerifyArgs;
-use crate::demo::DemoArgs;
 use crate::settings::Global;
 use clap::CommandFactory;
 use std::path::PathBuf;

@@ -3,3 +3,4 @@
 pub(crate) mod component;
 pub(crate) mod diff;
 pub mod file;
+pub mod genesis;

@@ -1,7 +1,11 @@
 //! The error type of all commands, and the exit codes.
 
 use e2l_client::VerifyError;
+use e2l_devnet::DevnetError;
+use e2l_export::ExportError;
 use e2l_reader::Unproven;
+use e2l_reader::proof_file::FileError;
+use e2l_text::quoted;
 use e2l_transport::ClientError;
 use std::io;
 use std::path::Path;
@@ -112,6 +116,49 @@ impl From<io::Error> for CliError {
             made.exit = Exit::Ok;
         }
         made
+    }
+}
+
+impl From<DevnetError> for CliError {
+    fn from(error: DevnetError) -> Self {
+        match error {
+            DevnetError::File { action, path, source } => Self::file(action, &path, &source),
+            DevnetError::Unusable { message, next_step } => Self::usage(message, next_step),
+        }
+    }
+}
+
+impl From<ExportError> for CliError {
+    fn from(error: ExportError) -> Self {
+        match error {
+            ExportError::File { action, path, source } => Self::file(action, &path, &source),
+            ExportError::Write(error) => error.into(),
+            ExportError::Read(error) => error.into(),
+            ExportError::ProofFile(error) => error.into(),
+            ExportError::Unusable { message, next_step } => Self::usage(message, next_step),
+            ExportError::Invalid { message, next_step } => Self::refused(message, next_step),
+            ExportError::Incomplete { message, next_step } => Self::not_proven(message, next_step),
+            ExportError::NotProven {
+                subject,
+                next_step,
+                cause,
+            } => match Self::from(*cause) {
+                // A fault of this machine or of the options says nothing about the export.
+                cause if cause.exit == Exit::Usage => cause,
+                cause => Self::refused(format!("{subject} is NOT proven: {}", quoted(cause)), next_step),
+            },
+        }
+    }
+}
+
+/// The error for a peer's answer from which no proof file can be made.
+impl From<FileError> for CliError {
+    fn from(error: FileError) -> Self {
+        let next = match error {
+            FileError::Nothing(_) => "correct the names that you gave; --chaincode names the events contract",
+            _ => "do not rely on that peer: ask another actor's with --actor NAME",
+        };
+        Self::refused(error, next)
     }
 }
 

@@ -2,7 +2,6 @@
 
 pub(crate) mod cache_dir;
 pub(crate) mod checkpoint;
-pub(crate) mod digest;
 pub(crate) mod proof_output;
 pub(crate) mod replace;
 pub(crate) mod shelf;

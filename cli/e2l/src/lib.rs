@@ -1,15 +1,27 @@
-//! The command line of event2ledger. `main` is all that the program calls; the rest is public for the benchmark and for tests.
+//! `e2l`, the command line of event2ledger. It parses arguments, calls the libraries, and prints their results.
 //!
-//! Modules depend only on those below them, except that the console's API calls the commands whose JSON it serves.
+//! [`main`] parses a [`Cli`], resolves its [`Settings`], opens a [`Session`](session::Session) with the peers, and runs one
+//! command. A failure is a [`CliError`]: a message, a next step and an exit code. The other public items are for the
+//! benchmark and for tests. Modules depend only on those below them:
 //!
 //! ```text
 //! run, args
-//! commands, demo, console
+//! commands
 //! reading
 //! session, settings
-//! network, process
 //! contracts, files, values
 //! output, error
+//! ```
+//!
+//! Local networks are in `e2l-devnet`, the console's server in `e2l-console`, and exports in `e2l-export`.
+//!
+//! ```
+//! use clap::Parser;
+//! use e2l_cli::{Cli, Command};
+//!
+//! let cli = Cli::parse_from(["e2l", "events", "--actor", "user"]);
+//! assert!(matches!(cli.command, Command::Events(_)));
+//! assert_eq!(cli.global.actor.as_deref(), Some("user"));
 //! ```
 
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
@@ -17,14 +29,10 @@
 
 mod args;
 mod commands;
-mod console;
 pub mod contracts;
-pub mod demo;
 pub mod error;
 mod files;
-pub mod network;
 pub mod output;
-pub mod process;
 mod reading;
 mod run;
 pub mod session;
@@ -35,8 +43,6 @@ pub use args::{Cli, Command};
 pub use contracts::component::Component;
 pub use contracts::diff::{BoundsProfile, Change, ComponentDiff, ComponentProfile, FunctionProfile};
 pub use error::{CliError, CliResult, Exit};
-pub use network::directory::{NetworkDir, NetworkFile};
-pub use network::profile::Profile;
 pub use reading::event_sink::EventSink;
 pub use reading::event_view::{EventView, Lines};
 pub use run::{main, run_program};

@@ -4,11 +4,11 @@ use crate::args::{Cli, Command};
 use crate::commands::chaincode::{ChaincodeCommand, DeveloperCommand, DiffArgs};
 use crate::commands::network::NetworkCommand;
 use crate::commands::{
-    bench, chaincode, console, doctor, events, export, history, network, peer, proposal, shell, statement,
-    status, tariff, usage, verify,
+    bench, chaincode, console, demo, doctor, events, export, history, network, peer, proposal, shell,
+    statement, status, tariff, usage, verify,
 };
-use crate::demo;
 use crate::error::{CliError, CliResult, Exit};
+use crate::output::format_from_variable;
 use crate::output::{Format, INDENT, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::session::Session;
@@ -37,7 +37,7 @@ pub fn run_program(
     let variable = std::env::var("E2L_OUTPUT").ok();
     let named = match output {
         Some(format) => Ok(Some(format)),
-        None => Format::from_variable(variable.as_deref()),
+        None => format_from_variable(variable.as_deref()),
     };
     exit_code(named.and_then(|format| block_on(run(format.unwrap_or_default()))))
 }

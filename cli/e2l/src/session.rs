@@ -5,7 +5,6 @@ pub(crate) mod request;
 
 use crate::error::{CliError, CliResult};
 use crate::files::checkpoint;
-use crate::network::directory::read_genesis;
 use crate::output::{Format, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::settings::{Place, Settings, network_flag};
@@ -13,6 +12,7 @@ use crate::values::overrides::Override;
 use e2l_client::{
     AdministrationClient, ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events,
 };
+use e2l_devnet::read_genesis;
 use e2l_identity::{
     EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, read_certificate, unix_now,
 };

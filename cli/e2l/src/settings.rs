@@ -2,11 +2,12 @@
 //! defaults.
 
 use crate::error::{CliError, CliResult};
-use crate::network::directory::NetworkDir;
-use crate::network::profile::Profile;
+use crate::output::format_from_variable;
 use crate::output::{Format, parse_duration, shell_quote};
 use crate::values::limits::parse_size;
 use crate::values::overrides::Override;
+use e2l_devnet::NetworkDir;
+use e2l_devnet::Profile;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -86,7 +87,7 @@ impl Global {
         if self.output.is_some() {
             return Ok(self.output);
         }
-        Ok(Format::from_variable(set(around, "E2L_OUTPUT").as_deref())?.or(profile))
+        Ok(format_from_variable(set(around, "E2L_OUTPUT").as_deref())?.or(profile))
     }
 
     /// Resolves all settings, and opens the network directory or profile.
@@ -156,12 +157,13 @@ impl Global {
             return Ok(Place::Network(NetworkDir::open(directory)?));
         }
         if let Some(file) = set(around, "E2L_PROFILE") {
-            let profile = Profile::load(Path::new(&file)).map_err(|error| error.within("E2L_PROFILE"))?;
+            let profile = Profile::load(Path::new(&file))
+                .map_err(|error| CliError::from(error).within("E2L_PROFILE"))?;
             return Ok(Place::Profile(profile));
         }
         if let Some(directory) = set(around, "E2L_NETWORK") {
-            let network =
-                NetworkDir::open(Path::new(&directory)).map_err(|error| error.within("E2L_NETWORK"))?;
+            let network = NetworkDir::open(Path::new(&directory))
+                .map_err(|error| CliError::from(error).within("E2L_NETWORK"))?;
             return Ok(Place::Network(network));
         }
         let demo = around.directory.join(DEMO_DIR);

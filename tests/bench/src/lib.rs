@@ -1,53 +1,63 @@
-//! The benchmark, `e2l bench`: the whole path, measured: collectors, three peers, TLS, fsync, all as separate processes on
-//! this machine. It is a program of its own, `e2l-bench`, so that nobody has to build it to run event2ledger.
+//! The benchmark, `e2l bench`. It measures the whole path on this machine: collectors and three peers as separate
+//! processes, with TLS and fsync. It is a program of its own, `e2l-bench`, so that nobody has to build it to run
+//! event2ledger.
+//!
+//! Each room uses only those above it:
+//!
+//! | room | holds |
+//! |---|---|
+//! | `probe` | raw measurements: `/proc`, disks, metrics, latencies |
+//! | `format` | numbers, targets, charts and Markdown |
+//! | `stage` | the network under test, its load, and the sampling of both |
+//! | `load` | one load and its report: plain `e2l bench` |
+//! | `scenarios` | idle peers, many connections, reads, a month of usage, restart and failover |
+//! | `collector` | `e2l bench collector` |
+//! | `suite` | `e2l bench suite`: all loads and scenarios |
 
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 #![warn(clippy::print_stderr, clippy::print_stdout)]
 
-mod accounts;
-mod args;
-mod bars;
-mod chart;
 mod collector;
-mod collector_stats;
-mod disk;
-mod failover;
-mod figures;
-mod histogram;
-mod idle;
-mod markdown;
-mod measure;
-mod month;
-mod proc;
-mod proof_cost;
-mod reads;
-mod report;
-mod restart;
-mod sampler;
-mod scrape;
-mod signed_chain;
+mod format;
+mod load;
+mod probe;
+mod scenarios;
 mod stage;
 mod suite;
-mod svg;
-mod swarm;
-mod swarm_member;
-mod tables;
-mod threads;
-mod timeline;
 
-pub use args::{BenchArgs, BenchCommand, LoadArgs};
+use crate::collector::CollectorArgs;
+use crate::format::write_file;
+use crate::load::measure::run_load;
+use clap::Parser;
+use e2l_cli::error::CliResult;
+use e2l_cli::output::Format;
+use e2l_cli::{run_program, say};
+use e2l_devnet::StopSignal;
+use std::process::ExitCode;
+
+pub use stage::load_args::LoadArgs;
 pub use suite::SuiteArgs;
 
-use clap::Parser;
-use e2l_cli::demo::StopSignal;
-use e2l_cli::error::{CliError, CliResult};
-use e2l_cli::output::Format;
-use e2l_cli::run_program;
-use e2l_cli::say;
-use report::Report;
-use stage::Stage;
-use std::path::Path;
-use std::process::ExitCode;
+/// What is measured.
+#[derive(Debug, Clone, clap::Args)]
+#[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
+pub struct BenchArgs {
+    /// More than one load.
+    #[command(subcommand)]
+    pub command: Option<BenchCommand>,
+    /// One load.
+    #[command(flatten)]
+    pub load: LoadArgs,
+}
+
+/// More than one load.
+#[derive(Debug, Clone, clap::Subcommand)]
+pub enum BenchCommand {
+    /// Measure everything, one after the other, and write a directory of reports
+    Suite(SuiteArgs),
+    /// Measure what one collector costs beside this machine's Docker Engine, and how much it can take
+    Collector(CollectorArgs),
+}
 
 /// Measure throughput, latency, CPU, memory and disk on a private network
 #[derive(Debug, Parser)]
@@ -89,60 +99,11 @@ async fn run(args: &BenchArgs, format: Format) -> CliResult<()> {
     let report = run_load(&args.load, &stop).await?;
     report.print(format)?;
     if let Some(path) = &args.load.svg {
-        write_file(path, &report.chart())?;
+        write_file(path, &report.chart()?)?;
         say!("\nthe chart is in {}", path.display());
     }
     if let Some(directory) = &args.load.dir {
         say!("\nnetwork, ledgers and logs are in {}", directory.display());
     }
     report.judge()
-}
-
-/// Measures one load on a new network.
-async fn run_load(args: &LoadArgs, stop: &StopSignal) -> CliResult<Report> {
-    on_stage(Stage::build(args)?, stop, async |stage| {
-        measure::measure(stage, args).await
-    })
-    .await
-}
-
-/// Runs a scenario, and then stops the network, also after a failure or a signal.
-async fn on_stage<T>(
-    mut stage: Stage,
-    stop: &StopSignal,
-    run: impl AsyncFnOnce(&mut Stage) -> CliResult<T>,
-) -> CliResult<T> {
-    let result = tokio::select! {
-        result = run(&mut stage) => result,
-        () = stop.wait() => Err(CliError::refused("the benchmark was stopped", "let it run to its end")),
-    };
-    let killed = stage.stop().await;
-    let result = result?;
-    if killed.is_empty() {
-        return Ok(result);
-    }
-    Err(CliError::refused(
-        format!("{} did not stop as it should", killed.join(", ")),
-        "run it again with --dir DIR, and see DIR/logs",
-    ))
-}
-
-fn write_file(path: &Path, text: &str) -> CliResult<()> {
-    std::fs::write(path, text).map_err(|error| CliError::file("write", path, &error))
-}
-
-impl Report {
-    /// Throughput and latency over time, as SVG.
-    fn chart(&self) -> String {
-        let title = format!("event2ledger: {}", self.load);
-        let subtitle = format!(
-            "{} events, {} CPUs for all processes; final on all peers {}/s; latency p50 {} ms, p99 {} ms",
-            figures::grouped(self.events),
-            self.cpus,
-            figures::figure(self.events_per_second),
-            figures::figure(self.latency_ms.p50),
-            figures::figure(self.latency_ms.p99)
-        );
-        chart::chart(title, subtitle, &self.timeline)
-    }
 }

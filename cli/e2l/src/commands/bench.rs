@@ -2,8 +2,8 @@
 
 use crate::error::{CliError, CliResult};
 use crate::output::Format;
-use crate::process::daemon::sibling;
 use clap::ValueEnum;
+use e2l_devnet::sibling;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::process::Command;

@@ -1,12 +1,16 @@
 //! `e2l console`: serves the browser console.
 
+mod backend;
+
+pub use backend::SessionBackend;
+
 use crate::commands::usage::check_recorded_by;
-use crate::console::{Console, listen, serve};
-use crate::error::CliResult;
+use crate::error::{CliError, CliResult};
 use crate::output::{Style, Terminal};
 use crate::say;
 use crate::session::Session;
 use crate::values::collector_name::collector_name;
+use e2l_console::{Console, listen, serve};
 use e2l_daemon::CaughtSignal;
 use std::net::SocketAddr;
 use tokio::signal::unix::SignalKind;
@@ -37,13 +41,19 @@ pub async fn run(session: &Session, args: &ConsoleArgs) -> CliResult<()> {
     check_recorded_by(session, args.recorded_by.as_deref())?;
     // As PID 1 of a container, a process ignores SIGTERM unless it catches it.
     let mut terminate = CaughtSignal::new(SignalKind::terminate())?;
-    let listener = listen(args.listen).await?;
+    let listener = listen(args.listen).await.map_err(|error| {
+        CliError::usage(
+            format!("the console cannot listen: {error}"),
+            "name another address with --listen",
+        )
+    })?;
     let console = Console::new(
-        session.clone(),
+        SessionBackend(session.clone()),
         &listener,
         !args.api_only,
         args.recorded_by.clone(),
-    )?;
+    )
+    .map_err(|error| CliError::usage(format!("the listener has no address: {error}"), "try again"))?;
     let address = Terminal::stderr().paint(Style::Accent, &console.address());
     match args.api_only {
         true => say!(

@@ -1,10 +1,10 @@
 //! `e2l doctor`: checks the caller's own access to the network, and has each daemon on this machine check itself.
 
 use crate::error::{CliError, CliResult};
-use crate::process::daemon::sibling;
 use crate::session::Session;
 use crate::settings::Settings;
 use e2l_daemon::Checkup;
+use e2l_devnet::sibling;
 use e2l_ledger::Role;
 use std::io::Write;
 use std::path::{Path, PathBuf};

@@ -5,6 +5,7 @@ pub mod bench;
 pub mod billing;
 pub mod chaincode;
 pub mod console;
+pub mod demo;
 pub mod doctor;
 pub mod events;
 pub mod export;

@@ -8,13 +8,14 @@ pub mod token;
 
 use crate::commands::proposal::{parse_finality, parse_policy};
 use crate::contracts::file::ContractFile;
+use crate::contracts::genesis::TermsOptions;
 use crate::error::{CliError, CliResult};
-use crate::network::deploy::{NetworkOptions, TermsOptions, create};
-use crate::network::directory::NetworkDir;
 use crate::output::{Cell, Column, Format, Listing, Style, Table};
 use crate::say;
 use crate::values::limits::{parse_setting, with_settings};
 use crate::values::peer_address::peer_address;
+use e2l_devnet::NetworkDir;
+use e2l_devnet::{NetworkOptions, create};
 use e2l_ledger::{Limits, NetworkConfig, Policy, validate_name};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -153,17 +154,17 @@ struct Made {
 /// # Errors
 /// The names make no sense together, the directory is in use, or no component is found.
 pub fn init(args: &InitArgs, format: Format) -> CliResult<()> {
-    let options = options(args)?;
+    let (terms, options) = options(args)?;
     let network = match NetworkDir::open(&args.dir) {
-        Ok(network) if is_made_by(&network, &options) => network,
-        _ => create(&args.dir, &options)?,
+        Ok(network) if is_made_by(&network, &terms, &options) => network,
+        _ => create(&args.dir, &terms.load()?, &options)?,
     };
     print(&network, format)
 }
 
 /// Whether a directory has what these options would make. A newer release's contracts and engine do not make it another network.
-fn is_made_by(network: &NetworkDir, options: &NetworkOptions) -> bool {
-    let (config, terms) = (&network.genesis().genesis.config, &options.terms);
+fn is_made_by(network: &NetworkDir, terms: &TermsOptions, options: &NetworkOptions) -> bool {
+    let config = &network.genesis().genesis.config;
     let has = |(actor, address): (&String, &String)| {
         let peer = config.actor(actor).and_then(|actor| actor.peer.as_ref());
         let collectors = options.collectors.get(actor).map_or(0, |count| *count as usize);
@@ -180,7 +181,7 @@ fn is_made_by(network: &NetworkDir, options: &NetworkOptions) -> bool {
         && config.chaincodes.len() == terms.chaincodes.len()
 }
 
-fn options(args: &InitArgs) -> CliResult<NetworkOptions> {
+fn options(args: &InitArgs) -> CliResult<(TermsOptions, NetworkOptions)> {
     let mut collectors: BTreeMap<String, u32> = args.collectors.iter().cloned().collect();
     if collectors.is_empty() {
         collectors.extend(args.actors.first().map(|first| (first.clone(), 1)));
@@ -195,13 +196,13 @@ fn options(args: &InitArgs) -> CliResult<NetworkOptions> {
     if args.without_chaincode {
         terms.chaincodes.clear();
     }
-    Ok(NetworkOptions {
-        terms,
+    let options = NetworkOptions {
         addresses: addresses(args)?,
         actors: args.actors.clone(),
         collectors,
         is_demo: false,
-    })
+    };
+    Ok((terms, options))
 }
 
 /// Refuses what all actors together could not meet: the genesis's own check comes when all keys are made.

@@ -9,10 +9,10 @@ pub(crate) use relocate::answers;
 
 use crate::commands::proposal::{Lifetime, authority_digest, propose, propose_removal};
 use crate::error::{CliError, CliResult};
-use crate::network::directory::ActorFile;
 use crate::session::Session;
 use crate::settings::{Place, Settings};
 use crate::values::peer_address::peer_address;
+use e2l_devnet::ActorFile;
 use e2l_ledger::Role;
 use e2l_ledger::governance::{Change, NewActor};
 use std::path::{Path, PathBuf};

@@ -20,7 +20,7 @@ pub fn completions(shell: clap_complete::Shell) -> CliResult<()> {
 /// # Errors
 /// Standard output cannot be written.
 pub fn verify_page() -> CliResult<()> {
-    Ok(std::io::stdout().write_all(crate::console::verify_page().as_bytes())?)
+    Ok(std::io::stdout().write_all(e2l_console::verify_page().as_bytes())?)
 }
 
 /// Writes one man page per command into a directory.

@@ -25,7 +25,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub use period::{PeriodArgs, month};
-pub use show::reasons;
 
 /// Bytes of memory that a field of a JSON object takes, without its texts.
 const JSON_FIELD: usize = 128;

@@ -1,14 +1,15 @@
 //! `e2l verify`: proofs checked with no network and no peer.
 
-use crate::commands::export::{Manifest, ManifestKind};
+use crate::commands::export;
 use crate::commands::statement::verify_statement;
 use crate::error::{CliError, CliResult};
-use crate::network::directory::read_genesis;
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, stamp};
 use crate::reading::event_view::{event_table, life_table};
 use crate::session::Session;
 use crate::settings::{Global, Place, Surroundings};
 use e2l_billing::StatementFile;
+use e2l_devnet::read_genesis;
+use e2l_export::{Manifest, ManifestKind};
 use e2l_ledger::Role;
 use e2l_ledger::proof::Anchor;
 use e2l_reader::proof_file::{FileError, ProofFile, ProofKind};
@@ -118,7 +119,7 @@ fn export_at(path: &Path) -> CliResult<Option<Manifest>> {
     }
     let text = read_text(path)?;
     match serde_json::from_str::<Kind>(&text) {
-        Ok(_) => Manifest::parse(&text, path).map(Some),
+        Ok(_) => Ok(Some(Manifest::parse(&text, path)?)),
         Err(_) => Ok(None),
     }
 }
@@ -152,7 +153,7 @@ fn verify_export(
         .parent()
         .filter(|parent| *parent != Path::new(""))
         .unwrap_or(Path::new("."));
-    manifest.verify(directory, anchor)?;
+    export::verify(manifest, directory, anchor)?;
     if args.require_proofs && !manifest.proofs {
         return Err(CliError::not_proven(
             "the export has no proofs of its rows",

@@ -4,7 +4,7 @@ use crate::error::{CliError, CliResult};
 use crate::files::replace::replace_file;
 use crate::output::quoted;
 use e2l_ledger::proof::Anchor;
-use e2l_reader::proof_file::{FileError, ProofFile};
+use e2l_reader::proof_file::ProofFile;
 use std::io::Write;
 use std::path::Path;
 
@@ -58,15 +58,4 @@ impl ProofOutput for ProofFile {
 fn text(file: &ProofFile) -> CliResult<String> {
     let text = serde_json::to_string_pretty(file);
     Ok(text.map_err(|error| CliError::usage(error, "report this as a defect"))? + "\n")
-}
-
-/// The error for a peer's answer from which no proof file can be made.
-impl From<FileError> for CliError {
-    fn from(error: FileError) -> Self {
-        let next = match error {
-            FileError::Nothing(_) => "correct the names that you gave; --chaincode names the events contract",
-            _ => "do not rely on that peer: ask another actor's with --actor NAME",
-        };
-        Self::refused(error, next)
-    }
 }

@@ -1,45 +1,27 @@
-//! The four output formats.
+//! Prints a command's results in one of the four output formats.
 
 use crate::error::{CliError, CliResult};
-use crate::output::csv::{csv_header, csv_row};
 use crate::output::style::Terminal;
 use crate::output::table::Table;
-use crate::output::text::sanitise_json;
-use serde::{Deserialize, Serialize};
+use e2l_text::{Format, csv_header, csv_row, sanitise_json};
+use serde::Serialize;
 use std::borrow::Borrow;
 use std::io::{BufWriter, Write};
 
-/// The output format (`-o`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Format {
-    /// Aligned columns, for people.
-    #[default]
-    Table,
-    /// One JSON document.
-    Json,
-    /// One JSON object a line.
-    Jsonl,
-    /// Comma-separated values with a header line.
-    Csv,
-}
-
-impl Format {
-    /// Parses the value of `E2L_OUTPUT`. An empty value counts as unset.
-    ///
-    /// # Errors
-    /// The value is not a format.
-    pub fn from_variable(value: Option<&str>) -> CliResult<Option<Self>> {
-        let Some(text) = value.filter(|text| !text.is_empty()) else {
-            return Ok(None);
-        };
-        clap::ValueEnum::from_str(text, true).map(Some).map_err(|_| {
-            CliError::usage(
-                format!("E2L_OUTPUT is `{text}`"),
-                "set it to table, json, jsonl or csv",
-            )
-        })
-    }
+/// Parses the value of `E2L_OUTPUT`. An empty value counts as unset.
+///
+/// # Errors
+/// The value is not a format.
+pub(crate) fn format_from_variable(value: Option<&str>) -> CliResult<Option<Format>> {
+    let Some(text) = value.filter(|text| !text.is_empty()) else {
+        return Ok(None);
+    };
+    clap::ValueEnum::from_str(text, true).map(Some).map_err(|_| {
+        CliError::usage(
+            format!("E2L_OUTPUT is `{text}`"),
+            "set it to table, json, jsonl or csv",
+        )
+    })
 }
 
 /// A command's results, ready to be printed in any [`Format`].

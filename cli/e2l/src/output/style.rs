@@ -63,7 +63,7 @@ impl Terminal {
 
     /// Breaks text between words to fit the width. Each added line starts with `indent`.
     pub fn wrap(self, text: &str, indent: &str) -> String {
-        super::text::wrapped(text, self.width.unwrap_or(usize::MAX), indent)
+        e2l_text::wrapped(text, self.width.unwrap_or(usize::MAX), indent)
     }
 
     /// Detects the properties of standard error.

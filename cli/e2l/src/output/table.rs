@@ -1,7 +1,7 @@
 //! Aligned columns that fit the terminal.
 
 use crate::output::style::{Style, Terminal};
-use crate::output::text::{display_width, fit, fit_name, sanitise};
+use e2l_text::{display_width, fit, fit_name, sanitise};
 use std::collections::HashSet;
 
 /// The number of spaces between two columns.

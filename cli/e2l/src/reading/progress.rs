@@ -1,86 +1,56 @@
-//! How far a long reading is.
+//! Progress bars for long reads.
 
-use crate::output::Terminal;
-use std::io::Write;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressFinish, ProgressStyle};
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-/// Between two changes of the line.
-const EVERY: Duration = Duration::from_millis(200);
-/// Width of the bar.
-const BAR: u64 = 30;
+/// Work that ends within this time shows no bar.
+const DELAY: Duration = Duration::from_millis(200);
+/// The most redraws per second.
+const REDRAWS: u8 = 5;
+const TEMPLATE: &str = "{prefix:<12} [{bar:30}] {msg} {pos} of {len}";
 
-/// One line on a terminal's standard error, which goes away at the end.
+/// A progress bar on standard error, if that is a terminal. It is erased when it is complete or dropped.
 pub struct Progress {
-    what: String,
+    bar: ProgressBar,
     unit: &'static str,
-    /// How many there are, as far as is known.
+    /// The total number of units, as far as it is known.
     pub all: u64,
-    done: u64,
-    shown: Instant,
-    on: bool,
-    /// Whether the line is there: what is done at once shows none.
-    is_visible: bool,
 }
 
 impl Progress {
-    /// Of `all` units.
+    /// Creates a bar with the label `what`, for `all` units.
     pub fn new(what: &str, unit: &'static str, all: u64) -> Self {
-        Self {
-            what: what.to_owned(),
-            unit,
-            all,
-            done: 0,
-            shown: Instant::now(),
-            on: Terminal::stderr().width.is_some(),
-            is_visible: false,
-        }
+        let style = ProgressStyle::with_template(TEMPLATE).unwrap_or_else(|_| ProgressStyle::default_bar());
+        let bar = ProgressBar::with_draw_target(Some(all), ProgressDrawTarget::stderr_with_hz(REDRAWS))
+            .with_style(style.progress_chars("# "))
+            .with_prefix(what.to_owned())
+            .with_message(unit)
+            .with_finish(ProgressFinish::AndClear);
+        Self { bar, unit, all }
     }
 
-    /// So many are done.
+    /// Sets the number of finished units.
     pub fn show(&mut self, done: u64) {
-        self.done = done;
-        let is_due = match done < self.all {
-            true => self.shown.elapsed() >= EVERY,
-            false => self.is_visible,
-        };
-        if !self.on || !is_due {
-            return;
+        if done >= self.all {
+            return self.bar.finish_and_clear();
         }
-        (self.shown, self.is_visible) = (Instant::now(), done < self.all);
-        let filled = usize::try_from(done * BAR / self.all.max(1)).unwrap_or_default();
-        let end = if done == self.all { "\r\x1b[K" } else { "" };
-        // Progress that cannot be shown is no reason to stop.
-        let _ = write!(
-            std::io::stderr(),
-            "\r{:<12} [{:<30}] {} {done} of {}{end}",
-            self.what,
-            "#".repeat(filled.min(BAR as usize)),
-            self.unit,
-            self.all
-        );
-    }
-
-    /// One more is done.
-    pub fn advance(&mut self) {
-        self.show(self.done + 1);
-    }
-}
-
-impl Drop for Progress {
-    fn drop(&mut self) {
-        if self.is_visible {
-            let _ = write!(std::io::stderr(), "\r\x1b[K");
+        if !self.bar.is_finished() && self.bar.elapsed() >= DELAY {
+            self.bar.update(|state| {
+                state.set_len(self.all);
+                state.set_pos(done);
+            });
         }
     }
 }
 
-/// A callback for a `Gatherer` that shows its progress, with a new line for each unit.
+/// Returns a `Gatherer`'s progress callback, which begins a new bar whenever the unit changes.
 pub fn reading() -> impl Fn(&'static str, u64, u64) + Sync {
     let shown: Mutex<Option<Progress>> = Mutex::default();
     move |unit, done, all| {
         let mut shown = shown.lock().unwrap_or_else(PoisonError::into_inner);
-        shown.take_if(|before| before.unit != unit);
+        // A complete bar is dropped too, because the next read may have the same unit.
+        shown.take_if(|before| before.unit != unit || before.bar.is_finished());
         shown
             .get_or_insert_with(|| Progress::new("reading", unit, all))
             .show(done);

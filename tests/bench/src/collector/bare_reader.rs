@@ -2,8 +2,9 @@
 //! lines. Absolute CPU figures vary between machines and days, but the ratio to this baseline hardly does.
 
 use crate::collector::usage::percent;
-use crate::threads::on_cpu;
 use e2l_cli::error::{CliError, CliResult};
+use procfs::FromRead;
+use procfs::process::Schedstat;
 use serde::Serialize;
 use std::io::{Read, Write};
 use std::net::Shutdown;
@@ -83,6 +84,6 @@ fn read(mut stream: UnixStream) -> std::io::Result<BareReader> {
 
 /// Returns the CPU time of the calling thread.
 fn own_time() -> std::io::Result<Duration> {
-    let text = std::fs::read_to_string("/proc/thread-self/schedstat")?;
-    on_cpu(text).ok_or_else(|| std::io::Error::other("/proc/thread-self/schedstat holds no number"))
+    let scheduler = Schedstat::from_file("/proc/thread-self/schedstat").map_err(std::io::Error::other)?;
+    Ok(Duration::from_nanos(scheduler.sum_exec_runtime))
 }

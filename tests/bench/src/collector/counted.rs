@@ -1,6 +1,6 @@
 //! Reads a collector's own counters from its metrics endpoint.
 
-use crate::scrape::scrape_all;
+use crate::probe::metrics::scrape_all;
 use e2l_cli::error::{CliError, CliResult};
 use serde::Serialize;
 

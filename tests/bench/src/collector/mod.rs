@@ -9,19 +9,21 @@ mod report;
 mod starts;
 mod usage;
 
-use crate::args::LoadArgs;
-use crate::measure::{START, load_average, start};
-use crate::report::cpus;
-use crate::stage::Stage;
-use crate::{on_stage, run_load};
+use crate::load::measure::run_load;
+use crate::probe::process::cpus;
+use crate::probe::process::load_average;
+use crate::stage::load_args::LoadArgs;
+use crate::stage::network::Stage;
+use crate::stage::network::on_stage;
 use bare_reader::BareReader;
 use counted::Counted;
-use e2l_cli::demo::StopSignal;
 use e2l_cli::error::{CliError, CliResult};
-use e2l_cli::process::daemon::Daemon;
-use e2l_cli::process::docker::{self, find_engine};
-use e2l_cli::process::ports::free_addresses;
 use e2l_cli::say;
+use e2l_devnet::Daemon;
+use e2l_devnet::READY_TIMEOUT;
+use e2l_devnet::StopSignal;
+use e2l_devnet::free_addresses;
+use e2l_devnet::{DockerAddress, find_docker, ping_socket};
 use engine::Engine;
 use report::{CollectorReport, Loaded};
 use starts::{StartTimes, Starts, time_starts};
@@ -145,12 +147,12 @@ fn socket(named: Option<&Path>) -> CliResult<PathBuf> {
         )
     };
     if let Some(path) = named {
-        docker::ping_socket(path).map_err(none)?;
+        ping_socket(path).map_err(none)?;
         return Ok(path.to_owned());
     }
-    match find_engine().map_err(none)? {
-        docker::Engine::Socket(path) => Ok(path),
-        docker::Engine::Default => match std::env::var("DOCKER_HOST").unwrap_or_default() {
+    match find_docker().map_err(none)? {
+        DockerAddress::Socket(path) => Ok(path),
+        DockerAddress::Default => match std::env::var("DOCKER_HOST").unwrap_or_default() {
             host if host.is_empty() => Ok("/var/run/docker.sock".into()),
             host => match host.strip_prefix("unix://") {
                 Some(path) => Ok(path.into()),
@@ -166,7 +168,7 @@ async fn beside(
     socket: &Path,
     mut report: CollectorReport,
 ) -> CliResult<CollectorReport> {
-    start(stage).await?;
+    stage.start_peers().await?;
     if args.wants(Part::Idle) || args.wants(Part::Loaded) {
         let collector = Watched::start(stage, args, socket, WARM_UP).await?;
         if args.wants(Part::Idle) {
@@ -212,7 +214,7 @@ impl Watched {
     async fn start(stage: &Stage, args: &CollectorArgs, socket: &Path, settle: Duration) -> CliResult<Self> {
         let metrics = free_addresses(1)?.remove(0);
         let mut daemon = stage.start_beside(socket, &metrics, args.gather_ms)?;
-        daemon.ready(START).await?;
+        daemon.ready(READY_TIMEOUT).await?;
         sleep(settle).await;
         Ok(Self { daemon, metrics })
     }

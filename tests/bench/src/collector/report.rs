@@ -1,11 +1,11 @@
 //! The results of `e2l bench collector`, as a table and as JSON or CSV.
 
-use crate::bars::{self, Bar, Verdict};
 use crate::collector::bare_reader::BareReader;
 use crate::collector::counted::Latency;
 use crate::collector::starts::StartTimes;
 use crate::collector::usage::Usage;
-use crate::figures::figure;
+use crate::format::bars::{self, Bar, Verdict};
+use crate::format::figures::figure;
 use e2l_cli::error::CliResult;
 use e2l_cli::output::{Cell, Column, Format, Listing, Style, Table};
 use serde::Serialize;

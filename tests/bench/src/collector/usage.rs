@@ -1,7 +1,7 @@
 //! Measures one process's CPU and memory over an interval.
 
-use crate::proc::ProcSample;
-use crate::threads::Threads;
+use crate::probe::process::ProcSample;
+use crate::probe::threads::Threads;
 use serde::Serialize;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};

@@ -1,11 +1,11 @@
 //! The suite's loads: saturation, overload and fixed rates.
 
 use super::Suite;
-use crate::args::LoadArgs;
-use crate::bars;
-use crate::figures::{figure, grouped, megabytes};
-use crate::markdown::Row;
-use crate::report::Report;
+use crate::format::bars;
+use crate::format::figures::{figure, grouped, megabytes};
+use crate::format::markdown::Row;
+use crate::load::report::Report;
+use crate::stage::load_args::LoadArgs;
 use e2l_cli::error::CliResult;
 
 impl Suite<'_> {

@@ -1,17 +1,17 @@
 //! What the suite measures besides loads: many connections, reads, a restart, and killed leaders.
 
 use super::Suite;
-use crate::args::LoadArgs;
-use crate::bars;
-use crate::failover::{FailoverReport, failover};
-use crate::figures::{figure, grouped, megabytes};
-use crate::idle::{IdleReport, idle};
-use crate::markdown::Row;
-use crate::month::{self, MonthReport, Reading, month};
-use crate::reads::{ReadsReport, reads};
-use crate::restart::{self, RestartReport, restart};
-use crate::stage::Stage;
-use crate::swarm::{SwarmReport, swarm};
+use crate::format::bars;
+use crate::format::figures::{figure, grouped, megabytes};
+use crate::format::markdown::Row;
+use crate::scenarios::connections::{ConnectionsReport, connections};
+use crate::scenarios::failover::{FailoverReport, failover};
+use crate::scenarios::idle::{IdleReport, idle};
+use crate::scenarios::month::{self, MonthReport, Reading, month};
+use crate::scenarios::reads::{ReadsReport, reads};
+use crate::scenarios::restart::{self, RestartReport, restart};
+use crate::stage::load_args::LoadArgs;
+use crate::stage::network::Stage;
 use e2l_cli::error::CliResult;
 use std::time::Duration;
 
@@ -48,10 +48,10 @@ impl Suite<'_> {
         let time = Duration::from_secs(self.sizes.seconds);
         let measured = self
             .scenario("connected", Stage::with_collectors(count, None), async |stage| {
-                swarm(stage, count, interval, time).await
+                connections(stage, count, interval, time).await
             })
             .await?;
-        let Some(report): Option<SwarmReport> = measured else {
+        let Some(report): Option<ConnectionsReport> = measured else {
             return Ok(());
         };
         let what = |what: &str| {
@@ -131,7 +131,7 @@ impl Suite<'_> {
             " ms",
             bars::HISTORY_P99,
         ));
-        let words = |read: &crate::reads::ReadReport| {
+        let words = |read: &crate::scenarios::reads::ReadReport| {
             format!(
                 "{}, {} ms ({} events each)",
                 figure(read.latency_ms.p50),

@@ -4,21 +4,22 @@
 //! reads two actors' keys. It approves without review, and therefore accepts only local development networks.
 
 mod deployment;
-mod place;
+mod network;
 mod report;
 mod round;
 mod watch;
 
 use super::contract::{SourceArgs, kept};
-use crate::demo::{DemoSource, StopSignal, own_name};
+use crate::commands::demo::{DemoSource, own_name};
 use crate::error::{CliError, CliResult};
 use crate::output::{Style, Terminal};
 use crate::say;
 use crate::settings::{Global, Surroundings, network_flag};
 use e2l_chaincode_builder::SourceTree;
-use place::DevPlace;
+use e2l_devnet::StopSignal;
+use network::DevNetwork;
 use report::Report;
-use round::{Bench, RoundEnd};
+use round::{Pipeline, RoundEnd};
 use std::path::Path;
 use watch::SourceWatch;
 
@@ -53,11 +54,11 @@ pub async fn dev(args: &DevArgs, global: &Global, around: &Surroundings<'_>) -> 
     })?;
     let format = global.format(around)?;
     let stop = StopSignal::new(None)?;
-    let Some(place) = DevPlace::enter(args, global, around, &directory, &stop).await? else {
+    let Some(network) = DevNetwork::enter(args, global, around, &directory, &stop).await? else {
         return Ok(());
     };
-    let bench = Bench {
-        place: &place,
+    let pipeline = Pipeline {
+        network: &network,
         name: args.name.as_deref(),
         kept: kept(),
         directory: &directory,
@@ -68,16 +69,16 @@ pub async fn dev(args: &DevArgs, global: &Global, around: &Surroundings<'_>) -> 
         stop: &stop,
     };
     let worked = if args.once {
-        once(&bench, source).await
+        once(&pipeline, source).await
     } else {
-        again_and_again(&bench, source).await
+        repeat(&pipeline, source).await
     };
-    let left = place.leave().await;
+    let left = network.leave().await;
     worked.and(left)
 }
 
-async fn once(bench: &Bench<'_>, source: SourceTree) -> CliResult<()> {
-    match bench.round(1, source, Vec::new()).await? {
+async fn once(pipeline: &Pipeline<'_>, source: SourceTree) -> CliResult<()> {
+    match pipeline.round(1, source, Vec::new()).await? {
         RoundEnd::Done => Ok(()),
         RoundEnd::Failed(error) => Err(error),
         RoundEnd::Stopped => Err(CliError::refused(
@@ -87,24 +88,24 @@ async fn once(bench: &Bench<'_>, source: SourceTree) -> CliResult<()> {
     }
 }
 
-async fn again_and_again(bench: &Bench<'_>, mut source: SourceTree) -> CliResult<()> {
-    let mut watch = SourceWatch::new(bench.directory.to_owned(), source.clone());
+async fn repeat(pipeline: &Pipeline<'_>, mut source: SourceTree) -> CliResult<()> {
+    let mut watch = SourceWatch::new(pipeline.directory.to_owned(), source.clone());
     let mut changed = Vec::new();
     for number in 1.. {
-        match bench.round(number, source, changed).await? {
+        match pipeline.round(number, source, changed).await? {
             RoundEnd::Stopped => return Ok(()),
-            RoundEnd::Done if number == 1 => hint(bench),
+            RoundEnd::Done if number == 1 => hint(pipeline),
             _ => {}
         }
         if number == 1 {
             let text = format!(
                 "Watching {}: what is saved is deployed. Ctrl-C ends it.",
-                shown(bench.directory)
+                shown(pipeline.directory)
             );
             say!("{}", Terminal::stderr().paint(Style::Dim, &text));
         }
         tokio::select! {
-            () = bench.stop.wait() => return Ok(()),
+            () = pipeline.stop.wait() => return Ok(()),
             found = watch.changed() => (source, changed) = found,
         }
     }
@@ -112,10 +113,10 @@ async fn again_and_again(bench: &Bench<'_>, mut source: SourceTree) -> CliResult
 }
 
 /// Prints the commands with which the deployed contract can be called.
-fn hint(bench: &Bench<'_>) {
-    let (e2l, network) = (own_name(), network_flag(bench.place.directory()));
+fn hint(pipeline: &Pipeline<'_>) {
+    let (e2l, flag) = (own_name(), network_flag(pipeline.network.directory()));
     let text = format!(
-        "Call it in another terminal: {e2l} chaincode list{network}, then {e2l} chaincode invoke|query{network} ..."
+        "Call it in another terminal: {e2l} chaincode list{flag}, then {e2l} chaincode invoke|query{flag} ..."
     );
     say!("{}", Terminal::stderr().paint(Style::Dim, &text));
 }

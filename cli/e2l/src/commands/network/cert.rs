@@ -6,13 +6,12 @@ mod renew;
 pub use renew::RenewArgs;
 
 use crate::error::{CliError, CliResult};
-use crate::network::collector_file::CollectorFile;
-use crate::network::deploy::{write_collector_file, write_profile};
-use crate::network::directory::{NetworkDir, read_genesis};
-use crate::network::profile::Profile;
 use crate::output::{Cell, Column, Format, Listing, Style, Table};
 use crate::settings::{Place, Settings};
 use e2l_client::PeerAddress;
+use e2l_devnet::CollectorFile;
+use e2l_devnet::{NetworkDir, read_genesis};
+use e2l_devnet::{write_collector_file, write_profile};
 use e2l_identity::{Authority, IdentityError, Validity};
 use e2l_ledger::{Member, Role, validate_name};
 use serde::Serialize;
@@ -286,15 +285,16 @@ fn add_context(out: &Path, home: &Home, member: &Member) -> CliResult<()> {
         return Ok(());
     }
     if role != Role::Collector {
-        return write_profile(out, &home.actor, role, home.joined.clone()).map(|_: Profile| ());
+        write_profile(out, &home.actor, role, home.joined.clone())?;
+        return Ok(());
     }
     let file = out.join("collector.toml");
     if file.exists() {
         return Ok(());
     }
-    write_collector_file(
+    Ok(write_collector_file(
         &file,
         &home.actor,
         &CollectorFile::new(&home.actor).with_contact(home.joined.as_ref()),
-    )
+    )?)
 }

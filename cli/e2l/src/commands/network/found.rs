@@ -9,12 +9,12 @@
 use super::{TermsArgs, tolerance};
 use crate::commands::proposal::authority_digest;
 use crate::contracts::file::ContractFile;
+use crate::contracts::genesis::find_components;
 use crate::error::{CliError, CliResult};
-use crate::network::deploy::{self, find_components, refuse};
-use crate::network::directory::{ActorFile, NEW_ACTOR_FILE, NetworkDir, read_genesis, write_json};
 use crate::output::{quoted, sanitise, shell_quote, stamp, wrapped};
 use crate::say;
 use crate::values::peer_address::peer_address;
+use e2l_devnet::{ActorFile, DevnetError, NEW_ACTOR_FILE, NetworkDir, read_genesis, write_json};
 use e2l_identity::{ActorPlan, Identity, install_genesis, unix_now};
 use e2l_ledger::{
     Approval, Genesis, GenesisError, GenesisFile, Limits, Suffrage, is_enrolment_authority, validate_name,
@@ -105,7 +105,7 @@ pub fn prepare(args: &PrepareArgs, actor: Option<String>) -> CliResult<()> {
         votes: !args.observer,
         collectors: 0,
     };
-    let file = deploy::prepare(&args.dir, &network, &plan, genesis.is_some())?;
+    let file = e2l_devnet::prepare(&args.dir, &network, &plan, genesis.is_some())?;
     let public = args.dir.join(format!("{}{ACTOR_FILE}", plan.name));
     write_json(&public, &file)?;
     say!(
@@ -122,7 +122,7 @@ pub fn prepare(args: &PrepareArgs, actor: Option<String>) -> CliResult<()> {
     }
     match &genesis {
         Some(genesis) => {
-            install_genesis(&args.dir, genesis, &components).map_err(refuse)?;
+            install_genesis(&args.dir, genesis, &components).map_err(DevnetError::from)?;
             say!(
                 "Compare the genesis's hash with several actors:\n  {}",
                 genesis.genesis.digest()
@@ -176,9 +176,9 @@ pub fn assemble(args: &AssembleArgs) -> CliResult<()> {
     let terms = args.terms.options(&own.network, voters)?.load()?;
     let genesis = terms
         .genesis(&actors, prepared.saturating_mul(1_000_000_000))
-        .map_err(refuse)?;
-    let admin =
-        Identity::load(&home.join("admin/admin.pem"), &home.join("admin/admin.key")).map_err(refuse)?;
+        .map_err(DevnetError::from)?;
+    let admin = Identity::load(&home.join("admin/admin.pem"), &home.join("admin/admin.key"))
+        .map_err(DevnetError::from)?;
     let path = args.dir.join(format!("{}{SIGNED_FILE}", own.actor.name));
     let signed = GenesisFile {
         version: GenesisFile::VERSION,
@@ -249,7 +249,7 @@ pub fn finish(args: &FinishArgs) -> CliResult<()> {
         &file.genesis.config.chaincodes,
         &ContractFile::of_genesis(&args.chaincode)?,
     )?;
-    install_genesis(&args.dir, &file, &components).map_err(refuse)?;
+    install_genesis(&args.dir, &file, &components).map_err(DevnetError::from)?;
     say!(
         "All founders have signed the network {}. The hash of its genesis is",
         own.network

@@ -14,12 +14,12 @@ mod tests;
 
 use crate::error::{CliError, CliResult};
 use crate::output::shell_quote;
-use crate::process::daemon::sibling;
 use crate::session::Session;
 use crate::settings::{Place, Settings};
 use crate::values::peer_address::peer_address;
 use crate::{say, unix_now_nano};
 use draft::Draft;
+use e2l_devnet::sibling;
 use e2l_ledger::proof::Report;
 use e2l_ledger::{Canonical, Certificate, Digest};
 use files::{Hex, ReportFile, SignedFile, VERSION};

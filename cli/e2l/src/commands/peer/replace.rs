@@ -2,10 +2,10 @@
 
 use crate::commands::proposal::{Lifetime, propose};
 use crate::error::{CliError, CliResult};
-use crate::network::deploy::write_signer_file;
 use crate::session::Session;
 use crate::session::peer_name::check_peer_name;
 use e2l_client::{LedgerClient, PeerAddress};
+use e2l_devnet::write_signer_file;
 use e2l_identity::{create_signing_key, read_signing_key};
 use e2l_ledger::governance::Change;
 use e2l_ledger::{Member, PeerPlace, PublicKey};

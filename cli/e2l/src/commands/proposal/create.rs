@@ -8,10 +8,10 @@ use super::readable::{only_removes, sole_change};
 use super::{labels, quorum};
 use crate::contracts::component::engine;
 use crate::error::{CliError, CliResult};
-use crate::files::digest::file_digest;
 use crate::session::Session;
 use crate::values::collector_name::collector_name;
 use crate::values::limits::{parse_setting, with_settings};
+use e2l_export::file_digest;
 use e2l_ledger::governance::{
     Change, GOVERNANCE, GovernanceProposal, MAX_NOTE, ProposalStatus, ProposedChange, Proposing, function,
 };
@@ -429,7 +429,7 @@ async fn last_certificate_of(session: &Session, text: &str) -> CliResult<Option<
 fn executable(text: &str) -> CliResult<Digest> {
     match text.parse() {
         Ok(digest) => Ok(digest),
-        Err(_) => file_digest(Path::new(text)),
+        Err(_) => Ok(file_digest(Path::new(text))?),
     }
 }
 

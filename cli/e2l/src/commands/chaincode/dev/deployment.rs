@@ -1,13 +1,13 @@
 //! Deploys a contract by an ordinary governance proposal: one actor proposes, the others approve. Each actor
 //! acts in a child process that reads only its own key.
 
-use super::place::DevPlace;
+use super::network::DevNetwork;
 use super::report::Report;
 use crate::commands::chaincode::contract::write_file;
+use crate::commands::demo::run_as;
 use crate::commands::proposal::record;
 use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
-use crate::process::as_actor::run_as;
 use e2l_ledger::Digest;
 use e2l_ledger::governance::{ProposalRecord, ProposalStatus};
 use std::ffi::OsStr;
@@ -33,33 +33,33 @@ pub(super) struct Deployed {
 /// The ledger refuses the proposal, the preparation or migration fails, or no peer answers. If an approval
 /// fails, the proposal is withdrawn.
 pub(super) async fn deploy(
-    place: &DevPlace,
+    network: &DevNetwork,
     component: &Component,
     name: &str,
     report: &Report,
 ) -> CliResult<Deployed> {
-    let config = place.session.current_config().await?;
-    let actors = place.actors(&config);
+    let config = network.session.current_config().await?;
+    let actors = network.actors(&config);
     let Some((proposer, others)) = actors.split_first() else {
         return Err(CliError::usage("no actor votes", "name another network"));
     };
-    let id = propose(place, component, name, proposer).await?;
+    let id = propose(network, component, name, proposer).await?;
     report.line("proposed", &format!("by {proposer}: {id}"));
-    match approve(place, &id, others).await {
+    match approve(network, &id, others).await {
         Ok(approved) => {
             if !approved.is_empty() {
                 report.line("approved", &format!("by {}", approved.join(", ")));
             }
-            in_force(&id, &prepared(place, &id, report).await?)
+            in_force(&id, &prepared(network, &id, report).await?)
         }
         Err(error) => {
-            withdraw(place, &id, others).await;
+            withdraw(network, &id, others).await;
             Err(error)
         }
     }
 }
 
-async fn propose(place: &DevPlace, component: &Component, name: &str, actor: &str) -> CliResult<Digest> {
+async fn propose(network: &DevNetwork, component: &Component, name: &str, actor: &str) -> CliResult<Digest> {
     let directory = tempfile::tempdir().map_err(|error| {
         let temporary = std::env::temp_dir();
         CliError::file("write to", &temporary, &error)
@@ -77,7 +77,7 @@ async fn propose(place: &DevPlace, component: &Component, name: &str, actor: &st
         "--expires-in".as_ref(),
         LIFETIME.as_ref(),
     ];
-    let said = run_as(place.directory(), actor, &arguments).await?;
+    let said = run_as(network.directory(), actor, &arguments).await?;
     said.parse().map_err(|_| {
         CliError::usage(
             format!("`e2l chaincode propose` answers with `{said}`, which is no proposal's id"),
@@ -87,50 +87,50 @@ async fn propose(place: &DevPlace, component: &Component, name: &str, actor: &st
 }
 
 /// Has actors approve until the proposal is no longer open. Returns the actors that approved.
-async fn approve<'a>(place: &DevPlace, id: &Digest, others: &'a [String]) -> CliResult<Vec<&'a str>> {
+async fn approve<'a>(network: &DevNetwork, id: &Digest, others: &'a [String]) -> CliResult<Vec<&'a str>> {
     let mut approved = Vec::new();
     for actor in others {
-        if !is_open(place, id).await? {
+        if !is_open(network, id).await? {
             break;
         }
-        decide(place, id, actor, "approve").await?;
+        decide(network, id, actor, "approve").await?;
         approved.push(actor.as_str());
     }
     Ok(approved)
 }
 
-async fn decide(place: &DevPlace, id: &Digest, actor: &str, word: &str) -> CliResult<()> {
+async fn decide(network: &DevNetwork, id: &Digest, actor: &str, word: &str) -> CliResult<()> {
     let id = id.to_string();
     let arguments: [&OsStr; 3] = ["proposal".as_ref(), word.as_ref(), id.as_ref()];
-    run_as(place.directory(), actor, &arguments).await.map(drop)
+    run_as(network.directory(), actor, &arguments).await.map(drop)
 }
 
-async fn is_open(place: &DevPlace, id: &Digest) -> CliResult<bool> {
-    let (record, block) = record(&place.session, id).await?;
+async fn is_open(network: &DevNetwork, id: &Digest) -> CliResult<bool> {
+    let (record, block) = record(&network.session, id).await?;
     Ok(record.is_open(block.header.height))
 }
 
 /// Tries to close a failed governance proposal by rejecting it, because an actor may have only eight open
 /// ones.
-async fn withdraw(place: &DevPlace, id: &Digest, others: &[String]) {
+async fn withdraw(network: &DevNetwork, id: &Digest, others: &[String]) {
     for actor in others {
-        if !is_open(place, id).await.unwrap_or(false) {
+        if !is_open(network, id).await.unwrap_or(false) {
             return;
         }
         // If this rejection fails, the next actor's may still close the proposal.
-        let _ = decide(place, id, actor, "reject").await;
+        let _ = decide(network, id, actor, "reject").await;
     }
 }
 
 /// Waits until the contract's preparation has ended, and returns the governance proposal's record.
-async fn prepared(place: &DevPlace, id: &Digest, report: &Report) -> CliResult<ProposalRecord> {
-    let mut told = false;
+async fn prepared(network: &DevNetwork, id: &Digest, report: &Report) -> CliResult<ProposalRecord> {
+    let mut reported = false;
     loop {
-        let (record, block) = record(&place.session, id).await?;
+        let (record, block) = record(&network.session, id).await?;
         if !matches!(record.outcome, ProposalStatus::Preparing { .. }) {
             return Ok(record);
         }
-        if !std::mem::replace(&mut told, true) {
+        if !std::mem::replace(&mut reported, true) {
             report.line("prepares", &record.status_at(block.header.height));
         }
         tokio::time::sleep(RECHECK).await;

@@ -1,16 +1,16 @@
 //! One round: build, test, deploy.
 
 use super::deployment::deploy;
-use super::place::DevPlace;
+use super::network::DevNetwork;
 use super::report::{Report, RoundView};
 use crate::commands::chaincode::contract::out_path;
 use crate::commands::chaincode::test::{Tally, test_source};
 use crate::contracts::component::Component;
-use crate::demo::StopSignal;
 use crate::error::{CliError, CliResult};
 use crate::output::{Terminal, sanitise};
 use crate::say;
 use e2l_chaincode_builder::{BuildError, Onlooker, SourceTree, build_watched};
+use e2l_devnet::StopSignal;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,8 +26,8 @@ pub(super) enum RoundEnd {
 }
 
 /// The state that all rounds share.
-pub(super) struct Bench<'a> {
-    pub place: &'a DevPlace,
+pub(super) struct Pipeline<'a> {
+    pub network: &'a DevNetwork,
     /// Name to deploy under; the contract's own unless given.
     pub name: Option<&'a str>,
     /// The cache directory for intermediate build artefacts.
@@ -37,7 +37,7 @@ pub(super) struct Bench<'a> {
     pub stop: &'a StopSignal,
 }
 
-impl Bench<'_> {
+impl Pipeline<'_> {
     /// Builds, tests and deploys `source`. A failed step is reported and returned as [`RoundEnd::Failed`].
     ///
     /// # Errors
@@ -94,7 +94,7 @@ impl Bench<'_> {
         // The first build is slow, so it shows the compiler's progress.
         let quiet = view.round > 1;
         let stop = self.stop.clone();
-        let place = format!("what is built from {}", self.directory.display());
+        let origin = format!("what is built from {}", self.directory.display());
         let component = blocking(move || {
             let colour = Terminal::stderr().colour;
             let mut onlooker = Onlooker {
@@ -104,7 +104,7 @@ impl Bench<'_> {
                 stopped: &|| stop.is_set(),
             };
             let built = build_watched(&source, kept.as_deref(), &mut onlooker).map_err(unbuilt)?;
-            Component::admit(built.component, &place)
+            Component::admit(built.component, &origin)
         })
         .await?;
         let name = self.name.unwrap_or(&component.name);
@@ -144,17 +144,17 @@ impl Bench<'_> {
                 "correct the contract, or what its cases expect",
             ));
         }
-        let told = match steps {
+        let summary = match steps {
             0 => "none: write tests/NAME.toml (`e2l chaincode test --help`)".to_owned(),
             _ => format!("{steps} steps passed in {}", seconds(began.elapsed())),
         };
-        self.report.line("tests", &told);
+        self.report.line("tests", &summary);
         Ok(())
     }
 
     async fn deploy(&self, view: &mut RoundView, component: &Component) -> CliResult<()> {
         let name = self.name.unwrap_or(&component.name);
-        let config = self.place.session.current_config().await?;
+        let config = self.network.session.current_config().await?;
         let active = config.chaincode(name);
         if active.is_some_and(|active| active.digest == component.digest) {
             view.result = "unchanged";
@@ -162,7 +162,7 @@ impl Bench<'_> {
                 .good("unchanged", "the ledger executes this digest already");
             return Ok(());
         }
-        let deployed = deploy(self.place, component, name, &self.report).await?;
+        let deployed = deploy(self.network, component, name, &self.report).await?;
         view.result = "deployed";
         view.proposal = Some(deployed.proposal.to_string());
         view.active_from = Some(deployed.from_height);

@@ -14,18 +14,18 @@ const SHARE: u32 = 20;
 /// Polls the whole source tree, so that exactly the files that are built count as changes.
 pub(super) struct SourceWatch {
     directory: PathBuf,
-    settling: Settling,
+    debouncer: Debouncer,
 }
 
 impl SourceWatch {
     /// Watches the crate in `directory` for differences from `known`.
     pub fn new(directory: PathBuf, known: SourceTree) -> Self {
-        let settling = Settling {
+        let debouncer = Debouncer {
             known,
             before: None,
             unreadable: None,
         };
-        Self { directory, settling }
+        Self { directory, debouncer }
     }
 
     /// Waits until the source has changed. Returns the new source and the names of the changed files.
@@ -36,12 +36,12 @@ impl SourceWatch {
             let began = Instant::now();
             let seen = self.look().await.map_err(|error| error.to_string());
             pause = EVERY.max(began.elapsed() * SHARE);
-            match self.settling.see(seen) {
-                Seen::Nothing => {}
-                Seen::Unreadable(why) => {
+            match self.debouncer.see(seen) {
+                Poll::Nothing => {}
+                Poll::Unreadable(why) => {
                     say!("the source cannot be read: {why}; it is built when it can be");
                 }
-                Seen::Changed(names) => return (self.settling.known.clone(), names),
+                Poll::Changed(names) => return (self.debouncer.known.clone(), names),
             }
         }
     }
@@ -55,7 +55,7 @@ impl SourceWatch {
 
 /// The result of one poll.
 #[derive(Debug, PartialEq, Eq)]
-enum Seen {
+enum Poll {
     /// The source is unchanged, or is still being saved.
     Nothing,
     /// Two polls in a row failed for this reason. Reported once.
@@ -65,7 +65,7 @@ enum Seen {
 }
 
 /// Debounces changes: a change counts when two polls in a row read the same source, so saving has finished.
-struct Settling {
+struct Debouncer {
     /// The source that was last built.
     known: SourceTree,
     /// The changed source of the previous poll, which awaits confirmation.
@@ -74,8 +74,8 @@ struct Settling {
     unreadable: Option<(String, bool)>,
 }
 
-impl Settling {
-    fn see(&mut self, seen: Result<SourceTree, String>) -> Seen {
+impl Debouncer {
+    fn see(&mut self, seen: Result<SourceTree, String>) -> Poll {
         let seen = match seen {
             Ok(seen) => seen,
             Err(why) => return self.fail(why),
@@ -83,32 +83,32 @@ impl Settling {
         self.unreadable = None;
         if seen == self.known {
             self.before = None;
-            return Seen::Nothing;
+            return Poll::Nothing;
         }
         if self.before.as_ref() != Some(&seen) {
             self.before = Some(seen);
-            return Seen::Nothing;
+            return Poll::Nothing;
         }
         self.before = None;
         let names = differing(&self.known, &seen);
         self.known = seen;
-        Seen::Changed(names)
+        Poll::Changed(names)
     }
 
     /// Notes a failed poll. A single failure is ignored, because a file is briefly missing while an editor
     /// replaces it.
-    fn fail(&mut self, why: String) -> Seen {
+    fn fail(&mut self, why: String) -> Poll {
         self.before = None;
         match &mut self.unreadable {
             Some((said, told)) if *said == why => {
                 if std::mem::replace(told, true) {
-                    return Seen::Nothing;
+                    return Poll::Nothing;
                 }
-                Seen::Unreadable(why)
+                Poll::Unreadable(why)
             }
             _ => {
                 self.unreadable = Some((why, false));
-                Seen::Nothing
+                Poll::Nothing
             }
         }
     }
@@ -139,27 +139,27 @@ mod tests {
         SourceTree::read(place).unwrap()
     }
 
-    fn settling(known: SourceTree) -> Settling {
-        SourceWatch::new(PathBuf::new(), known).settling
+    fn debouncer(known: SourceTree) -> Debouncer {
+        SourceWatch::new(PathBuf::new(), known).debouncer
     }
 
     #[test]
     fn what_is_seen_twice_is_a_change_and_what_is_half_saved_is_none() {
         let place = tempfile::tempdir().unwrap();
         let known = save(place.path(), &[("Cargo.toml", "[package]"), ("lib.rs", "one")]);
-        let mut settling = settling(known.clone());
-        assert_eq!(settling.see(Ok(known)), Seen::Nothing);
+        let mut debouncer = debouncer(known.clone());
+        assert_eq!(debouncer.see(Ok(known)), Poll::Nothing);
         let half = save(place.path(), &[("lib.rs", "")]);
-        assert_eq!(settling.see(Ok(half)), Seen::Nothing);
+        assert_eq!(debouncer.see(Ok(half)), Poll::Nothing);
         let whole = save(place.path(), &[("lib.rs", "two"), ("new.rs", "new")]);
-        assert_eq!(settling.see(Ok(whole.clone())), Seen::Nothing);
+        assert_eq!(debouncer.see(Ok(whole.clone())), Poll::Nothing);
         let names = ["lib.rs", "new.rs"].map(str::to_owned).to_vec();
-        assert_eq!(settling.see(Ok(whole.clone())), Seen::Changed(names));
-        assert_eq!(settling.see(Ok(whole)), Seen::Nothing);
+        assert_eq!(debouncer.see(Ok(whole.clone())), Poll::Changed(names));
+        assert_eq!(debouncer.see(Ok(whole)), Poll::Nothing);
         fs::remove_file(place.path().join("new.rs")).unwrap();
         let fewer = SourceTree::read(place.path()).unwrap();
-        assert_eq!(settling.see(Ok(fewer.clone())), Seen::Nothing);
-        assert_eq!(settling.see(Ok(fewer)), Seen::Changed(vec!["new.rs".to_owned()]));
+        assert_eq!(debouncer.see(Ok(fewer.clone())), Poll::Nothing);
+        assert_eq!(debouncer.see(Ok(fewer)), Poll::Changed(vec!["new.rs".to_owned()]));
     }
 
     #[test]
@@ -167,9 +167,9 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let known = save(place.path(), &[("Cargo.toml", "[package]")]);
         let other = save(place.path(), &[("Cargo.toml", "[package] # other")]);
-        let mut settling = settling(known.clone());
+        let mut debouncer = debouncer(known.clone());
         for seen in [other.clone(), known, other] {
-            assert_eq!(settling.see(Ok(seen)), Seen::Nothing);
+            assert_eq!(debouncer.see(Ok(seen)), Poll::Nothing);
         }
     }
 
@@ -177,13 +177,13 @@ mod tests {
     fn a_source_that_stays_unreadable_is_told_once() {
         let place = tempfile::tempdir().unwrap();
         let known = save(place.path(), &[("Cargo.toml", "[package]")]);
-        let mut settling = settling(known.clone());
+        let mut debouncer = debouncer(known.clone());
         let gone = || Err("gone".to_owned());
-        assert_eq!(settling.see(gone()), Seen::Nothing);
-        assert_eq!(settling.see(gone()), Seen::Unreadable("gone".to_owned()));
-        assert_eq!(settling.see(gone()), Seen::Nothing);
-        assert_eq!(settling.see(Ok(known)), Seen::Nothing);
-        assert_eq!(settling.see(gone()), Seen::Nothing, "it may be back in a moment");
+        assert_eq!(debouncer.see(gone()), Poll::Nothing);
+        assert_eq!(debouncer.see(gone()), Poll::Unreadable("gone".to_owned()));
+        assert_eq!(debouncer.see(gone()), Poll::Nothing);
+        assert_eq!(debouncer.see(Ok(known)), Poll::Nothing);
+        assert_eq!(debouncer.see(gone()), Poll::Nothing, "it may be back in a moment");
     }
 
     #[tokio::test]

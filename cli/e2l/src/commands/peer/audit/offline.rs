@@ -3,9 +3,9 @@
 
 use super::Finding;
 use crate::error::{CliError, CliResult};
-use crate::process::daemon::sibling;
 use crate::session::Session;
 use e2l_daemon::pipe::{Frame, FrameError, read_frame, write_frame};
+use e2l_devnet::sibling;
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange};
 use std::ffi::OsStr;

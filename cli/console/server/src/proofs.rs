@@ -1,0 +1,334 @@
+//! Passes the peers' proofs through to the browser unverified. The page verifies them itself.
+
+use crate::backend::{Failure, FailureKind};
+use crate::response::{Problem, QueryResult, bad_request, failed, parameters};
+use crate::state::Console;
+use axum::extract::State;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use axum::{Json, Router};
+use bytes::Bytes;
+use e2l_client::{LedgerClient, VerifyError};
+use e2l_ledger::StateKey;
+use e2l_reader::proof_file::ProofFile;
+use e2l_reader::{Heights, Source};
+use e2l_transport::wire::GetLogPageRequest;
+use futures::{StreamExt, TryStreamExt};
+use serde::Deserialize;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use utoipa::{IntoParams, IntoResponses, OpenApi};
+
+/// The most log pages in one request.
+const MOST_PAGES: usize = 64;
+/// The most bytes of all log pages of one request. A peer ends a page after 2 MiB.
+const MOST_BYTES: usize = 256 << 20;
+
+/// This module's part of `openapi.json`.
+#[derive(OpenApi)]
+#[openapi(paths(
+    block,
+    receipt,
+    logs,
+    transaction,
+    checkpoint,
+    state,
+    changes,
+    ancestry,
+    evidence,
+    pause
+))]
+pub struct Description;
+
+/// Returns one route for each method of [`Source`].
+pub fn routes() -> Router<Console> {
+    Router::new()
+        .route("/block", get(block))
+        .route("/receipt", get(receipt))
+        .route("/logs", get(logs))
+        .route("/transaction", get(transaction))
+        .route("/checkpoint", get(checkpoint))
+        .route("/state", get(state))
+        .route("/changes", get(changes))
+        .route("/ancestry", get(ancestry))
+        .route("/evidence", get(evidence))
+        .route("/pause", get(pause))
+}
+
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "it only describes the answers in openapi.json")]
+enum Proofs {
+    /// Parts, each after its length (u32, little-endian). They are NOT verified: docs/spec/proofs.md says how to do that.
+    #[response(status = 200, content_type = "application/octet-stream")]
+    Parts(String),
+    /// The question cannot be read.
+    #[response(status = 400)]
+    Malformed(Problem),
+    /// The peer does not have it.
+    #[response(status = 404)]
+    Missing(Problem),
+    /// No peer answers.
+    #[response(status = 502)]
+    NoPeer(Problem),
+}
+
+type Answer = Result<Response, Response>;
+
+fn parts(parts: impl IntoIterator<Item = Bytes>) -> Response {
+    let mut content = Vec::new();
+    for part in parts {
+        // No message of a peer is as long as 4 GiB.
+        content.extend((part.len() as u32).to_le_bytes());
+        content.extend_from_slice(&part);
+    }
+    ([(CONTENT_TYPE, "application/octet-stream")], content).into_response()
+}
+
+fn unreadable(what: &str) -> Response {
+    bad_request(format!("{what} cannot be read"))
+}
+
+/// Returns a function that turns an error of the client into a response.
+fn peer_failed(console: &Console) -> impl Fn(VerifyError) -> Response {
+    |error| failed(console.backend().explain(error))
+}
+
+fn client(console: &Console) -> &LedgerClient {
+    console.backend().client()
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfBlock {
+    /// Height of a final block.
+    height: u64,
+}
+
+/// A block, and the proof that it is final.
+#[utoipa::path(get, path = "/api/v1/proofs/block", params(OfBlock), responses(Proofs))]
+async fn block(State(console): State<Console>, query: QueryResult<OfBlock>) -> Answer {
+    let height = parameters(query).map_err(bad_request)?.height;
+    let sent = Source::block(client(&console), height)
+        .await
+        .map_err(peer_failed(&console))?;
+    Ok(parts([sent.block, sent.finality]))
+}
+
+#[derive(Deserialize)]
+struct OfReceipt {
+    transaction: String,
+}
+
+/// The receipt of a transaction.
+#[utoipa::path(get, path = "/api/v1/proofs/receipt", responses(Proofs),
+    params(("transaction" = String, Query, pattern = "^[0-9a-fA-F]{64}$")))]
+async fn receipt(State(console): State<Console>, query: QueryResult<OfReceipt>) -> Answer {
+    let id = parameters(query).map_err(bad_request)?.transaction.parse();
+    let id = id.map_err(|_| unreadable("the transaction's id"))?;
+    Ok(parts([Source::receipt(client(&console), &id)
+        .await
+        .map_err(peer_failed(&console))?]))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfLogs {
+    /// Separated by commas, each as `CHAINCODE.LOG.FROM.LIMIT` with the two names in hexadecimal.
+    #[param(
+        pattern = r"^([2-7][0-9a-f])+\.([0-9a-f]{2})+\.[0-9]{1,18}\.[0-9]{1,4}(,([2-7][0-9a-f])+\.([0-9a-f]{2})+\.[0-9]{1,18}\.[0-9]{1,4}){0,63}$"
+    )]
+    pages: String,
+}
+
+/// Pages of logs, one part each. A request costs a browser more than verifying a small page, so it takes several.
+#[utoipa::path(get, path = "/api/v1/proofs/logs", params(OfLogs), responses(Proofs))]
+async fn logs(State(console): State<Console>, query: QueryResult<OfLogs>) -> Answer {
+    let requests = requests(&parameters(query).map_err(bad_request)?.pages)
+        .ok_or_else(|| unreadable("the list of pages"))?;
+    let kept = AtomicUsize::new(0);
+    let sent = futures::stream::iter(requests).map(|request| all_pages(&console, request, &kept));
+    let sent = sent
+        .buffered(LedgerClient::SMALL_PAGES_AT_ONCE)
+        .try_concat()
+        .await;
+    Ok(parts(sent.map_err(failed)?))
+}
+
+/// Parses a list of pages. Consecutive pages that differ only in their log share a request to the peer.
+fn requests(pages: &str) -> Option<Vec<GetLogPageRequest>> {
+    let mut requests: Vec<GetLogPageRequest> = Vec::new();
+    for page in pages.splitn(MOST_PAGES, ',') {
+        let mut fields = page.splitn(4, '.');
+        let next = GetLogPageRequest {
+            chaincode: String::from_utf8(hex::decode(fields.next()?).ok()?).ok()?,
+            log: hex::decode(fields.next()?).ok()?.into(),
+            from: fields.next()?.parse().ok()?,
+            limit: fields.next()?.parse().ok()?,
+            more_logs: Vec::new(),
+        };
+        match requests.last_mut() {
+            Some(last)
+                if (&last.chaincode, last.from, last.limit) == (&next.chaincode, next.from, next.limit) =>
+            {
+                last.more_logs.push(next.log)
+            }
+            _ => requests.push(next),
+        }
+    }
+    Some(requests)
+}
+
+/// Fetches one page for each log of a request, and asks again for the logs that the peer leaves out.
+async fn all_pages(
+    console: &Console,
+    mut request: GetLogPageRequest,
+    kept: &AtomicUsize,
+) -> Result<Vec<Bytes>, Failure> {
+    let mut pages = Vec::new();
+    loop {
+        let reply = client(console).log_page(request.clone()).await;
+        let mut reply = reply.map_err(|error| console.backend().explain(error.into()))?;
+        reply.more_proofs.truncate(request.more_logs.len());
+        request.more_logs.drain(..reply.more_proofs.len());
+        for page in std::iter::once(&reply.proof).chain(&reply.more_proofs) {
+            pages.push(keep(page, kept)?);
+        }
+        if request.more_logs.is_empty() {
+            return Ok(pages);
+        }
+        request.log = request.more_logs.remove(0);
+    }
+}
+
+/// Copies a page, and adds its length to `kept`. A slice would keep the peer's whole answer in memory, however that is padded.
+fn keep(page: &[u8], kept: &AtomicUsize) -> Result<Bytes, Failure> {
+    if kept.fetch_add(page.len(), Ordering::Relaxed) + page.len() > MOST_BYTES {
+        let what = format!(
+            "the peer sends more than {} MiB of pages for one request",
+            MOST_BYTES >> 20
+        );
+        return Err(Failure::new(
+            FailureKind::NotProven,
+            what,
+            "ask another actor's peer",
+        ));
+    }
+    Ok(Bytes::copy_from_slice(page))
+}
+
+/// The whole id of the transaction that begins with these digits. The answer has no part if the peer finds none.
+#[utoipa::path(get, path = "/api/v1/proofs/transaction", params(("transaction" = String, Query)), responses(Proofs))]
+async fn transaction(State(console): State<Console>, query: QueryResult<OfReceipt>) -> Answer {
+    let prefix = parameters(query).map_err(bad_request)?.transaction;
+    let id = console.backend().transaction_id(&prefix).await.map_err(failed)?;
+    Ok(parts(id.map(|id| id.0.to_vec().into())))
+}
+
+/// The proof that a block is final, as a file for `e2l verify`.
+#[utoipa::path(get, path = "/api/v1/proofs/checkpoint", params(OfBlock), responses((status = 200, body = Object),
+    (status = 400, body = Problem), (status = 404, body = Problem), (status = 502, body = Problem)))]
+async fn checkpoint(
+    State(console): State<Console>,
+    query: QueryResult<OfBlock>,
+) -> Result<Json<ProofFile>, Response> {
+    let height = parameters(query).map_err(bad_request)?.height;
+    let file = console.backend().finality_proof(height).await;
+    file.map(Json).map_err(failed)
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfState {
+    /// A key of the state, in hexadecimal.
+    #[param(pattern = "^([0-9a-fA-F]{2})*$")]
+    key: String,
+}
+
+/// A value of the state.
+#[utoipa::path(get, path = "/api/v1/proofs/state", params(OfState), responses(Proofs))]
+async fn state(State(console): State<Console>, query: QueryResult<OfState>) -> Answer {
+    let key = hex::decode(parameters(query).map_err(bad_request)?.key).map_err(|_| unreadable("the key"))?;
+    let sent = Source::state_value(client(&console), &StateKey::from_bytes(key)).await;
+    Ok(parts([sent.map_err(peer_failed(&console))?]))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfChanges {
+    /// Only changes that came into force above this height.
+    #[param(minimum = 0)]
+    after: i64,
+    /// Changes of epochs above this one are sent whatever their height.
+    #[param(minimum = 0)]
+    epoch: i64,
+}
+
+/// Changes of the configuration, one part each.
+#[utoipa::path(get, path = "/api/v1/proofs/changes", params(OfChanges), responses(Proofs))]
+async fn changes(State(console): State<Console>, query: QueryResult<OfChanges>) -> Answer {
+    let OfChanges { after, epoch } = parameters(query).map_err(bad_request)?;
+    let after = u64::try_from(after).map_err(|_| unreadable("the height"))?;
+    let epoch = u64::try_from(epoch).map_err(|_| unreadable("the epoch"))?;
+    Source::config_changes(client(&console), after, epoch)
+        .await
+        .map(parts)
+        .map_err(peer_failed(&console))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct OfAncestry {
+    /// Separated by commas, each as `HEIGHT-COUNT`.
+    #[param(pattern = "^[0-9]{1,18}-[0-9]{1,4}(,[0-9]{1,18}-[0-9]{1,4}){0,3}$")]
+    ranges: String,
+}
+
+/// The proof that headers lie below the newest one.
+#[utoipa::path(get, path = "/api/v1/proofs/ancestry", params(OfAncestry), responses(Proofs))]
+async fn ancestry(State(console): State<Console>, query: QueryResult<OfAncestry>) -> Answer {
+    let range = |text: &str| {
+        let (from, count) = text.split_once('-')?;
+        Some(Heights {
+            from: from.parse().ok()?,
+            count: count.parse().ok()?,
+        })
+    };
+    let ranges: Option<Vec<Heights>> = parameters(query)
+        .map_err(bad_request)?
+        .ranges
+        .split(',')
+        .map(range)
+        .collect();
+    let ranges = ranges.ok_or_else(|| unreadable("the heights"))?;
+    Ok(parts([Source::ancestry(client(&console), &ranges)
+        .await
+        .map_err(peer_failed(&console))?]))
+}
+
+/// Proofs that members have contradicted themselves, one part each.
+#[utoipa::path(get, path = "/api/v1/proofs/evidence", responses(Proofs))]
+async fn evidence(State(console): State<Console>) -> Answer {
+    Source::evidence(client(&console))
+        .await
+        .map(parts)
+        .map_err(peer_failed(&console))
+}
+
+/// Answers with no part after a moment, in which a peer that is behind can catch up.
+#[utoipa::path(get, path = "/api/v1/proofs/pause", responses(Proofs))]
+async fn pause(State(console): State<Console>) -> Response {
+    client(&console).pause().await;
+    parts([])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pages_of_one_request_are_bounded_together() {
+        let kept = AtomicUsize::new(MOST_BYTES - 3);
+        assert_eq!(keep(b"one", &kept).unwrap(), "one");
+        assert!(keep(b"two", &kept).is_err());
+    }
+}

@@ -1,0 +1,54 @@
+//! Error responses, and the parsing of query strings.
+
+use crate::backend::{Failure, FailureKind};
+use axum::Json;
+use axum::extract::Query;
+use axum::extract::rejection::QueryRejection;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+/// Why there is no answer.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct Problem {
+    /// What went wrong.
+    error: String,
+    /// What to do next.
+    next: String,
+}
+
+/// Responds with a [`Problem`], and the status of the failure's kind.
+pub fn failed(failure: Failure) -> Response {
+    let status = match failure.kind {
+        FailureKind::Malformed => StatusCode::BAD_REQUEST,
+        FailureKind::NotFound => StatusCode::NOT_FOUND,
+        FailureKind::Unreachable => StatusCode::BAD_GATEWAY,
+        FailureKind::NotProven => StatusCode::SERVICE_UNAVAILABLE,
+    };
+    let problem = Problem {
+        error: failure.message,
+        next: failure.next_step,
+    };
+    (status, Json(problem)).into_response()
+}
+
+/// Responds with 502, for requests that always have an answer unless the peer is unreachable or lies.
+pub fn bad_gateway(failure: Failure) -> Response {
+    (StatusCode::BAD_GATEWAY, failed(failure)).into_response()
+}
+
+/// Responds with 400.
+pub fn bad_request(message: String) -> Response {
+    failed(Failure::malformed(message))
+}
+
+/// The parsed query string, or the reason why it is malformed.
+pub type QueryResult<T> = Result<Query<T>, QueryRejection>;
+
+/// Returns the parameters of a query string, or the message for a malformed one.
+pub fn parameters<T>(query: QueryResult<T>) -> Result<T, String> {
+    query
+        .map(|Query(parameters)| parameters)
+        .map_err(|rejection| rejection.body_text())
+}

@@ -1,0 +1,85 @@
+//! The state that all request handlers share.
+
+use crate::backend::Backend;
+use rand::Rng;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+
+/// The server's state, which all request handlers share. Cheap to clone.
+#[derive(Clone)]
+pub struct Console(Arc<Shared>);
+
+struct Shared {
+    backend: Box<dyn Backend>,
+    address: SocketAddr,
+    /// Secret that every request for data must carry: the page sends it in the path, scripts in the header `Authorization`.
+    key: String,
+    has_page: bool,
+    /// The actor or collector whose recordings count. `None` means all.
+    recorded_by: Option<String>,
+}
+
+impl Console {
+    /// Creates the state for a server on `listener`, with a new random key. Without `has_page`, only the API
+    /// is served.
+    ///
+    /// # Errors
+    /// The listener has no address.
+    pub fn new(
+        backend: impl Backend,
+        listener: &TcpListener,
+        has_page: bool,
+        recorded_by: Option<String>,
+    ) -> std::io::Result<Self> {
+        let address = listener.local_addr()?;
+        let key: [u8; 16] = rand::rng().random();
+        Ok(Self(Arc::new(Shared {
+            backend: Box::new(backend),
+            address,
+            key: hex::encode(key),
+            has_page,
+            recorded_by,
+        })))
+    }
+
+    pub(crate) fn socket_address(&self) -> SocketAddr {
+        self.0.address
+    }
+
+    pub(crate) fn has_page(&self) -> bool {
+        self.0.has_page
+    }
+
+    pub(crate) fn recorded_by(&self) -> Option<&str> {
+        self.0.recorded_by.as_deref()
+    }
+
+    /// Returns the base URL, such as `http://127.0.0.1:7700`.
+    pub fn address(&self) -> String {
+        match self.0.address.ip().is_unspecified() {
+            true => format!("http://127.0.0.1:{}", self.0.address.port()),
+            false => format!("http://{}", self.0.address),
+        }
+    }
+
+    /// Returns the URL that gives a browser the key. The URLs of views do not contain the key.
+    pub fn entrance(&self) -> String {
+        format!("{}/enter/{}", self.address(), self.0.key)
+    }
+
+    /// Returns the key, which scripts send as a bearer token.
+    pub fn key(&self) -> &str {
+        &self.0.key
+    }
+
+    /// Returns the path prefix under which the page requests data. Event streams and downloads cannot send
+    /// the key in a header.
+    pub(crate) fn keyed_path(&self) -> String {
+        format!("/key/{}", self.0.key)
+    }
+
+    pub(crate) fn backend(&self) -> &dyn Backend {
+        &*self.0.backend
+    }
+}

@@ -1,0 +1,164 @@
+//! Checks an export offline: the digests of its files and, if it has proofs, every row.
+
+use crate::columns::Table;
+use crate::digest::file_digest;
+use crate::error::{ExportError, Result};
+use crate::manifest::{DayFile, MANIFEST, Manifest};
+use crate::proofs::{
+    CHANGES, EXTENSION, ExportSource, HEAD, PROOFS, ROWS, check_age, events_on, proof_dir, read_changes,
+};
+use crate::rows::write_day;
+use e2l_ledger::event::Day;
+use e2l_ledger::proof::Anchor;
+use e2l_reader::proof_file::{FileError, ProofKind};
+use e2l_reader::{Unproven, Verifier};
+use e2l_text::quoted;
+use e2l_usage::Gatherer;
+use std::collections::BTreeSet;
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+
+/// Checks that every file is unchanged, and that the block is final. If the export has proofs, it also
+/// checks that the rows are those of the ledger.
+///
+/// `directory` holds the manifest. `progress` is called after each file with the number of files checked.
+///
+/// # Errors
+/// The first check that fails.
+pub fn verify(
+    manifest: &Manifest,
+    directory: &Path,
+    genesis: &Anchor,
+    mut progress: impl FnMut(u64),
+) -> Result<()> {
+    let refused =
+        |what: String| ExportError::invalid(what, "do not rely on it: export again, or ask whoever sent it");
+    if manifest.network != *genesis.network() {
+        return Err(refused("it is of another network than the genesis".to_owned()));
+    }
+    if manifest.rows_of == Table::Events && manifest.recorded_by.as_ref().is_some_and(|by| by.contains('/')) {
+        return Err(refused(
+            "no export of events is limited to one collector".to_owned(),
+        ));
+    }
+    let as_of = manifest
+        .as_of
+        .as_ref()
+        .filter(|proof| proof.kind == ProofKind::Checkpoint)
+        .ok_or_else(|| refused("it does not prove as of which block it is".to_owned()))?;
+    as_of
+        .verify(genesis)
+        .map_err(|error: FileError| refused(format!("its block is not proven: {}", quoted(error))))?;
+    if !manifest.files.is_sorted_by(|one, next| one.day < next.day) {
+        return Err(refused("its days are repeated or out of order".to_owned()));
+    }
+    let listed: BTreeSet<PathBuf> = manifest
+        .files
+        .iter()
+        .map(|file| directory.join(&file.path))
+        .collect();
+    if let Some(other) = data_files(directory)?.difference(&listed).next() {
+        return Err(refused(format!(
+            "{} is not of this export, and would be read with it",
+            other.display()
+        )));
+    }
+    let changes = futures::executor::block_on(read_changes(directory, genesis))?;
+    for (number, file) in (1..).zip(&manifest.files) {
+        // Nothing outside of the export is read, whatever the manifest says.
+        let path = Path::new(&file.path);
+        if path
+            .components()
+            .any(|part| !matches!(part, Component::Normal(_)))
+        {
+            return Err(refused(format!(
+                "it names `{}`, which is not within it",
+                quoted(&file.path)
+            )));
+        }
+        let path = directory.join(path);
+        if file_digest(&path)? != file.blake3 || path.metadata()?.len() != file.bytes {
+            return Err(refused(format!(
+                "{} was changed after it was written",
+                path.display()
+            )));
+        }
+        if manifest.proofs {
+            futures::executor::block_on(verify_day(directory, manifest, file, &changes))?;
+        }
+        progress(number);
+    }
+    Ok(())
+}
+
+/// Lists every file below a directory except the manifest and the proofs.
+fn data_files(directory: &Path) -> Result<BTreeSet<PathBuf>> {
+    let (mut found, mut left) = (BTreeSet::new(), vec![directory.to_owned()]);
+    while let Some(place) = left.pop() {
+        let entries = std::fs::read_dir(&place).map_err(|error| ExportError::file("read", &place, error))?;
+        for entry in entries {
+            let entry = entry.map_err(|error| ExportError::file("read", &place, error))?;
+            let kind = entry
+                .file_type()
+                .map_err(|error| ExportError::file("read", &place, error))?;
+            let path = entry.path();
+            if kind.is_dir() {
+                left.push(path);
+            } else if !kind.is_file() {
+                // Reading a pipe, or a link to a device, would never end.
+                return Err(ExportError::invalid(
+                    format!("{} is not a regular file", path.display()),
+                    "do not rely on the export: ask whoever sent it",
+                ));
+            } else if !(path.starts_with(directory.join(PROOFS))
+                && path.extension() == Some(EXTENSION.as_ref()))
+            {
+                found.insert(path);
+            }
+        }
+    }
+    found.remove(&directory.join(MANIFEST));
+    Ok(found)
+}
+
+/// Computes a file again from the export's proofs, and compares it with the manifest. `changes` comes from [`read_changes`].
+///
+/// # Errors
+/// A proof is missing, false or older than the manifest's block; the rows differ.
+async fn verify_day(export: &Path, manifest: &Manifest, file: &DayFile, changes: &Anchor) -> Result<()> {
+    const NEXT_STEP: &str =
+        "do not rely on it: ask for the whole export, and use the release of e2l that wrote it";
+    let refused =
+        |why: String| ExportError::invalid(format!("{} is NOT proven: {why}", quoted(&file.path)), NEXT_STEP);
+    let day = Day::parse(&file.day).filter(|day| manifest.path(*day) == file.path);
+    let day = day.ok_or_else(|| refused("its path is not that of its day".to_owned()))?;
+    if changes.newest_from() < file.configuration_from {
+        return Err(refused(format!("files are missing in {PROOFS}/{CHANGES}")));
+    }
+    // With a later configuration, a reading may need pages that were never fetched for this day.
+    let anchor = Arc::new(changes.up_to(file.configuration_from));
+    let [head, rows] = [HEAD, ROWS].map(|part| {
+        let source = ExportSource::of_directory(proof_dir(export, day, part));
+        Verifier::new(source, Arc::clone(&anchor))
+    });
+    let again = tempfile::NamedTempFile::new()?;
+    let is_same = async {
+        let events = events_on(&head, manifest, day).await?;
+        let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
+        let count = write_day(&gatherer, manifest, day, again.reopen()?).await?;
+        // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
+        let is_events = manifest.rows_of == Table::Events;
+        check_age(if is_events { &head } else { &rows }, manifest.height())?;
+        // Otherwise the exporter could have a day judged by an old configuration, whose keys it holds.
+        if let Some(proof) = manifest.as_of_proof() {
+            anchor.config_of(&proof.header).map_err(Unproven::from)?;
+        }
+        let is_whole = events == file.events && (!is_events || count >= events);
+        Result::Ok(is_whole && count == file.rows && file_digest(again.path())? == file.blake3)
+    };
+    match is_same.await {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(refused("the ledger gives other rows".to_owned())),
+        Err(cause) => Err(ExportError::not_proven(quoted(&file.path), NEXT_STEP, cause)),
+    }
+}

@@ -1,0 +1,147 @@
+//! The columns of exported tables, and the file formats.
+
+use e2l_reader::EVENT_FIELDS;
+use e2l_usage::{CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, run_fields};
+
+/// A column's type. All columns are nullable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ColumnType {
+    /// Text.
+    Text,
+    /// A list or an object, as JSON.
+    Json,
+    /// A 64-bit signed integer.
+    Integer,
+    /// A boolean.
+    Flag,
+    /// A timestamp. Parquet takes its value from the row's field with the same name and the suffix `_nano`.
+    Moment,
+    /// An exact decimal with this many fractional digits.
+    Decimal(u8),
+}
+
+/// One column.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Column {
+    /// The column's name, which is also the field's name in a JSON row.
+    pub name: &'static str,
+    /// The column's type.
+    pub kind: ColumnType,
+}
+
+/// Event fields that are not exported. They differ between peers or change over time, and everybody must get
+/// identical files.
+const LEFT_OUT: [&str; 4] = ["swarm", "swarm_why", "finality", "endorsed_by"];
+
+/// The tables that can be exported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Table {
+    /// Every event, as `e2l events` has it
+    Events,
+    /// Every run of a container, on the day on which it began
+    Runs,
+    /// What each container comes to on each day
+    Usage,
+}
+
+impl Table {
+    /// Returns the name that the table has in paths and on the command line.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Events => "events",
+            Self::Runs => "runs",
+            Self::Usage => "usage",
+        }
+    }
+
+    /// Returns the table's columns, in file order.
+    pub fn columns(self) -> Vec<Column> {
+        let column = |name: &&'static str| Column {
+            name,
+            kind: self.kind(name),
+        };
+        match self {
+            Self::Events => {
+                let kept = EVENT_FIELDS.iter().filter(|name| !LEFT_OUT.contains(name));
+                kept.map(column).collect()
+            }
+            Self::Runs => run_fields().iter().map(column).collect(),
+            Self::Usage => {
+                let (date, reasons) = (&["date"][..], &["reasons"][..]);
+                let fields = [date, CONTAINER_FIELDS, QUANTITY_FIELDS, COUNT_FIELDS, reasons].concat();
+                fields.iter().map(column).collect()
+            }
+        }
+    }
+
+    fn kind(self, name: &str) -> ColumnType {
+        match name {
+            "attributes" | "labels" | "facts" | "exits" | "reasons" => ColumnType::Json,
+            "height" | "index" | "sequence" | "delay_ms" | "exit_code" | "starts" | "restarts" | "open" => {
+                ColumnType::Integer
+            }
+            "late" | "exact" => ColumnType::Flag,
+            // A boolean for a single run, but a count for a day's usage.
+            "out_of_memory" if self == Self::Runs => ColumnType::Flag,
+            "out_of_memory" => ColumnType::Integer,
+            "time" | "block_time" | "started" | "ended" => ColumnType::Moment,
+            _ if name.contains("cpu_seconds") => ColumnType::Decimal(18),
+            _ if name.ends_with("_nano") => ColumnType::Integer,
+            _ if name.contains("seconds") => ColumnType::Decimal(9),
+            _ => ColumnType::Text,
+        }
+    }
+}
+
+/// The format of the exported files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FileFormat {
+    /// One JSON object a line
+    Jsonl,
+    /// As RFC 4180 has it, with a line of names
+    Csv,
+    /// Parquet, with Snappy
+    Parquet,
+}
+
+impl FileFormat {
+    /// Returns the file name extension, without the dot.
+    pub fn extension(self) -> &'static str {
+        match self {
+            Self::Jsonl => "jsonl",
+            Self::Csv => "csv",
+            Self::Parquet => "parquet",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn columns_have_the_kinds_of_their_values() {
+        let kind_of = |what: Table, name: &str| {
+            let columns = what.columns();
+            columns
+                .iter()
+                .find(|column| column.name == name)
+                .map(|column| column.kind)
+        };
+        assert_eq!(kind_of(Table::Events, "time"), Some(ColumnType::Moment));
+        assert_eq!(kind_of(Table::Events, "time_nano"), Some(ColumnType::Integer));
+        assert_eq!(kind_of(Table::Events, "endorsed_by"), None);
+        assert_eq!(kind_of(Table::Runs, "out_of_memory"), Some(ColumnType::Flag));
+        assert_eq!(kind_of(Table::Usage, "out_of_memory"), Some(ColumnType::Integer));
+        assert_eq!(
+            kind_of(Table::Usage, "cpu_seconds_most"),
+            Some(ColumnType::Decimal(18))
+        );
+        assert_eq!(
+            kind_of(Table::Usage, "memory_byte_seconds"),
+            Some(ColumnType::Decimal(9))
+        );
+    }
+}

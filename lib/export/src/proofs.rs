@@ -1,0 +1,205 @@
+//! The proofs of an export. They are the peers' answers, one file each, from which anybody can compute the rows again.
+
+use crate::error::{ExportError, Result};
+use crate::manifest::Manifest;
+use crate::staged::Staged;
+use bytes::Bytes;
+use e2l_client::LedgerClient;
+use e2l_ledger::event::Day;
+use e2l_ledger::proof::Anchor;
+use e2l_ledger::{Canonical, Domain};
+use e2l_reader::{Heights, Source, Unproven, Verifier, learn_changes};
+use e2l_transport::MAX_MESSAGE_BYTES;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+/// Name of the directory of proofs within an export. Spark and Trino skip names that begin with an underscore.
+pub const PROOFS: &str = "_proofs";
+/// The extension of the files in [`PROOFS`].
+pub const EXTENSION: &str = "proof";
+/// The subdirectory of a day's proofs that holds the answers from which its rows are computed.
+pub const ROWS: &str = "rows";
+/// The subdirectory of a day's proofs that proves its number of events. Every update of the export renews it.
+pub const HEAD: &str = "head";
+/// The directory for the changes of the configuration. All days share it, because one actor alone can add many changes.
+pub const CHANGES: &str = "changes";
+
+/// Returns the directory of one part ([`ROWS`] or [`HEAD`]) of a day's proofs.
+pub fn proof_dir(export: &Path, day: Day, part: &str) -> PathBuf {
+    export.join(PROOFS).join(day.to_string()).join(part)
+}
+
+/// A [`Source`] that answers from a directory, from peers, or from both. With both, the peers' pages are
+/// stored in the directory.
+pub struct ExportSource {
+    directory: Option<PathBuf>,
+    peers: Option<LedgerClient>,
+}
+
+impl ExportSource {
+    /// Asks the peers. If a directory is given, their pages are written to it.
+    pub fn of_peers(peers: LedgerClient, directory: Option<&Staged>) -> Self {
+        Self {
+            directory: directory.map(Staged::path),
+            peers: Some(peers),
+        }
+    }
+
+    /// Answers only from the files in `directory`.
+    pub fn of_directory(directory: PathBuf) -> Self {
+        Self {
+            directory: Some(directory),
+            peers: None,
+        }
+    }
+
+    fn path(&self, question: &str) -> Option<PathBuf> {
+        Some(
+            self.directory
+                .as_ref()?
+                .join(format!("{}.{EXTENSION}", Domain::Value.hash(question.as_bytes()))),
+        )
+    }
+
+    fn read(&self, question: &str) -> Result<Option<Bytes>> {
+        let Some(path) = self.path(question) else {
+            return Ok(None);
+        };
+        let failed = |error| ExportError::file("read", &path, error);
+        match std::fs::metadata(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(failed(error)),
+            Ok(file) if file.len() > MAX_MESSAGE_BYTES as u64 => Err(failed(ErrorKind::FileTooLarge.into())),
+            Ok(_) => Ok(Some(std::fs::read(&path).map_err(failed)?.into())),
+        }
+    }
+
+    /// Stores and returns the first answer to each question. The ledger grows meanwhile, and the rows must
+    /// follow from the stored answers.
+    fn keep(&self, question: &str, answer: Bytes) -> Result<Bytes> {
+        if let Some(first) = self.read(question)? {
+            return Ok(first);
+        }
+        if let Some(path) = self.path(question) {
+            std::fs::write(&path, &answer).map_err(|error| ExportError::file("write", &path, error))?;
+        }
+        Ok(answer)
+    }
+
+    fn peers(&self, question: &str) -> std::result::Result<&LedgerClient, Unproven> {
+        self.peers
+            .as_ref()
+            .ok_or_else(|| Unproven::Missing(question.to_owned()))
+    }
+}
+
+impl Source for ExportSource {
+    type Error = ExportError;
+
+    async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, limit: u32) -> Result<Bytes> {
+        let question = format!("page {from}+{limit} of {chaincode}/{}", log.escape_ascii());
+        match self.read(&question)? {
+            Some(page) => Ok(page),
+            None => self.keep(
+                &question,
+                Source::log_page(self.peers(&question)?, chaincode, log, from, limit).await?,
+            ),
+        }
+    }
+
+    async fn config_changes(&self, after: u64, epoch: u64) -> Result<Vec<Bytes>> {
+        match &self.peers {
+            Some(peers) => Ok(Source::config_changes(peers, after, epoch).await?),
+            None => change_questions(after)
+                .map_while(|question| self.read(&question).transpose())
+                .collect(),
+        }
+    }
+
+    async fn ancestry(&self, heights: &[Heights]) -> Result<Bytes> {
+        Ok(Source::ancestry(self.peers("older blocks")?, heights).await?)
+    }
+
+    async fn pause(&self) {
+        if let Some(peers) = &self.peers {
+            peers.pause().await;
+        }
+    }
+}
+
+/// Returns the names under which the configuration changes after a height are stored, in order.
+fn change_questions(after: u64) -> impl Iterator<Item = String> {
+    (0_u64..).map(move |number| format!("change {number} after {after}"))
+}
+
+/// Replaces the export's changes of the configuration by those that `anchor` has verified.
+///
+/// # Errors
+/// `anchor` lacks a configuration up to the height `needed`, or a file cannot be written. The former changes
+/// then stay.
+pub fn write_changes(export: &Path, anchor: &Anchor, needed: u64) -> Result<()> {
+    if anchor.newest_from() < needed {
+        return Err(ExportError::incomplete(
+            format!("the peer does not show all changes of the configuration up to height {needed}"),
+            "export again, or ask another actor's peer with --actor",
+        ));
+    }
+    let staged = Staged::beside(export.join(PROOFS).join(CHANGES))?;
+    let files = ExportSource::of_directory(staged.path());
+    for (question, change) in change_questions(0).zip(anchor.changes_up_to(u64::MAX)) {
+        files.keep(&question, change.encode().into())?;
+    }
+    staged.commit()
+}
+
+/// Verifies the export's changes of the configuration, and returns an anchor that knows them.
+///
+/// # Errors
+/// A change cannot be read, or is not proven.
+pub async fn read_changes(export: &Path, genesis: &Anchor) -> Result<Anchor> {
+    let anchor = genesis.afresh();
+    match learn_changes(
+        &ExportSource::of_directory(export.join(PROOFS).join(CHANGES)),
+        &anchor,
+    )
+    .await
+    {
+        Ok(_) => Ok(anchor),
+        Err(cause) => Err(ExportError::not_proven(
+            "a change of the configuration",
+            "do not rely on the export: ask whoever sent it to export again",
+            cause,
+        )),
+    }
+}
+
+/// Returns the proven number of events on a day.
+///
+/// # Errors
+/// There is no answer, or it is not proven.
+pub async fn events_on(verifier: &Verifier<ExportSource>, manifest: &Manifest, day: Day) -> Result<u64> {
+    let mut count = 0;
+    for log in manifest.day_logs(verifier.anchor(), day) {
+        count += verifier
+            .first_of_log(&manifest.chaincode, &log, 1)
+            .await?
+            .proof
+            .head
+            .length;
+    }
+    Ok(count)
+}
+
+/// Checks that all answers so far were given as of `height` or later.
+///
+/// # Errors
+/// An answer is older, so it may lack events.
+pub fn check_age(verifier: &Verifier<impl Source>, height: u64) -> std::result::Result<(), Unproven> {
+    match verifier.oldest_answer().map(|block| block.header.height) {
+        Some(shown) if shown < height => Err(Unproven::Older {
+            shown,
+            newest: height,
+        }),
+        _ => Ok(()),
+    }
+}

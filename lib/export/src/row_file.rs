@@ -1,0 +1,289 @@
+//! Writes rows as JSON lines, CSV or Parquet.
+
+use crate::columns::{Column, ColumnType, FileFormat};
+use crate::error::{ExportError, Result};
+use e2l_text::{csv_header, csv_row, sanitise_json};
+use parquet::basic::Compression;
+use parquet::data_type::{
+    BoolType, ByteArray, ByteArrayType, DataType, FixedLenByteArray, FixedLenByteArrayType, Int64Type,
+};
+use parquet::errors::{ParquetError, Result as ParquetResult};
+use parquet::file::properties::WriterProperties;
+use parquet::file::writer::{SerializedColumnWriter, SerializedFileWriter};
+use parquet::schema::parser::parse_message_type;
+use serde_json::{Map, Value};
+use std::fs::File;
+use std::io::{BufWriter, Write};
+use std::sync::Arc;
+
+/// The most rows in a Parquet row group, which is buffered in memory.
+const GROUP: usize = 10_000;
+/// A row group also ends when its rows take about this many bytes of memory. A typical event takes a few
+/// thousand.
+const GROUP_BYTES: usize = 256 << 20;
+
+/// A file to which rows are added one by one.
+pub struct RowFile<'a> {
+    columns: &'a [Column],
+    out: Out,
+    /// The number of rows added so far.
+    pub rows: u64,
+}
+
+enum Out {
+    Jsonl(BufWriter<File>),
+    Csv(BufWriter<File>),
+    Parquet {
+        writer: Box<SerializedFileWriter<File>>,
+        waiting: Vec<Value>,
+        /// The total [`weight`] of the buffered rows.
+        bytes: usize,
+    },
+}
+
+impl<'a> RowFile<'a> {
+    /// Begins a table in `file`.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn new(file: File, format: FileFormat, columns: &'a [Column]) -> Result<Self> {
+        let out = match format {
+            FileFormat::Jsonl => Out::Jsonl(BufWriter::new(file)),
+            FileFormat::Csv => {
+                let mut out = BufWriter::new(file);
+                out.write_all(csv_header(&names(columns)).as_bytes())?;
+                Out::Csv(out)
+            }
+            FileFormat::Parquet => Out::Parquet {
+                writer: Box::new(parquet_file(file, columns).map_err(unwritable)?),
+                waiting: Vec::new(),
+                bytes: 0,
+            },
+        };
+        Ok(Self {
+            columns,
+            out,
+            rows: 0,
+        })
+    }
+
+    /// Adds a row: a JSON object with one field for each column.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn push(&mut self, row: Value) -> Result<()> {
+        self.rows += 1;
+        match &mut self.out {
+            Out::Jsonl(out) => {
+                let fields = self.columns.iter().map(|column| {
+                    let value = row.get(column.name).cloned().unwrap_or_default();
+                    (column.name.to_owned(), value)
+                });
+                let object = Value::Object(Map::from_iter(fields));
+                writeln!(out, "{}", sanitise_json(&object.to_string()))?;
+            }
+            Out::Csv(out) => out.write_all(csv_row(&names(self.columns), &row).as_bytes())?,
+            Out::Parquet {
+                writer,
+                waiting,
+                bytes,
+            } => {
+                *bytes += weight(&row);
+                waiting.push(row);
+                if waiting.len() >= GROUP || *bytes >= GROUP_BYTES {
+                    *bytes = 0;
+                    write_group(writer, self.columns, waiting).map_err(unwritable)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the buffered rows, and syncs the file to disk.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn finish(self) -> Result<()> {
+        match self.out {
+            Out::Jsonl(out) | Out::Csv(out) => {
+                let file = out.into_inner().map_err(|error| error.into_error())?;
+                file.sync_all()?;
+            }
+            Out::Parquet {
+                mut writer,
+                mut waiting,
+                ..
+            } => {
+                let finish = || {
+                    write_group(&mut writer, self.columns, &mut waiting)?;
+                    writer.into_inner()
+                };
+                finish().map_err(unwritable)?.sync_all()?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Estimates a value's memory in bytes. The estimate is the same on every machine, because row group
+/// boundaries affect the file's digest.
+fn weight(value: &Value) -> usize {
+    64 + match value {
+        Value::String(text) => text.len(),
+        Value::Array(items) => items.iter().map(weight).sum(),
+        Value::Object(fields) => fields
+            .iter()
+            .map(|(name, field)| name.len() + weight(field))
+            .sum(),
+        Value::Null | Value::Bool(_) | Value::Number(_) => 0,
+    }
+}
+
+fn names(columns: &[Column]) -> Vec<&'static str> {
+    columns.iter().map(|column| column.name).collect()
+}
+
+fn unwritable(error: ParquetError) -> ExportError {
+    ExportError::unusable(
+        format!("cannot write Parquet: {error}"),
+        "check the room on the disk of --out",
+    )
+}
+
+fn parquet_file(file: File, columns: &[Column]) -> ParquetResult<SerializedFileWriter<File>> {
+    let columns = columns.iter().map(|column| {
+        let name = column.name;
+        match column.kind {
+            ColumnType::Text => format!("optional byte_array {name} (string);"),
+            ColumnType::Json => format!("optional byte_array {name} (json);"),
+            ColumnType::Integer => format!("optional int64 {name};"),
+            ColumnType::Flag => format!("optional boolean {name};"),
+            ColumnType::Moment => format!("optional int64 {name} (timestamp(nanos,true));"),
+            ColumnType::Decimal(scale) => {
+                format!("optional fixed_len_byte_array(16) {name} (decimal(38,{scale}));")
+            }
+        }
+    });
+    let schema = format!("message row {{ {} }}", columns.collect::<String>());
+    let properties = WriterProperties::builder()
+        .set_compression(Compression::SNAPPY)
+        .build();
+    SerializedFileWriter::new(file, Arc::new(parse_message_type(&schema)?), Arc::new(properties))
+}
+
+/// Writes the buffered rows as one row group.
+fn write_group(
+    writer: &mut SerializedFileWriter<File>,
+    columns: &[Column],
+    waiting: &mut Vec<Value>,
+) -> ParquetResult<()> {
+    if waiting.is_empty() {
+        return Ok(());
+    }
+    let mut group = writer.next_row_group()?;
+    for column in columns {
+        let missing = || ParquetError::General(format!("no column for {}", column.name));
+        let mut next = group.next_column()?.ok_or_else(missing)?;
+        write_column(&mut next, *column, waiting)?;
+        next.close()?;
+    }
+    group.close()?;
+    waiting.clear();
+    Ok(())
+}
+
+fn write_column(out: &mut SerializedColumnWriter<'_>, column: Column, rows: &[Value]) -> ParquetResult<()> {
+    let name = column.name;
+    match column.kind {
+        ColumnType::Text => {
+            write_values::<ByteArrayType>(out, rows, |row| row.get(name)?.as_str().map(ByteArray::from))
+        }
+        ColumnType::Json => write_values::<ByteArrayType>(out, rows, |row| {
+            let value = row.get(name).filter(|value| !value.is_null())?;
+            Some(ByteArray::from(value.to_string().as_str()))
+        }),
+        ColumnType::Integer => write_values::<Int64Type>(out, rows, |row| row.get(name)?.as_i64()),
+        ColumnType::Flag => write_values::<BoolType>(out, rows, |row| row.get(name)?.as_bool()),
+        ColumnType::Moment => {
+            let field = format!("{name}_nano");
+            write_values::<Int64Type>(out, rows, |row| row.get(&field)?.as_i64())
+        }
+        ColumnType::Decimal(scale) => write_values::<FixedLenByteArrayType>(out, rows, |row| {
+            let unscaled = unscaled(row.get(name)?.as_str()?, scale)?;
+            Some(FixedLenByteArray::from(unscaled.to_be_bytes().to_vec()))
+        }),
+    }
+}
+
+/// Writes a column's values. Nulls appear only in Parquet's definition levels.
+fn write_values<T: DataType>(
+    out: &mut SerializedColumnWriter<'_>,
+    rows: &[Value],
+    value: impl Fn(&Value) -> Option<T::T>,
+) -> ParquetResult<()> {
+    let values: Vec<Option<T::T>> = rows.iter().map(value).collect();
+    let levels: Vec<i16> = values.iter().map(|value| i16::from(value.is_some())).collect();
+    let values: Vec<T::T> = values.into_iter().flatten().collect();
+    out.typed::<T>().write_batch(&values, Some(&levels), None)?;
+    Ok(())
+}
+
+/// Converts a decimal such as `12.5` to an integer in units of 10^-`scale`.
+fn unscaled(text: &str, scale: u8) -> Option<i128> {
+    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let scale = usize::from(scale);
+    if fraction.len() > scale {
+        return None;
+    }
+    format!("{whole}{fraction:0<scale$}").parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::columns::Table;
+    use parquet::file::reader::{FileReader, SerializedFileReader};
+    use serde_json::json;
+
+    #[test]
+    fn a_decimal_keeps_every_digit() {
+        assert_eq!(unscaled("12.5", 9), Some(12_500_000_000));
+        assert_eq!(unscaled("86400", 9), Some(86_400_000_000_000));
+        assert_eq!(unscaled("0.000000000000000001", 18), Some(1));
+        assert_eq!((unscaled("0.55", 1), unscaled("x", 9)), (None, None));
+    }
+
+    #[test]
+    fn rows_are_in_parquet_as_they_were_given() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("x.parquet");
+        let columns = Table::Runs.columns();
+        let mut file = RowFile::new(File::create(&path).unwrap(), FileFormat::Parquet, &columns).unwrap();
+        let count = GROUP + 1;
+        for number in 0..count {
+            let row = json!({
+                "container": format!("c{number}"), "service": null, "started_nano": 1_797_750_000_000_000_007_i64,
+                "seconds": "1.000000001", "exit_code": 3, "out_of_memory": false,
+            });
+            file.push(row).unwrap();
+        }
+        file.finish().unwrap();
+        let reader = SerializedFileReader::new(File::open(&path).unwrap()).unwrap();
+        assert_eq!(reader.metadata().num_row_groups(), 2);
+        let rows: Vec<_> = reader
+            .get_row_iter(None)
+            .unwrap()
+            .map(ParquetResult::unwrap)
+            .collect();
+        assert_eq!(rows.len(), count);
+        let last = rows[count - 1].to_string();
+        for part in [
+            "container: \"c10000\"",
+            "service: null",
+            "exit_code: 3",
+            "seconds: 1.000000001",
+        ] {
+            assert!(last.contains(part), "no {part} in {last}");
+        }
+    }
+}

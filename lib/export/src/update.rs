@@ -1,0 +1,381 @@
+//! Creates an export, or brings it up to date with the ledger, day by day.
+
+use crate::columns::Table;
+use crate::digest::file_digest;
+use crate::error::{ExportError, Result};
+use crate::manifest::{DayFile, MANIFEST, Manifest};
+use crate::proofs::{self, ExportSource, HEAD, ROWS, check_age, events_on};
+use crate::rows;
+use crate::staged::Staged;
+use e2l_client::Verifier;
+use e2l_ledger::StateKey;
+use e2l_ledger::event::Day;
+use e2l_reader::proof_file::ProofFile;
+use e2l_reader::{Checkpoint, Shelf};
+use e2l_usage::{DAY, Gatherer, RULES};
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{File, TryLockError};
+use std::path::{Path, PathBuf};
+
+/// The most days from long before the genesis that are exported without `--since`.
+const EARLY_DAYS: usize = 100;
+
+/// The options of one [`Export::update`].
+pub struct UpdateOptions<'a> {
+    /// The first day to export. The default is the first day with events.
+    pub since: Option<Day>,
+    /// The last day to export. The default is the last day with events.
+    pub until: Option<Day>,
+    /// A cache of verified logs. Exports with proofs do not use it.
+    pub shelf: Option<&'a dyn Shelf>,
+    /// Receives notes for the user.
+    pub note: &'a dyn Fn(&str),
+}
+
+/// An export's directory, locked for writing.
+pub struct Export {
+    directory: PathBuf,
+    manifest: Manifest,
+    _lock: File,
+}
+
+impl Export {
+    /// Opens the export in `directory`, or begins one there. `manifest` describes the wanted export, and lists no files.
+    ///
+    /// # Errors
+    /// The directory cannot be used, is locked by another process, or holds a different export.
+    pub fn open(directory: &Path, mut manifest: Manifest) -> Result<Self> {
+        std::fs::create_dir_all(directory).map_err(|error| ExportError::file("create", directory, error))?;
+        let lock = lock(directory)?;
+        match Manifest::read(&directory.join(MANIFEST))? {
+            Some(known) if manifest.proofs && !known.proofs => {
+                return Err(ExportError::unusable(
+                    format!("{} holds an export without proofs", directory.display()),
+                    "name another directory with --out",
+                ));
+            }
+            Some(known) if known.is_like(&manifest) => manifest = known,
+            Some(_) => {
+                return Err(ExportError::unusable(
+                    format!(
+                        "{} holds an export of something else, or in another form",
+                        directory.display()
+                    ),
+                    "name another directory with --out",
+                ));
+            }
+            None => {}
+        }
+        Ok(Self {
+            directory: directory.to_owned(),
+            manifest,
+            _lock: lock,
+        })
+    }
+
+    /// Returns the manifest.
+    pub fn manifest(&self) -> &Manifest {
+        &self.manifest
+    }
+
+    /// Updates the requested days, and returns how many files are new or changed. Other days stay as they are.
+    ///
+    /// `verifier` must not have been used yet: its first answer sets the export's height. `progress` is called with the
+    /// current day's number and the number of days.
+    ///
+    /// # Errors
+    /// No peer answers, an answer is not proven, the ledger does not continue the exported one, or a file cannot be written.
+    pub async fn update(
+        &mut self,
+        verifier: &Verifier,
+        options: &UpdateOptions<'_>,
+        progress: impl FnMut(u64, u64),
+    ) -> Result<usize> {
+        check_continues(verifier, &self.manifest).await?;
+        let reader = verifier.of(ExportSource::of_peers(verifier.source().clone(), None));
+        let chaincode = self.manifest.chaincode.clone();
+        let update = Update {
+            verifier,
+            shared: &Gatherer::new(&reader, &chaincode, options.shelf, &|_, _, _| {}),
+            chaincode: &chaincode,
+            table: self.manifest.rows_of,
+            options,
+            directory: &self.directory,
+            written_configs: Cell::new(0),
+        };
+        update.run(&mut self.manifest, progress).await
+    }
+}
+
+/// Returns the error for a peer that shows fewer events than a day is known to have.
+fn too_few(day: Day, shown: u64, known: u64) -> ExportError {
+    ExportError::incomplete(
+        format!("the peer shows only {shown} of the {known} events on {day}"),
+        "export again, or ask another actor's peer with --actor",
+    )
+}
+
+/// Locks the directory against a second export until the returned file is dropped.
+fn lock(directory: &Path) -> Result<File> {
+    let file = File::open(directory).map_err(|error| ExportError::file("open", directory, error))?;
+    match file.try_lock() {
+        Err(TryLockError::WouldBlock) => Err(ExportError::unusable(
+            format!("another export is writing to {}", directory.display()),
+            "wait until it has ended",
+        )),
+        // Some network file systems have no locks.
+        _ => Ok(file),
+    }
+}
+
+/// Checks that the peer's ledger continues the one that was exported before. An older one would overwrite good files.
+async fn check_continues(verifier: &Verifier, manifest: &Manifest) -> Result<()> {
+    let Some(proof) = manifest.as_of_proof() else {
+        return Ok(());
+    };
+    // Files can be newer than the manifest's block, so a resume may have abandoned their rows even if it has kept that block.
+    let (anchor, epoch) = (verifier.anchor(), verifier.anchor().newest().epoch);
+    let then = manifest.as_of.as_ref().and_then(|file| file.verify(anchor).ok());
+    if then.is_some_and(|then| then.newest().epoch < epoch) {
+        return Err(ExportError::unusable(
+            "the actors have resumed the ledger since this export, so its rows may be of abandoned blocks",
+            "name another directory with --out",
+        ));
+    }
+    let exported = Checkpoint {
+        height: proof.header.height,
+        header: proof.header.digest(),
+    };
+    verifier
+        .of(verifier.source().clone())
+        .since(exported)
+        .state_value(&StateKey::headers())
+        .await?;
+    Ok(())
+}
+
+/// The state of one update.
+struct Update<'a> {
+    verifier: &'a Verifier,
+    /// Reads all days of an export without proofs, so that each collector's history is read once.
+    shared: &'a Gatherer<'a, ExportSource>,
+    chaincode: &'a str,
+    table: Table,
+    options: &'a UpdateOptions<'a>,
+    directory: &'a Path,
+    /// How many configurations were known when the changes were last written.
+    written_configs: Cell<usize>,
+}
+
+impl Update<'_> {
+    async fn run(&self, manifest: &mut Manifest, mut progress: impl FnMut(u64, u64)) -> Result<usize> {
+        let gatherer = Gatherer::new(self.verifier, self.chaincode, None, &|_, _, _| {});
+        let with_events = gatherer
+            .days_with_events(manifest.recorded_by.as_deref())
+            .await?
+            .into_keys()
+            .collect();
+        // This answer sets the height for all later ones. An old one would take the export back in time.
+        check_age(self.verifier, manifest.height())?;
+        let days = self.days(&with_events);
+        // The changes come first, so the export fails before it touches any day if a peer hides a change.
+        self.write_changes(manifest)?;
+        let files = manifest.files.drain(..).map(|file| (file.day.clone(), file));
+        let mut files: BTreeMap<String, DayFile> = files.collect();
+        // Files of an earlier export are valid only as of its block, until they are compared with the ledger
+        // again.
+        let mut unchecked: BTreeSet<String> = files.keys().cloned().collect();
+        let day_count = days.len() as u64;
+        let (mut written, mut had_rows) = (0, true);
+        // One start with a clock at 1970 must not make everybody write 20,000 files.
+        let filled_from = self.options.since.unwrap_or(self.before_genesis());
+        for (number, day) in (1..).zip(days) {
+            progress(number, day_count);
+            let known = files.get(&day.to_string());
+            // A container also runs on a day without events.
+            let goes_on = self.table == Table::Usage && had_rows && day >= filled_from;
+            if !(with_events.contains(&day) || goes_on || known.is_some()) {
+                continue;
+            }
+            let known = known.filter(|known| self.is_there(known));
+            let file = match known {
+                Some(known) if known.settled && self.table != Table::Events => known.clone(),
+                _ => {
+                    unchecked.remove(&day.to_string());
+                    self.day(manifest, day, known).await?
+                }
+            };
+            written += usize::from(known.is_none_or(|known| known.blake3 != file.blake3));
+            had_rows = file.rows > 0;
+            files.insert(file.day.clone(), file);
+            // Save after each day, so that an interrupted export resumes here.
+            self.save(manifest, &files, unchecked.is_empty())?;
+        }
+        for file in files.values_mut() {
+            file.settled = self.table == Table::Events;
+        }
+        self.save(manifest, &files, unchecked.is_empty())?;
+        Ok(written)
+    }
+
+    /// Writes the changes of the configuration, if the export has proofs and this run has not written them all. Call it before
+    /// replacing proofs that depend on them.
+    fn write_changes(&self, manifest: &Manifest) -> Result<()> {
+        let anchor = self.verifier.anchor();
+        if !manifest.proofs || self.written_configs.replace(anchor.count()) == anchor.count() {
+            return Ok(());
+        }
+        let used = manifest.files.iter().map(|file| file.configuration_from);
+        proofs::write_changes(self.directory, anchor, used.fold(anchor.newest_from(), u64::max))
+    }
+
+    /// Returns the requested days, limited to the range that has events.
+    fn days(&self, with_events: &BTreeSet<Day>) -> Vec<Day> {
+        let Some((first, last)) = with_events.first().zip(with_events.last()) else {
+            return Vec::new();
+        };
+        let since = self
+            .options
+            .since
+            .unwrap_or_else(|| self.default_since(with_events))
+            .max(*first);
+        let until = self.options.until.map_or(*last, |until| until.min(*last));
+        since.through(until).collect()
+    }
+
+    /// Returns the day a month before the genesis. Events of earlier days come from wrong clocks, or from
+    /// very old containers.
+    fn before_genesis(&self) -> Day {
+        Day::of(self.verifier.anchor().created_nano().saturating_sub(31 * DAY))
+    }
+
+    /// Returns the default first day. It is bounded, because a malicious collector can file an event under
+    /// each day since 1970.
+    fn default_since(&self, with_events: &BTreeSet<Day>) -> Day {
+        let before_genesis = self.before_genesis();
+        let mut early = with_events.range(..before_genesis).rev().copied();
+        let first = early.by_ref().take(EARLY_DAYS).last().unwrap_or(before_genesis);
+        let left_out = early.count();
+        if left_out > 0 {
+            (self.options.note)(&format!(
+                "{left_out} days before {first} are left out, because the network did not exist then: --since exports them"
+            ));
+        }
+        first
+    }
+
+    /// Writes the manifest. `are_current` says that this export has compared all files with the ledger.
+    fn save(
+        &self,
+        manifest: &mut Manifest,
+        files: &BTreeMap<String, DayFile>,
+        are_current: bool,
+    ) -> Result<()> {
+        manifest.files = files.values().cloned().collect();
+        let saved = manifest.as_of_proof();
+        let newer = self
+            .verifier
+            .oldest_answer()
+            .filter(|proof| saved.as_ref() != Some(proof));
+        if let Some(proof) = newer.filter(|_| are_current) {
+            manifest.as_of = Some(ProofFile::of_final_header(&proof, self.verifier.anchor())?);
+        }
+        manifest.write(self.directory)
+    }
+
+    /// Creates a staging directory for one part of a day's proofs, if the export has proofs.
+    fn stage(&self, manifest: &Manifest, day: Day, part: &str) -> Result<Option<Staged>> {
+        let stage = || Staged::beside(proofs::proof_dir(self.directory, day, part));
+        manifest.proofs.then(stage).transpose()
+    }
+
+    /// Returns a verifier that stores the fetched pages in `directory`.
+    fn reader(&self, directory: Option<&Staged>) -> e2l_reader::Verifier<ExportSource> {
+        self.verifier
+            .of(ExportSource::of_peers(self.verifier.source().clone(), directory))
+    }
+
+    /// Brings a day's file up to date. A file of events is kept if the day has no new events.
+    async fn day(&self, manifest: &Manifest, day: Day, known: Option<&DayFile>) -> Result<DayFile> {
+        let staged = self.stage(manifest, day, HEAD)?;
+        let head = self.reader(staged.as_ref());
+        let events = events_on(&head, manifest, day).await?;
+        check_age(&head, self.height())?;
+        let file = match known {
+            // After an update of single days, a file can be newer than the manifest's block.
+            Some(known) if events < known.events => return Err(too_few(day, events, known.events)),
+            Some(known) if known.settled && known.events == events => {
+                self.write_changes(manifest)?;
+                known.clone()
+            }
+            _ => self.write(manifest, day, events).await?,
+        };
+        staged.map_or(Ok(()), Staged::commit)?;
+        Ok(DayFile {
+            configuration_from: self.verifier.anchor().newest_from(),
+            ..file
+        })
+    }
+
+    /// Returns the ledger height at which this export began.
+    fn height(&self) -> u64 {
+        self.verifier
+            .oldest_answer()
+            .map_or(0, |block| block.header.height)
+    }
+
+    async fn write(&self, manifest: &Manifest, day: Day, events: u64) -> Result<DayFile> {
+        let path = manifest.path(day);
+        let place = self.directory.join(&path);
+        let parent = place.parent().unwrap_or(self.directory);
+        std::fs::create_dir_all(parent).map_err(|error| ExportError::file("create", parent, error))?;
+        // The file is deleted on failure. Its name is fixed, so that the next export overwrites what a killed one has left.
+        let temporary = tempfile::TempPath::try_from_path(self.directory.join("_unfinished"))?;
+        let file = File::create(&temporary).map_err(|error| ExportError::file("write", &temporary, error))?;
+        let staged = self.stage(manifest, day, ROWS)?;
+        let rows = if manifest.proofs {
+            // Each day's directory needs all its proofs, so read without the cache and without other days' answers.
+            let verifier = self.reader(staged.as_ref());
+            let gatherer = Gatherer::new(&verifier, &manifest.chaincode, None, &|_, _, _| {});
+            self.write_rows(&gatherer, manifest, day, file).await?
+        } else {
+            self.write_rows(self.shared, manifest, day, file).await?
+        };
+        // The rows may be from an older block than the count. Later updates would mistake such a file for
+        // complete.
+        if self.table == Table::Events && rows < events {
+            return Err(too_few(day, rows, events));
+        }
+        self.write_changes(manifest)?;
+        staged.map_or(Ok(()), Staged::commit)?;
+        std::fs::rename(&temporary, &place).map_err(|error| ExportError::file("write", &place, error))?;
+        Ok(DayFile {
+            day: day.to_string(),
+            path,
+            rows,
+            bytes: place.metadata()?.len(),
+            blake3: file_digest(&place)?,
+            events,
+            settled: true,
+            rules: RULES,
+            configuration_from: 0,
+        })
+    }
+
+    async fn write_rows(
+        &self,
+        gatherer: &Gatherer<'_, ExportSource>,
+        manifest: &Manifest,
+        day: Day,
+        file: File,
+    ) -> Result<u64> {
+        let rows = rows::write_day(gatherer, manifest, day, file).await?;
+        check_age(gatherer.verifier(), self.height())?;
+        Ok(rows)
+    }
+
+    fn is_there(&self, file: &DayFile) -> bool {
+        file_digest(&self.directory.join(&file.path)).is_ok_and(|found| found == file.blake3)
+    }
+}

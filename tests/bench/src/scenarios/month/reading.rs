@@ -1,0 +1,80 @@
+//! Runs an `e2l` command, and measures its time and memory.
+
+use crate::probe::process::ProcSample;
+use crate::stage::network::Stage;
+use e2l_cli::error::{CliError, CliResult};
+use e2l_devnet::sibling;
+use serde::Serialize;
+use std::process::Stdio;
+use std::time::Duration;
+use tokio::io::AsyncReadExt;
+use tokio::process::Command;
+use tokio::time::{Instant, sleep};
+
+/// The interval at which the command's memory is sampled.
+const EVERY: Duration = Duration::from_millis(20);
+
+/// The cost of one command.
+#[derive(Debug, Clone, Copy, Serialize)]
+pub struct Reading {
+    /// The wall-clock time in seconds.
+    pub seconds: f64,
+    /// The peak resident set in bytes.
+    pub peak_rss_bytes: u64,
+    /// The size of its standard output in bytes.
+    pub output_bytes: u64,
+}
+
+/// Runs `e2l` for the first actor, with a cache in the network's directory.
+///
+/// # Errors
+/// The command cannot be started, or fails.
+pub async fn read(stage: &Stage, arguments: &[&str]) -> CliResult<Reading> {
+    read_output(stage, arguments).await.map(|(reading, _)| reading)
+}
+
+/// Like [`read`], but also returns the command's standard output.
+///
+/// # Errors
+/// The command cannot be started, or fails.
+pub async fn read_output(stage: &Stage, arguments: &[&str]) -> CliResult<(Reading, Vec<u8>)> {
+    let program = sibling("e2l")?;
+    let failed = |why: String| {
+        CliError::refused(
+            format!("e2l {}: {why}", arguments.join(" ")),
+            "run it again with --dir DIR",
+        )
+    };
+    let began = Instant::now();
+    let mut child = Command::new(program)
+        .args(["--output", "json"])
+        .args(arguments)
+        .env("E2L_NETWORK", stage.network.dir.path())
+        .env("XDG_CACHE_HOME", stage.network.dir.path().join("cache"))
+        .stdout(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .map_err(|error| failed(error.to_string()))?;
+    let pid = child.id().unwrap_or_default();
+    let mut output = Vec::new();
+    let mut peak = 0;
+    if let Some(mut stdout) = child.stdout.take() {
+        let mut reading = std::pin::pin!(stdout.read_to_end(&mut output));
+        loop {
+            tokio::select! {
+                _ = &mut reading => break,
+                () = sleep(EVERY) => peak = peak.max(ProcSample::read(pid).map_or(0, |sample| sample.peak_rss)),
+            }
+        }
+    }
+    let status = child.wait().await.map_err(|error| failed(error.to_string()))?;
+    if !status.success() {
+        return Err(failed(status.to_string()));
+    }
+    let reading = Reading {
+        seconds: began.elapsed().as_secs_f64(),
+        peak_rss_bytes: peak,
+        output_bytes: output.len() as u64,
+    };
+    Ok((reading, output))
+}
