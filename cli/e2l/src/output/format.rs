@@ -1,54 +1,36 @@
-//! The four output formats.
+//! Prints a command's results in one of the four output formats.
 
 use crate::error::{CliError, CliResult};
-use crate::output::csv::{csv_header, csv_row};
 use crate::output::style::Terminal;
 use crate::output::table::Table;
-use crate::output::text::sanitise_json;
-use serde::{Deserialize, Serialize};
+use e2l_text::{Format, csv_header, csv_row, sanitise_json};
+use serde::Serialize;
 use std::borrow::Borrow;
 use std::io::{BufWriter, Write};
 
-/// How results are written.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Format {
-    /// Aligned columns, for people.
-    #[default]
-    Table,
-    /// One JSON document.
-    Json,
-    /// One JSON object a line.
-    Jsonl,
-    /// Comma-separated values with a header line.
-    Csv,
+/// Parses the value of `E2L_OUTPUT`. An empty value counts as unset.
+///
+/// # Errors
+/// The value is not a format.
+pub(crate) fn format_from_variable(value: Option<&str>) -> CliResult<Option<Format>> {
+    let Some(text) = value.filter(|text| !text.is_empty()) else {
+        return Ok(None);
+    };
+    clap::ValueEnum::from_str(text, true).map(Some).map_err(|_| {
+        CliError::usage(
+            format!("E2L_OUTPUT is `{text}`"),
+            "set it to table, json, jsonl or csv",
+        )
+    })
 }
 
-impl Format {
-    /// Reads the value of `E2L_OUTPUT`; an empty one counts as not set.
-    ///
-    /// # Errors
-    /// It is not a format.
-    pub fn from_variable(value: Option<&str>) -> CliResult<Option<Self>> {
-        let Some(text) = value.filter(|text| !text.is_empty()) else {
-            return Ok(None);
-        };
-        clap::ValueEnum::from_str(text, true).map(Some).map_err(|_| {
-            CliError::usage(
-                format!("E2L_OUTPUT is `{text}`"),
-                "set it to table, json, jsonl or csv",
-            )
-        })
-    }
-}
-
-/// Results of one command: for programs as objects, for people as a table.
+/// A command's results, ready to be printed in any [`Format`].
 pub struct Listing<'a, T> {
-    /// Fields of an object, in order, for CSV.
+    /// The fields of an item that CSV shows, in order.
     pub columns: &'a [&'a str],
-    /// The objects.
+    /// The items, for JSON and CSV.
     pub items: &'a [T],
-    /// The same for people.
+    /// The same items as a table.
     pub table: Table,
 }
 
@@ -61,7 +43,7 @@ impl<T: Serialize> Listing<'_, T> {
         print_list(format, self.columns, self.items, || &self.table)
     }
 
-    /// Writes the only object there is; as JSON it is not put in a list.
+    /// Like [`print`](Self::print), but JSON shows a single item as an object rather than an array.
     ///
     /// # Errors
     /// Standard output cannot be written.
@@ -73,7 +55,8 @@ impl<T: Serialize> Listing<'_, T> {
     }
 }
 
-/// Writes a list to standard output, as [`Listing`] does. Objects are made and written one by one, and the table only if it is wanted.
+/// Writes a list to standard output, as [`Listing`] does. Items are serialised one at a time, and the table
+/// is built only for the table format.
 ///
 /// # Errors
 /// Standard output cannot be written.

@@ -1,0 +1,112 @@
+//! The performance targets ("bars") against which measurements are judged.
+
+/// A target, and a more ambitious stretch goal.
+#[derive(Debug, Clone, Copy)]
+pub struct Bar {
+    /// The target, in the unit of the measurement.
+    pub bar: f64,
+    /// The stretch goal, in the same unit.
+    pub beyond: f64,
+    /// Whether higher values are better.
+    pub more: bool,
+}
+
+/// The comparison of a measurement with its [`Bar`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    /// The stretch goal is met.
+    Beyond,
+    /// The target is met.
+    Reached,
+    /// The target is missed.
+    Missed,
+}
+
+impl Bar {
+    /// Creates a target for a value that should be high.
+    pub const fn at_least(bar: f64, beyond: f64) -> Self {
+        Self {
+            bar,
+            beyond,
+            more: true,
+        }
+    }
+
+    /// Creates a target for a value that should be low.
+    pub const fn at_most(bar: f64, beyond: f64) -> Self {
+        Self {
+            bar,
+            beyond,
+            more: false,
+        }
+    }
+
+    /// Compares a measurement with the target and the stretch goal.
+    pub fn judge(&self, value: f64) -> Verdict {
+        let as_good_as = |bar: f64| if self.more { value >= bar } else { value <= bar };
+        match (as_good_as(self.beyond), as_good_as(self.bar)) {
+            (true, _) => Verdict::Beyond,
+            (_, true) => Verdict::Reached,
+            _ => Verdict::Missed,
+        }
+    }
+}
+
+/// Events per second that become final on all three peers.
+pub const THROUGHPUT: Bar = Bar::at_least(30_000.0, 50_000.0);
+/// CPU time of the whole network at saturation, in microseconds per event.
+pub const CPU: Bar = Bar::at_most(50.0, 30.0);
+/// The 99th percentile of latency at a fixed rate, in milliseconds.
+pub const P99: Bar = Bar::at_most(2000.0, 1000.0);
+/// CPU time of the whole network at 20 events per second, in microseconds per event.
+pub const CPU_20: Bar = Bar::at_most(2700.0, 1000.0);
+/// CPU time of the whole network at 200 events per second, in microseconds per event. The target is a quarter
+/// of what PostgreSQL takes with a commit for each event.
+pub const CPU_200: Bar = Bar::at_most(500.0, 250.0);
+/// An event's compacted bytes at 20 events a second, as a multiple of those at saturation.
+pub const DISK_20: Bar = Bar::at_most(2.0, 1.5);
+/// CPU use of one idle peer, in percent of a core.
+pub const IDLE_CPU: Bar = Bar::at_most(0.5, 0.1);
+/// Private memory of one idle peer, in MB.
+pub const IDLE_MEMORY: Bar = Bar::at_most(40.0, 20.0);
+/// Peak memory of one peer at any size of the state, in MB.
+pub const PEER_MEMORY: Bar = Bar::at_most(500.0, 250.0);
+/// Compacted disk space per event and peer, in bytes.
+pub const DISK: Bar = Bar::at_most(600.0, 300.0);
+/// Memory of all processes at saturation, in MB.
+pub const MEMORY: Bar = Bar::at_most(600.0, 300.0);
+/// The median pause in finality when the leader is killed, in milliseconds.
+pub const FAILOVER: Bar = Bar::at_most(2500.0, 1500.0);
+/// Throughput of one collector, in events per second.
+pub const SINGLE: Bar = Bar::at_least(10_000.0, 25_000.0);
+/// CPU use of a collector beside an idle container engine, in percent of a core.
+pub const COLLECTOR_IDLE_CPU: Bar = Bar::at_most(0.1, 0.02);
+/// Memory of a collector beside an idle container engine, in MiB.
+pub const COLLECTOR_IDLE_RSS: Bar = Bar::at_most(24.0, 16.0);
+/// CPU use of a collector that records 100 events per second, in percent of a core.
+pub const COLLECTOR_CPU: Bar = Bar::at_most(2.0, 1.0);
+/// Memory of a collector that records 100 events per second, in MiB.
+pub const COLLECTOR_RSS: Bar = Bar::at_most(32.0, 24.0);
+/// The 99th percentile of the time to read and verify a history, in milliseconds.
+pub const HISTORY_P99: Bar = Bar::at_most(10.0, 3.0);
+/// The time from a peer's start until it serves, in seconds.
+pub const RESTART: Bar = Bar::at_most(5.0, 1.0);
+/// Throughput in the last tenth of a long run, in percent of that in the first tenth.
+pub const SUSTAINED: Bar = Bar::at_least(90.0, 98.0);
+/// Throughput under overload, percent of the peak.
+pub const PLATEAU: Bar = Bar::at_least(90.0, 100.0);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn more_or_less_is_better() {
+        assert_eq!(THROUGHPUT.judge(60_000.0), Verdict::Beyond);
+        assert_eq!(THROUGHPUT.judge(30_000.0), Verdict::Reached);
+        assert_eq!(THROUGHPUT.judge(29_999.0), Verdict::Missed);
+        assert_eq!(CPU.judge(30.0), Verdict::Beyond);
+        assert_eq!(CPU.judge(31.0), Verdict::Reached);
+        assert_eq!(CPU.judge(51.0), Verdict::Missed);
+    }
+}
