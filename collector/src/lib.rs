@@ -58,11 +58,3 @@ pub use daemon::{Collector, CollectorError, collect, doctor, privileges};
 pub use events::recent::{Fingerprint, fingerprint};
 pub use options::{BatchOptions, CollectorOptions};
 pub use recording::redact_action;
-
-// BEGIN old paths for source/
-use base::{causes, clock, stats};
-use events::{gap, labels, recent};
-mod statement {
-    pub use crate::events::own_event as statement;
-}
-// END old paths for source/

@@ -3,7 +3,7 @@
 
 use crate::support::fake_engine::FakeEngine;
 use e2l_collector::SharedStats;
-use e2l_collector::source::{DockerSource, EngineOptions, Given, Resume, Source, SourceSpec};
+use e2l_collector::source::{DockerSource, EngineOptions, Resume, Source, SourceItem, SourceSpec};
 use e2l_ledger::event::Event;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Reads an engine that is asked for its state, and whether it is there, all the time.
-fn read(engine: &FakeEngine) -> (SharedStats, mpsc::Receiver<Given>) {
+fn read(engine: &FakeEngine) -> (SharedStats, mpsc::Receiver<SourceItem>) {
     let (sender, events) = mpsc::channel(1024);
     let stats = SharedStats::default();
     let options = EngineOptions {
@@ -43,10 +43,10 @@ async fn troubles(stats: &SharedStats, wanted: impl Fn(&str) -> bool) -> String 
 }
 
 /// The next event of a container.
-async fn next(events: &mut mpsc::Receiver<Given>) -> Event {
+async fn next(events: &mut mpsc::Receiver<SourceItem>) -> Event {
     loop {
         let given = timeout(TIMEOUT, events.recv()).await;
-        if let Given::Event(sourced) = given.unwrap().unwrap()
+        if let SourceItem::Event(sourced) = given.unwrap().unwrap()
             && sourced.number > 0
         {
             return sourced.event;
@@ -165,7 +165,7 @@ async fn thousands_of_padded_containers_stop_no_comparison() {
     engine.list(&Vec::from_iter(ids.iter().map(container)));
     let (_stats, mut events) = read(&engine);
     loop {
-        if let Given::Inventory(asked) = timeout(TIMEOUT, events.recv()).await.unwrap().unwrap()
+        if let SourceItem::Inventory(asked) = timeout(TIMEOUT, events.recv()).await.unwrap().unwrap()
             && let Some(listed) = asked.inventory.listed
         {
             return assert_eq!(listed, ids);

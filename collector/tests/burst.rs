@@ -2,7 +2,7 @@
 
 use crate::support::engine::now_nano;
 use crate::support::fake_engine::FakeEngine;
-use e2l_collector::source::{DockerSource, EngineOptions, Given, Resume, Source, SourceSpec};
+use e2l_collector::source::{DockerSource, EngineOptions, Resume, Source, SourceItem, SourceSpec};
 use e2l_collector::{Fingerprint, SharedStats};
 use e2l_ledger::event::Event;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 const HOUR: i64 = 3_600_000_000_000;
 
-fn read(engine: &FakeEngine, options: EngineOptions, floor_nano: i64) -> mpsc::Receiver<Given> {
+fn read(engine: &FakeEngine, options: EngineOptions, floor_nano: i64) -> mpsc::Receiver<SourceItem> {
     let resume = Resume {
         floor_nano,
         ..Resume::default()
@@ -19,7 +19,7 @@ fn read(engine: &FakeEngine, options: EngineOptions, floor_nano: i64) -> mpsc::R
     read_on(engine, options, resume)
 }
 
-fn read_on(engine: &FakeEngine, options: EngineOptions, resume: Resume) -> mpsc::Receiver<Given> {
+fn read_on(engine: &FakeEngine, options: EngineOptions, resume: Resume) -> mpsc::Receiver<SourceItem> {
     // As little room as there may be: what is read waits in the source.
     let (sender, events) = mpsc::channel(1);
     let source = DockerSource::new(
@@ -32,11 +32,11 @@ fn read_on(engine: &FakeEngine, options: EngineOptions, resume: Resume) -> mpsc:
 }
 
 /// So many events, gaps among them; not what the collector says of the engine.
-async fn take(events: &mut mpsc::Receiver<Given>, count: usize) -> Vec<Event> {
+async fn take(events: &mut mpsc::Receiver<SourceItem>, count: usize) -> Vec<Event> {
     let mut all = Vec::new();
     while all.len() < count {
         let given = timeout(Duration::from_secs(60), events.recv()).await;
-        if let Given::Event(sourced) = given.unwrap_or_else(|_| panic!("{} came", all.len())).unwrap()
+        if let SourceItem::Event(sourced) = given.unwrap_or_else(|_| panic!("{} came", all.len())).unwrap()
             && sourced.event.action != "engine"
         {
             all.push(sourced.event);
@@ -139,12 +139,12 @@ async fn what_memory_has_no_room_for_is_counted() {
     let mut said = false;
     while let Ok(Some(given)) = timeout(Duration::from_secs(2), events.recv()).await {
         match given {
-            Given::Event(sourced) => prints.extend(sourced.print),
-            Given::LeftOut(left_out) => {
+            SourceItem::Event(sourced) => prints.extend(sourced.print),
+            SourceItem::LeftOut(left_out) => {
                 said = true;
                 prints.extend(left_out);
             }
-            Given::Inventory(_) => {}
+            SourceItem::Inventory(_) => {}
         }
     }
     assert!(said, "the gap is not followed by what it speaks of");
@@ -169,7 +169,7 @@ async fn a_clock_that_was_set_back_while_nobody_read_hides_nothing() {
     let mut events = read(&engine, EngineOptions::default(), 0);
     let mut prints: Vec<Fingerprint> = Vec::new();
     while prints.len() < 10 {
-        if let Some(Given::Event(sourced)) = events.recv().await {
+        if let Some(SourceItem::Event(sourced)) = events.recv().await {
             prints.extend(sourced.print);
         }
     }

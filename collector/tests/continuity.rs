@@ -2,13 +2,13 @@
 
 use crate::support::engine::{Engine, now_nano};
 use e2l_collector::SharedStats;
-use e2l_collector::source::{DockerSource, EngineOptions, Given, Resume, Source, SourceSpec, Sourced};
+use e2l_collector::source::{DockerSource, EngineOptions, Resume, Source, SourceItem, SourceSpec, Sourced};
 use e2l_ledger::event::Observation;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-fn read(resume: Resume) -> mpsc::Receiver<Given> {
+fn read(resume: Resume) -> mpsc::Receiver<SourceItem> {
     let (sender, events) = mpsc::channel(1024);
     let source = DockerSource::new(
         &SourceSpec::Docker,
@@ -20,11 +20,11 @@ fn read(resume: Resume) -> mpsc::Receiver<Given> {
 }
 
 /// Everything up to the creation of `id`, without other containers.
-async fn until_created(events: &mut mpsc::Receiver<Given>, id: &str) -> Vec<Sourced> {
+async fn until_created(events: &mut mpsc::Receiver<SourceItem>, id: &str) -> Vec<Sourced> {
     let mut all = Vec::new();
     loop {
         let given = timeout(Duration::from_secs(30), events.recv()).await;
-        let Given::Event(sourced) = given.unwrap().unwrap() else {
+        let SourceItem::Event(sourced) = given.unwrap().unwrap() else {
             continue;
         };
         let created = sourced.event.actor_id == id;

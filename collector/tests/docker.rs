@@ -4,7 +4,7 @@
 use crate::support::engine::{Engine, now_nano};
 use e2l_collector::SharedStats;
 use e2l_collector::recording::{Recorded, Recorder};
-use e2l_collector::source::{DockerSource, EngineOptions, Given, Resume, Source, SourceSpec, Sourced};
+use e2l_collector::source::{DockerSource, EngineOptions, Resume, Source, SourceItem, SourceSpec, Sourced};
 use e2l_ledger::event::{EventKind, Facts, Resources};
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -14,7 +14,7 @@ use tokio::time::timeout;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 struct Reading {
-    events: mpsc::Receiver<Given>,
+    events: mpsc::Receiver<SourceItem>,
 }
 
 impl Reading {
@@ -38,8 +38,8 @@ impl Reading {
         loop {
             let next = timeout(TIMEOUT, self.events.recv()).await;
             match next.unwrap_or_else(|_| panic!("{awaited} did not come")).unwrap() {
-                Given::Event(sourced) => return sourced,
-                Given::Inventory(_) | Given::LeftOut(_) => {}
+                SourceItem::Event(sourced) => return sourced,
+                SourceItem::Inventory(_) | SourceItem::LeftOut(_) => {}
             }
         }
     }

@@ -3,8 +3,8 @@
 
 use e2l_collector::SharedStats;
 use e2l_collector::source::{
-    ContainerdOptions, ContainerdSource, DockerSource, EngineOptions, Given, ReplayPace, ReplaySource,
-    Resume, Source, SourceSpec, SyntheticOptions, SyntheticSource,
+    ContainerdOptions, ContainerdSource, DockerSource, EngineOptions, ReplayPace, ReplaySource, Resume,
+    Source, SourceItem, SourceSpec, SyntheticOptions, SyntheticSource,
 };
 use e2l_ledger::event::{EventKind, Observation};
 use std::path::Path;
@@ -81,7 +81,7 @@ async fn a_source_without_an_engine_waits_gives_no_state_and_ends_when_nobody_li
         let running = tokio::spawn(source.run(Resume::default(), sender));
         for _ in 0..5 {
             let given = timeout(TIMEOUT, events.recv()).await.unwrap();
-            let Some(Given::Event(sourced)) = given else {
+            let Some(SourceItem::Event(sourced)) = given else {
                 panic!("{name} gave {given:?}");
             };
             assert_eq!(sourced.number, 0, "{name}");

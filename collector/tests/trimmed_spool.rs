@@ -4,15 +4,15 @@ use e2l_collector::spool::{BatchLimits, Directory, Opening, Owner, Spool};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::event::{Event, EventKind, Observation};
 use e2l_ledger::{Domain, Member, Role, SenderHead, Signer};
+use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::path::Path;
-use time::OffsetDateTime;
 
 /// 300 events of 20 KB each are more than half a segment of 8 MB.
 const BIG: usize = 20 << 10;
 
 fn identity(directory: &Path) -> Identity {
-    let now = OffsetDateTime::now_utc();
+    let now = Timestamp::now();
     let authority = Authority::create("provider", Validity::days(now, 1)).unwrap();
     let member = Member {
         actor: "provider".to_owned(),

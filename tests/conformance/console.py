@@ -284,7 +284,8 @@ def to_the_disputed_runs(page):
     page.says("in step at block")
     page.check("demo-overview")
     assert page.find("#viewer")[0].text == "Viewing as provider" and "user disputes a bill" in page.card("Needs you"), page.text()
-    page.find(".task a")[0].click()
+    # In one step, because the overview is drawn again with each block.
+    page.browser.execute_script('document.querySelector(".task a").click()')
     page.says("disputed: line 4")
     (line,) = page.find(".disputed")
     assert "Container starts" in line.text and "crash loop" in line.text, line.text

@@ -5,7 +5,8 @@
 //! To write your own contract for an agreement between actors, copy this directory and change `terms/`.
 
 use billing_terms::{
-    Deed, EACH_MESSAGE, Exchange, MAX_MESSAGE, MAX_SAID, MAX_UNANSWERED, Message, Place, logs as names,
+    EACH_MESSAGE, Exchange, MAX_MESSAGE, MAX_SAID, MAX_UNANSWERED, Message, MessageOrigin, TariffAction,
+    logs as names,
 };
 use event2ledger::ledger::types::{ArgumentEncoding, FunctionDescription, FunctionKind, RejectionKind};
 use event2ledger::ledger::{logs, state};
@@ -46,7 +47,7 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
         Some(kept) => (read(&kept)?, false),
         None => (Exchange::default(), true),
     };
-    let place = Place {
+    let place = MessageOrigin {
         digest: blake3::derive_key("event2ledger v1 value", argument),
         height: context.height,
         time_nano: context.block_time_nano,
@@ -101,7 +102,10 @@ fn count_said(actor: &str, message: &Message, length: u32) -> Result<(), Rejecti
     // of these kinds undoes one earlier message, which bounds their number.
     let undoes = matches!(
         message.deed,
-        Deed::Retract { .. } | Deed::Decline { .. } | Deed::Include(_) | Deed::Cancel { .. }
+        TariffAction::Retract { .. }
+            | TariffAction::Decline { .. }
+            | TariffAction::Include(_)
+            | TariffAction::Cancel { .. }
     );
     if said > MAX_SAID && !(undoes && length <= MAX_UNDOING) {
         return Err(reject(format!(

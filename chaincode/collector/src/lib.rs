@@ -48,7 +48,9 @@ impl Guest for Collector {
 
     fn query(_context: CallContext, function: String, argument: Vec<u8>) -> Result<Vec<u8>, Rejection> {
         if function != RECORD {
-            return Err(reject(format!("there is no query `{function}`; the only query is `{RECORD}`")));
+            return Err(reject(format!(
+                "there is no query `{function}`; the only query is `{RECORD}`"
+            )));
         }
         record::record(&argument).map_err(reject)
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 /// The fields of a container engine's event that the rules use.
 #[derive(Debug, Deserialize)]
-struct Given {
+struct Input {
     #[serde(rename = "Action")]
     action: String,
     #[serde(rename = "Actor")]
@@ -30,7 +30,7 @@ struct Recorded {
 
 /// Records every event with its attributes unchanged, and redacts command lines in its action.
 pub fn record(argument: &[u8]) -> Result<Vec<u8>, String> {
-    let given: Given =
+    let given: Input =
         serde_json::from_slice(argument).map_err(|error| format!("the argument is not an event: {error}"))?;
     let recorded = Recorded {
         recorded: true,

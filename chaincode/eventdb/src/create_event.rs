@@ -5,7 +5,7 @@ use crate::event2ledger::ledger::{logs, state};
 use crate::{CallContext, Rejection, index, reject, routine};
 use e2l_event::logs::{ACTORS, MAX_HEARTBEAT, Recording, days, heartbeat_key, of_day};
 use e2l_event::report::Heartbeat;
-use e2l_event::{Day, Event, EventError, EventKind, Glance, Subject};
+use e2l_event::{Day, Event, EventError, EventKind, EventRef, Subject};
 
 /// Maximum length of a service event's action, in bytes. The action becomes part of a state key.
 const MAX_SERVICE_ACTION: usize = 256;
@@ -48,7 +48,7 @@ pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, R
 }
 
 /// Rejects an event about another collector, so that a collector's history holds only its own reports.
-fn speaks_for_itself(context: &CallContext, event: &Glance) -> Result<(), Rejection> {
+fn speaks_for_itself(context: &CallContext, event: &EventRef) -> Result<(), Rejection> {
     match event.subject {
         Subject::Collector { actor, name } if (actor, name) != (&*context.actor, &*context.sender) => {
             Err(reject(format!(
@@ -71,7 +71,7 @@ fn keep_heartbeat(context: &CallContext, argument: &[u8]) {
 
 /// Deduplicates service events: stores the id of the transaction that reported one first, and rejects later
 /// reports by the same actor.
-fn occurs_once(context: &CallContext, event: &Glance) -> Result<(), Rejection> {
+fn occurs_once(context: &CallContext, event: &EventRef) -> Result<(), Rejection> {
     if event.action.len() > MAX_SERVICE_ACTION {
         return Err(reject(format!(
             "`Action` of a service has {} bytes, at most {MAX_SERVICE_ACTION} are allowed",
@@ -97,8 +97,12 @@ fn occurs_once(context: &CallContext, event: &Glance) -> Result<(), Rejection> {
 ///
 /// The key includes the actor, so that no actor can block another's reports. Keys are unambiguous: an actor's
 /// name has no slash, and ids and times have fixed lengths.
-fn occurrence(context: &CallContext, event: &Glance) -> Vec<u8> {
-    let time_nano = if event.action == "remove" { 0 } else { event.time_nano };
+fn occurrence(context: &CallContext, event: &EventRef) -> Vec<u8> {
+    let time_nano = if event.action == "remove" {
+        0
+    } else {
+        event.time_nano
+    };
     [
         b"once/".as_slice(),
         context.actor.as_bytes(),
@@ -112,9 +116,11 @@ fn occurrence(context: &CallContext, event: &Glance) -> Vec<u8> {
 }
 
 /// Validates an event without decoding it. Only a malformed event is fully decoded, for its error message.
-fn glance(argument: &[u8]) -> Result<Glance<'_>, EventError> {
-    match Glance::of(argument) {
+fn glance(argument: &[u8]) -> Result<EventRef<'_>, EventError> {
+    match EventRef::of(argument) {
         Some(checked) => checked,
-        None => Err(Event::decode(argument).err().unwrap_or(EventError::Missing("event"))),
+        None => Err(Event::decode(argument)
+            .err()
+            .unwrap_or(EventError::Missing("event"))),
     }
 }

@@ -7,7 +7,7 @@ use crate::CallContext;
 use crate::event2ledger::ledger::{logs, network, state};
 use e2l_event::labels::{PLACEMENT, Placement, RELABEL_ACTION, is_agreed};
 use e2l_event::logs::{Index, Recording, collectors, recorded};
-use e2l_event::{Day, EventKind, Glance, Observation, Subject, is_probe};
+use e2l_event::{Day, EventKind, EventRef, Observation, Subject, is_probe};
 
 /// Attribute with a container's or service's name.
 const NAME: &str = "name";
@@ -15,7 +15,7 @@ const NAME: &str = "name";
 const IMAGE: &str = "image";
 /// Appends the id of the event's subject to the indexes that need it. `position` is the event's position in
 /// its history.
-pub fn note(context: &CallContext, event: &Glance, position: u64) {
+pub fn note(context: &CallContext, event: &EventRef, position: u64) {
     let is_first = position == 0;
     let (from, length) = event.id_span();
     // An entry only refers to the id's bytes in the argument. The host records the sender with each entry.
@@ -48,13 +48,15 @@ pub fn note(context: &CallContext, event: &Glance, position: u64) {
 }
 
 /// Returns the indexes to which this event adds its container's id.
-fn of_container<'a>(context: &CallContext, event: &Glance<'a>, position: u64) -> Vec<Index<'a>> {
+fn of_container<'a>(context: &CallContext, event: &EventRef<'a>, position: u64) -> Vec<Index<'a>> {
     // Every container engine names the image, so an event without one does not describe the container.
     let describes = !is_probe(event.action) && event.attributes().any(|(name, _)| name == IMAGE);
     let mut is_due = position == 0 || is_described_anew(event);
     if describes {
         // This key holds the day on which the container was last indexed. `destroy` deletes it.
-        let key = ["filed", &context.actor, &context.sender, event.actor_id].join("/").into_bytes();
+        let key = ["filed", &context.actor, &context.sender, event.actor_id]
+            .join("/")
+            .into_bytes();
         let today = Day::of(context.block_time_nano).text();
         let is_filed = position > 0 && state::get(&key).is_some_and(|day| day == today);
         is_due |= !is_filed;
@@ -72,7 +74,7 @@ fn of_container<'a>(context: &CallContext, event: &Glance<'a>, position: u64) ->
 }
 
 /// Whether the event's attributes may differ from those under which the container was last indexed.
-fn is_described_anew(event: &Glance) -> bool {
+fn is_described_anew(event: &EventRef) -> bool {
     match event.action {
         // The id may be reused, or a `rename` or an event from a stolen key may have arrived first.
         "create" => true,
@@ -84,10 +86,9 @@ fn is_described_anew(event: &Glance) -> bool {
     }
 }
 
-
 /// Returns the name index for a service, once for each actor: at the first event that has the service's name.
 /// Managers' reports on its tasks may arrive earlier, and have no name.
-fn of_service<'a>(context: &CallContext, event: &Glance<'a>) -> Vec<Index<'a>> {
+fn of_service<'a>(context: &CallContext, event: &EventRef<'a>) -> Vec<Index<'a>> {
     let key = format!("named/{}/{}", context.actor, event.actor_id);
     if state::get(key.as_bytes()).is_some() {
         return Vec::new();
@@ -100,19 +101,23 @@ fn of_service<'a>(context: &CallContext, event: &Glance<'a>) -> Vec<Index<'a>> {
 }
 
 /// Returns the index for the event's `name` attribute, if there is one.
-fn of_name<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
+fn of_name<'a>(event: &EventRef<'a>) -> Vec<Index<'a>> {
     let names = event.attributes().filter(|(name, _)| *name == NAME);
     names.map(|(_, value)| Index::Name(value)).collect()
 }
 
 /// Returns all indexes to which a container with the event's attributes belongs.
-fn belongs_to<'a>(event: &Glance<'a>) -> Vec<Index<'a>> {
+fn belongs_to<'a>(event: &EventRef<'a>) -> Vec<Index<'a>> {
     let agreed = network::label_keys();
-    let matters = |name| name == NAME || name == IMAGE || PLACEMENT.contains(&name) || is_agreed(&agreed, name);
+    let matters =
+        |name| name == NAME || name == IMAGE || PLACEMENT.contains(&name) || is_agreed(&agreed, name);
     let attributes = Vec::from_iter(event.attributes().filter(|(name, _)| matters(name)));
-    let attribute = |wanted: &str| Some(attributes[attributes.binary_search_by_key(&wanted, |pair| pair.0).ok()?].1);
+    let attribute =
+        |wanted: &str| Some(attributes[attributes.binary_search_by_key(&wanted, |pair| pair.0).ok()?].1);
     let placement = Placement::of(attribute);
-    let other_name = placement.swarm_service.filter(|name| Some(*name) != placement.service);
+    let other_name = placement
+        .swarm_service
+        .filter(|name| Some(*name) != placement.service);
     let fixed = [
         attribute(NAME).map(Index::Name),
         placement.pod.map(Index::Name),

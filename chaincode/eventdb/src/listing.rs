@@ -108,7 +108,9 @@ pub fn get_history(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
             let recording = Recording::by(actor, name, subject);
             let log = recording.log();
             if Recording::of_log(&log) != Some(recording) {
-                return Err(reject(format!("`collector` is `{named}`; it must be like ACTOR/NAME")));
+                return Err(reject(format!(
+                    "`collector` is `{named}`; it must be like ACTOR/NAME"
+                )));
             }
             Some(log)
         }
@@ -153,12 +155,19 @@ pub fn query_all_events(context: &CallContext, argument: &[u8]) -> Result<Vec<u8
     let newest = || days.iter().copied().filter(|day| *day <= today).max();
     let first = || days.iter().copied().min();
     let day = wanted.transpose()?.or_else(newest).or_else(first);
-    let logs = Vec::from_iter(day.iter().flat_map(|day| actors.iter().map(|actor| of_day(actor, *day))));
+    let logs = Vec::from_iter(
+        day.iter()
+            .flat_map(|day| actors.iter().map(|actor| of_day(actor, *day))),
+    );
     let entries = Entries::read(&logs, argument.from, argument.limit)?;
     let beside = |found: Option<&Day>| found.map(Day::to_string);
     json(&DayPage {
         before: beside(days.iter().filter(|other| Some(**other) < day).max()),
-        after: beside(days.iter().filter(|other| day.is_some_and(|day| **other > day)).min()),
+        after: beside(
+            days.iter()
+                .filter(|other| day.is_some_and(|day| **other > day))
+                .min(),
+        ),
         day: day.map(|day| day.to_string()),
         page: entries.page(argument.from),
     })
@@ -168,7 +177,9 @@ pub fn query_all_events(context: &CallContext, argument: &[u8]) -> Result<Vec<u8
 pub fn texts(log: &[u8]) -> Vec<String> {
     let pages = (0..logs::length(log)).step_by(MAX_LIMIT as usize);
     let entries = pages.flat_map(|from| logs::read(log, from, MAX_LIMIT));
-    entries.map(|entry| String::from_utf8_lossy(&entry.value).into_owned()).collect()
+    entries
+        .map(|entry| String::from_utf8_lossy(&entry.value).into_owned())
+        .collect()
 }
 
 pub fn parse<'a, T: Deserialize<'a>>(argument: &'a [u8], expected: &str) -> Result<T, Rejection> {
@@ -226,12 +237,19 @@ impl<'a> Merge<'a> {
 
     /// Returns the next entry in ledger order. Reads ahead at most `stride` entries of each log.
     fn next(&mut self, stride: u32) -> Option<LogEntry> {
-        for cursor in self.0.iter_mut().filter(|cursor| cursor.buffer.is_empty() && !cursor.unread.is_empty()) {
+        for cursor in self
+            .0
+            .iter_mut()
+            .filter(|cursor| cursor.buffer.is_empty() && !cursor.unread.is_empty())
+        {
             cursor.buffer = logs::read(cursor.log, cursor.unread.start, stride).into();
             cursor.unread.start += cursor.buffer.len() as u64;
         }
         let waiting = self.0.iter_mut().filter(|cursor| !cursor.buffer.is_empty());
-        waiting.min_by_key(|cursor| cursor.buffer.front().map(place))?.buffer.pop_front()
+        waiting
+            .min_by_key(|cursor| cursor.buffer.front().map(place))?
+            .buffer
+            .pop_front()
     }
 }
 
@@ -262,8 +280,9 @@ impl Entries {
                 break;
             }
             let position = from + found.len() as u64;
-            let event = Event::decode(&entry.value)
-                .map_err(|error| reject(format!("the entry at position {position} is unreadable: {error}")))?;
+            let event = Event::decode(&entry.value).map_err(|error| {
+                reject(format!("the entry at position {position} is unreadable: {error}"))
+            })?;
             found.push((LogEntry { position, ..entry }, event));
         }
         Ok(Self { total, found })
@@ -273,7 +292,11 @@ impl Entries {
         Page {
             total: self.total,
             from,
-            events: self.found.iter().map(|(entry, event)| row(entry, event)).collect(),
+            events: self
+                .found
+                .iter()
+                .map(|(entry, event)| row(entry, event))
+                .collect(),
         }
     }
 }

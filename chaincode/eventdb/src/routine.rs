@@ -3,7 +3,7 @@
 use crate::CallContext;
 use crate::event2ledger::ledger::{logs, state};
 use e2l_event::logs::routine;
-use e2l_event::{Day, EventKind, Glance, Stretch};
+use e2l_event::{Day, EventKind, EventRef, Stretch};
 
 /// Minimum length of a listed stretch. Fewer events are cheaper to read than to skip.
 const SHORTEST: u64 = 32;
@@ -12,7 +12,7 @@ const LISTED_EVERY: u64 = 256;
 
 /// Extends the history's current stretch by the event at `position`, or begins a new stretch. The current
 /// stretch is kept in the state, and appended to the `routine/` log from time to time.
-pub fn note(context: &CallContext, event: &Glance, history: &[u8], position: u64) {
+pub fn note(context: &CallContext, event: &EventRef, history: &[u8], position: u64) {
     if position < SHORTEST || !event.is_routine() {
         return;
     }
@@ -21,7 +21,9 @@ pub fn note(context: &CallContext, event: &Glance, history: &[u8], position: u64
     let nano = event.time_nano.min(context.block_time_nano);
     // A collector's stretch ends at midnight, so that readers can see on which days it reported.
     let goes_on = |open: &Stretch| {
-        open.last + 1 == position && open.last_nano <= nano && (!is_collector || Day::of(open.last_nano) == Day::of(nano))
+        open.last + 1 == position
+            && open.last_nano <= nano
+            && (!is_collector || Day::of(open.last_nano) == Day::of(nano))
     };
     let name = routine(history);
     let mut current = Stretch {

@@ -46,7 +46,7 @@ pub use error::{CliError, CliResult, Exit};
 pub use reading::event_sink::EventSink;
 pub use reading::event_view::{EventView, Lines};
 pub use run::{main, run_program};
-pub use settings::{Global, Place, Settings, Surroundings};
+pub use settings::{Environment, Global, IdentitySource, Settings};
 pub use values::overrides::Override;
 
 /// Returns the system time in nanoseconds since the Unix epoch.

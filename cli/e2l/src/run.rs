@@ -12,7 +12,7 @@ use crate::output::format_from_variable;
 use crate::output::{Format, INDENT, Style, Terminal, sanitise_message};
 use crate::say;
 use crate::session::Session;
-use crate::settings::{Settings, Surroundings};
+use crate::settings::{Environment, Settings};
 use clap::FromArgMatches;
 use e2l_ledger::Role;
 use std::process::ExitCode;
@@ -94,7 +94,7 @@ fn dispatch(cli: &Cli) -> CliResult<()> {
         )
     })?;
     let variable = |name: &str| std::env::var(name).ok();
-    let around = Surroundings {
+    let around = Environment {
         variable: &variable,
         directory: &directory,
     };

@@ -7,7 +7,7 @@ use crate::error::{CliError, CliResult};
 use crate::files::checkpoint;
 use crate::output::{Format, Style, Terminal, sanitise_message};
 use crate::say;
-use crate::settings::{Place, Settings, network_flag};
+use crate::settings::{IdentitySource, Settings, network_flag};
 use crate::values::overrides::Override;
 use e2l_client::{
     AdministrationClient, ClientOptions, Introduction, LedgerClient, PeerAddress, Verifier, verified_events,
@@ -80,16 +80,18 @@ impl Session {
             ..ClientOptions::default()
         };
         let chaincode_dir = match (&settings.place, material.prefer.first()) {
-            (Place::Network(network), Some(actor)) => Some(network.actor_dir(actor).join("peer/chaincode")),
+            (IdentitySource::Network(network), Some(actor)) => {
+                Some(network.actor_dir(actor).join("peer/chaincode"))
+            }
             _ => None,
         };
         let flags = match &settings.place {
-            Place::Network(network) => format!(
+            IdentitySource::Network(network) => format!(
                 "{} --actor {}",
                 network_flag(network.path()),
                 identity.certificate().member().actor
             ),
-            Place::Profile(_) => String::new(),
+            IdentitySource::Profile(_) => String::new(),
         };
         Ok(Self {
             flags,
@@ -392,7 +394,7 @@ struct Material {
 impl Material {
     fn of(settings: &Settings, role: Role) -> CliResult<Self> {
         let material = match &settings.place {
-            Place::Network(network) => {
+            IdentitySource::Network(network) => {
                 let actor = network.actor(settings.actor.as_deref())?;
                 // A network's directory has no finance key, and its admins may do the same.
                 let role = if role == Role::Finance { Role::Admin } else { role };
@@ -405,7 +407,7 @@ impl Material {
                     joined: network.joined_peer(actor, role)?,
                 }
             }
-            Place::Profile(profile) => Self {
+            IdentitySource::Profile(profile) => Self {
                 genesis: Arc::new(read_genesis(&profile.genesis)?),
                 certificate: profile.certificate.clone(),
                 key: profile.key.clone(),

@@ -58,7 +58,7 @@ pub struct Global {
 
 /// The environment variables and the current directory. They are injected, so that tests can check the order
 /// of precedence.
-pub struct Surroundings<'a> {
+pub struct Environment<'a> {
     /// Reads an environment variable.
     pub variable: &'a dyn Fn(&str) -> Option<String>,
     /// The current directory.
@@ -67,7 +67,7 @@ pub struct Surroundings<'a> {
 
 /// The source of the caller's identity and of the peers' addresses.
 #[derive(Debug, Clone)]
-pub enum Place {
+pub enum IdentitySource {
     /// A network's directory.
     Network(NetworkDir),
     /// A profile file with one identity.
@@ -79,11 +79,11 @@ impl Global {
     ///
     /// # Errors
     /// `E2L_OUTPUT` is not a format.
-    pub fn format(&self, around: &Surroundings<'_>) -> CliResult<Format> {
+    pub fn format(&self, around: &Environment<'_>) -> CliResult<Format> {
         Ok(self.format_or(around, None)?.unwrap_or_default())
     }
 
-    fn format_or(&self, around: &Surroundings<'_>, profile: Option<Format>) -> CliResult<Option<Format>> {
+    fn format_or(&self, around: &Environment<'_>, profile: Option<Format>) -> CliResult<Option<Format>> {
         if self.output.is_some() {
             return Ok(self.output);
         }
@@ -95,11 +95,11 @@ impl Global {
     /// # Errors
     /// No network is named and there is no demo directory, a named file cannot be read, or an environment
     /// variable is invalid.
-    pub fn resolve(&self, around: &Surroundings<'_>) -> CliResult<Settings> {
+    pub fn resolve(&self, around: &Environment<'_>) -> CliResult<Settings> {
         let place = self.place(around)?;
         let profile = match &place {
-            Place::Profile(profile) => Some(profile),
-            Place::Network(_) => None,
+            IdentitySource::Profile(profile) => Some(profile),
+            IdentitySource::Network(_) => None,
         };
         let format = self.format_or(around, profile.and_then(|profile| profile.output))?;
         let timeout = self.timeout_or(around, profile.and_then(|profile| profile.timeout.as_deref()))?;
@@ -115,13 +115,13 @@ impl Global {
     }
 
     /// Returns the actor that `--actor` or `E2L_ACTOR` names.
-    pub fn actor(&self, around: &Surroundings<'_>) -> Option<String> {
+    pub fn actor(&self, around: &Environment<'_>) -> Option<String> {
         self.actor.clone().or_else(|| set(around, "E2L_ACTOR"))
     }
 
     /// Whether a flag, an environment variable or a demo directory in the current directory selects a
     /// network.
-    pub fn names_a_network(&self, around: &Surroundings<'_>) -> bool {
+    pub fn names_a_network(&self, around: &Environment<'_>) -> bool {
         let variable = |name| set(around, name).is_some();
         self.network.is_some()
             || self.profile.is_some()
@@ -131,7 +131,7 @@ impl Global {
     }
 
     /// Returns the checkpoint file that the flag, the environment or the profile names.
-    pub fn checkpoint(&self, around: &Surroundings<'_>, profile: Option<&Profile>) -> Option<PathBuf> {
+    pub fn checkpoint(&self, around: &Environment<'_>, profile: Option<&Profile>) -> Option<PathBuf> {
         let named = self.checkpoint.clone();
         let named = named.or_else(|| set(around, "E2L_CHECKPOINT").map(PathBuf::from));
         named.or_else(|| profile.and_then(|profile| profile.checkpoint.clone()))
@@ -141,7 +141,7 @@ impl Global {
     ///
     /// # Errors
     /// `E2L_READ_LIMIT` is not a size.
-    pub fn read_limit(&self, around: &Surroundings<'_>) -> CliResult<u64> {
+    pub fn read_limit(&self, around: &Environment<'_>) -> CliResult<u64> {
         match (self.read_limit, set(around, "E2L_READ_LIMIT")) {
             (None, Some(text)) => parse_size(&text)
                 .map_err(|why| CliError::usage(format!("E2L_READ_LIMIT: {why}"), "correct it")),
@@ -149,22 +149,22 @@ impl Global {
         }
     }
 
-    fn place(&self, around: &Surroundings<'_>) -> CliResult<Place> {
+    fn place(&self, around: &Environment<'_>) -> CliResult<IdentitySource> {
         if let Some(file) = &self.profile {
-            return Ok(Place::Profile(Profile::load(file)?));
+            return Ok(IdentitySource::Profile(Profile::load(file)?));
         }
         if let Some(directory) = &self.network {
-            return Ok(Place::Network(NetworkDir::open(directory)?));
+            return Ok(IdentitySource::Network(NetworkDir::open(directory)?));
         }
         if let Some(file) = set(around, "E2L_PROFILE") {
             let profile = Profile::load(Path::new(&file))
                 .map_err(|error| CliError::from(error).within("E2L_PROFILE"))?;
-            return Ok(Place::Profile(profile));
+            return Ok(IdentitySource::Profile(profile));
         }
         if let Some(directory) = set(around, "E2L_NETWORK") {
             let network = NetworkDir::open(Path::new(&directory))
                 .map_err(|error| CliError::from(error).within("E2L_NETWORK"))?;
-            return Ok(Place::Network(network));
+            return Ok(IdentitySource::Network(network));
         }
         let demo = around.directory.join(DEMO_DIR);
         if !demo.exists() {
@@ -173,12 +173,12 @@ impl Global {
                 "start one with `e2l demo`, or name yours with --network DIR or --profile FILE",
             ));
         }
-        Ok(Place::Network(
+        Ok(IdentitySource::Network(
             NetworkDir::open(Path::new(DEMO_DIR)).or_else(|_| NetworkDir::open(&demo))?,
         ))
     }
 
-    fn timeout_or(&self, around: &Surroundings<'_>, profile: Option<&str>) -> CliResult<Duration> {
+    fn timeout_or(&self, around: &Environment<'_>, profile: Option<&str>) -> CliResult<Duration> {
         if let Some(timeout) = self.timeout {
             return Ok(timeout);
         }
@@ -192,7 +192,7 @@ impl Global {
 }
 
 /// Returns an environment variable, unless it is unset or empty.
-fn set(around: &Surroundings<'_>, name: &str) -> Option<String> {
+fn set(around: &Environment<'_>, name: &str) -> Option<String> {
     (around.variable)(name).filter(|value| !value.is_empty())
 }
 
@@ -200,7 +200,7 @@ fn set(around: &Surroundings<'_>, name: &str) -> Option<String> {
 #[derive(Debug, Clone)]
 pub struct Settings {
     /// The source of the caller's identity and of the peers' addresses.
-    pub place: Place,
+    pub place: IdentitySource,
     /// The actor that was named.
     pub actor: Option<String>,
     /// Output format.

@@ -2,7 +2,7 @@
 
 use clap::Parser;
 use e2l_cli::output::Format;
-use e2l_cli::{Cli, Exit, Place, Settings, Surroundings};
+use e2l_cli::{Cli, Environment, Exit, IdentitySource, Settings};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -25,7 +25,7 @@ timeout = "3s"
 fn resolve(directory: &Path, arguments: &[&str], variables: &[(&str, &str)]) -> e2l_cli::CliResult<Settings> {
     let variables: HashMap<&str, &str> = variables.iter().copied().collect();
     let variable = |name: &str| variables.get(name).map(|value| (*value).to_owned());
-    let around = Surroundings {
+    let around = Environment {
         variable: &variable,
         directory,
     };
@@ -40,7 +40,7 @@ fn the_profile_counts_where_nothing_else_is_said() {
     let settings = resolve(directory.path(), &["--profile", path.to_str().unwrap()], &[]).unwrap();
     assert_eq!(settings.format, Format::Csv);
     assert_eq!(settings.timeout, Duration::from_secs(3));
-    let Place::Profile(profile) = settings.place else {
+    let IdentitySource::Profile(profile) = settings.place else {
         panic!("a profile was named")
     };
     assert_eq!(

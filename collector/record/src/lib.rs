@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 /// The argument of `record`: an event with Docker's field names, and the fields that the collector adds.
 #[derive(Serialize)]
-struct Given<'a> {
+struct Input<'a> {
     #[serde(rename = "Type")]
     kind: &'static str,
     #[serde(rename = "Action")]
@@ -37,7 +37,7 @@ struct GivenActor<'a> {
 
 /// Encodes an event as the JSON argument of `record`.
 pub fn argument(event: &Event) -> Vec<u8> {
-    let given = Given {
+    let given = Input {
         kind: event.kind.as_str(),
         action: &event.action,
         actor: GivenActor {

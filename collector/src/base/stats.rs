@@ -149,12 +149,12 @@ impl SharedStats {
     }
 
     /// Raises or clears the alarm `what`.
-    pub fn trouble(&self, what: &str, there: bool) {
-        self.trouble_because(what, there.then(String::new));
+    pub fn set_alarm(&self, what: &str, there: bool) {
+        self.set_alarm_because(what, there.then(String::new));
     }
 
     /// Raises the alarm `what` with details, or clears it for `None`.
-    pub fn trouble_because(&self, what: &str, why: Option<String>) {
+    pub fn set_alarm_because(&self, what: &str, why: Option<String>) {
         let mut has_changed = false;
         self.change(|stats| {
             has_changed = stats.troubles.contains_key(what) != why.is_some();

@@ -17,8 +17,8 @@ use crate::pipeline::{
 };
 use crate::recording::{CodeFollower, CodeStore, CurrentCode, Recorder, code_name, executable_digest};
 use crate::source::{
-    Alive, ContainerdSource, DockerSource, EngineOptions, Given, KubernetesSource, ReplaySource, Resume,
-    SampleSource, Source, SourceError, SourceSpec, SyntheticSource,
+    Alive, ContainerdSource, DockerSource, EngineOptions, KubernetesSource, ReplaySource, Resume,
+    SampleSource, Source, SourceError, SourceItem, SourceSpec, SyntheticSource,
 };
 use crate::spool::{Action, BatchLimits, Directory, LedgerView, Opening, Owner, Spool, SpoolError, decide};
 use crate::submit::{Ask, HEAD_POLL, SubmitError, Submitter, await_head, majority_head, ordering_deadline};
@@ -266,7 +266,7 @@ impl Collector {
     }
 
     async fn collect(self, stop: impl Future<Output = ()> + Send) -> Result<(), CollectorError> {
-        let (event_sender, events) = mpsc::channel::<Given>(EVENTS);
+        let (event_sender, events) = mpsc::channel::<SourceItem>(EVENTS);
         let (batch_sender, batches) = mpsc::unbounded_channel();
         let (progress_sender, progress) = mpsc::unbounded_channel();
         let window = self.options.testing.batch.window;

@@ -101,7 +101,7 @@ mod tests {
             stats.engine_ahead_ms = -3;
             stats.refusals.insert("BUSY".to_owned(), 2);
         });
-        stats.trouble("the spool is full", true);
+        stats.set_alarm("the spool is full", true);
         let text = watched.metrics().unwrap();
         for line in [
             "e2l_collector_taken_events_total 7",
@@ -111,13 +111,13 @@ mod tests {
         ] {
             assert!(text.lines().any(|found| found == line), "no `{line}` in {text}");
         }
-        stats.trouble("the disk is full", true);
+        stats.set_alarm("the disk is full", true);
         let troubles = "the disk is full; the spool is full".to_owned();
         assert_eq!(watched.health(), Err(troubles));
-        stats.trouble_because("the disk is full", Some("no inodes".to_owned()));
+        stats.set_alarm_because("the disk is full", Some("no inodes".to_owned()));
         let troubles = "the disk is full: no inodes; the spool is full".to_owned();
         assert_eq!(watched.health(), Err(troubles));
-        stats.trouble("the disk is full", false);
+        stats.set_alarm("the disk is full", false);
         assert_eq!(watched.health(), Err("the spool is full".to_owned()));
     }
 }

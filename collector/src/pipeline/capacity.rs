@@ -4,7 +4,7 @@
 use super::Pipeline;
 use crate::base::clock::now_nano;
 use crate::events::gap;
-use crate::source::{Given, LeftOut};
+use crate::source::{LeftOut, SourceItem};
 use crate::spool::SpoolError;
 use e2l_ledger::event::Observation;
 use std::time::Duration;
@@ -38,11 +38,11 @@ impl Full {
     ///
     /// Gaps are never dropped: they are rare, and nothing would repeat them. The container engine's state is
     /// dropped, and compared again later.
-    pub(super) fn drops(&mut self, given: &Given) -> bool {
+    pub(super) fn drops(&mut self, given: &SourceItem) -> bool {
         let sourced = match given {
-            Given::Event(sourced) => sourced,
-            Given::Inventory(_) => return true,
-            Given::LeftOut(_) => return false,
+            SourceItem::Event(sourced) => sourced,
+            SourceItem::Inventory(_) => return true,
+            SourceItem::LeftOut(_) => return false,
         };
         if sourced.event.observation == Observation::Gap {
             return false;
@@ -72,7 +72,7 @@ impl Pipeline {
                 "the disk is full: events wait in memory; make room"
             );
         }
-        self.stats.trouble(DISK_FULL, true);
+        self.stats.set_alarm(DISK_FULL, true);
         self.full_disk = Some(FullDisk {
             since_nano,
             retry: Instant::now() + FULL_DISK_RETRY,
@@ -97,7 +97,7 @@ impl Pipeline {
         tracing::warn!("the disk has room again: a gap is recorded");
         if self.record_full_disk_gap(full.since_nano, false)? {
             self.full_disk = None;
-            self.stats.trouble(DISK_FULL, false);
+            self.stats.set_alarm(DISK_FULL, false);
         }
         self.commit()
     }
@@ -179,7 +179,7 @@ impl Pipeline {
         self.spool.take(&mut gap, None, now);
         lost.into_iter().for_each(|print| self.spool.leave_out(print));
         self.stats.change(|stats| stats.taken += 1);
-        self.stats.trouble(SPOOL_FULL, full.is_some());
+        self.stats.set_alarm(SPOOL_FULL, full.is_some());
         self.full = full;
         true
     }
@@ -200,7 +200,7 @@ mod tests {
         let given = |print: u8, observation: Observation| {
             let mut event = own_event("c1", "die", crate::events::labels::Labels::new(), 7);
             event.observation = observation;
-            Given::Event(Sourced {
+            SourceItem::Event(Sourced {
                 print: Some([print; 16]),
                 number: 1,
                 ..Sourced::once(event, 7)
@@ -210,7 +210,7 @@ mod tests {
         assert!(full.drops(&given(2, Observation::Observed)));
         assert!(!full.drops(&given(3, Observation::Gap)));
         assert!(
-            !full.drops(&Given::LeftOut(LeftOut::default())),
+            !full.drops(&SourceItem::LeftOut(LeftOut::default())),
             "what another gap speaks of is noted all the same"
         );
         assert_eq!((full.events, full.since_nano), (2, 7));

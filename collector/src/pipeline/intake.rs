@@ -8,7 +8,7 @@ use crate::events::oom;
 use crate::events::recent::fingerprint;
 use crate::reconcile::{self, Context};
 use crate::recording::{self, Recorded, Recorder};
-use crate::source::{Asked, Sourced};
+use crate::source::{EngineState, Sourced};
 use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Observation};
 
@@ -17,13 +17,13 @@ impl Pipeline {
     /// missed.
     pub(super) fn reconcile(
         &mut self,
-        Asked {
+        EngineState {
             inventory,
             inspected_nano,
             ahead,
             again,
             ..
-        }: Asked,
+        }: EngineState,
     ) {
         let milliseconds = ahead.middle_nano() / 1_000_000;
         self.stats.change(|stats| stats.engine_ahead_ms = milliseconds);

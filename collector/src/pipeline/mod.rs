@@ -40,7 +40,7 @@ use crate::base::stats::SharedStats;
 use crate::events::LabelFilter;
 use crate::events::selector::Selector;
 use crate::recording::{CurrentCode, NewCode, Recorder, code_name};
-use crate::source::Given;
+use crate::source::SourceItem;
 use crate::spool::{BatchLimits, Position, Prepared, Spool, SpoolError};
 use crate::submit::{Progress, Proven};
 use capacity::{Full, FullDisk};
@@ -108,7 +108,7 @@ pub struct Pipeline {
     pub(crate) spool: Spool,
     pub(crate) identity: Arc<CurrentIdentity>,
     pub(crate) options: PipelineOptions,
-    pub(crate) events: mpsc::Receiver<Given>,
+    pub(crate) events: mpsc::Receiver<SourceItem>,
     pub(crate) batches: mpsc::UnboundedSender<Prepared>,
     pub(crate) progress: mpsc::UnboundedReceiver<Progress>,
     /// The last batch that a peer has called final, or has proven to be on the ledger.
@@ -225,7 +225,7 @@ impl Pipeline {
 
     /// Adds to `taken` the events that arrived while the pipeline slept, so that they join the batch or sync
     /// that is now due.
-    fn take_what_waits(&mut self, taken: &mut Vec<Given>) {
+    fn take_what_waits(&mut self, taken: &mut Vec<SourceItem>) {
         if self.pace.gather.is_zero() || self.gathers() || self.holds_source_back() {
             return;
         }
@@ -270,7 +270,7 @@ impl Pipeline {
 
     /// Runs one round: spools events, signs batches, syncs both to disk, and only then passes the batches to
     /// the submitter.
-    fn round(&mut self, taken: &mut Vec<Given>) -> Result<(), SpoolError> {
+    fn round(&mut self, taken: &mut Vec<SourceItem>) -> Result<(), SpoolError> {
         // Do this on a full disk too, because final batches free space.
         self.forget_proven()?;
         self.watch_contract();
@@ -349,7 +349,7 @@ impl Pipeline {
         }
     }
 
-    fn take_all(&mut self, taken: &mut Vec<Given>) {
+    fn take_all(&mut self, taken: &mut Vec<SourceItem>) {
         let (mut line, quota) = (0, self.anchor.newest().limits.actor_daily_bytes);
         self.recorder.begin_round();
         for given in taken.drain(..) {
@@ -363,12 +363,14 @@ impl Pipeline {
                 continue;
             }
             match given {
-                Given::Event(sourced) => {
+                SourceItem::Event(sourced) => {
                     line = line.max(sourced.line);
                     self.take(sourced);
                 }
-                Given::Inventory(asked) => self.reconcile(*asked),
-                Given::LeftOut(prints) => prints.into_iter().for_each(|print| self.spool.leave_out(print)),
+                SourceItem::Inventory(asked) => self.reconcile(*asked),
+                SourceItem::LeftOut(prints) => {
+                    prints.into_iter().for_each(|print| self.spool.leave_out(print))
+                }
             }
         }
         if line > 0 {

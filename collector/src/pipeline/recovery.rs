@@ -281,7 +281,7 @@ impl Pipeline {
         }) {
             Err(error @ SpoolError::NoRoomForCopy(_)) => {
                 tracing::error!(alarm = true, %error, "cannot begin a new incarnation: nothing is sent until then");
-                self.stats.trouble_because(NO_ROOM, Some(error.to_string()));
+                self.stats.set_alarm_because(NO_ROOM, Some(error.to_string()));
                 // No events are taken during an attempt, so attempts get at most a tenth of the time.
                 let due = Instant::now() + COPY_RETRY.max(9 * began.elapsed());
                 self.renewal = Some(Renewal { due, ..renewal });
@@ -289,7 +289,7 @@ impl Pipeline {
             }
             renewed => renewed?,
         }
-        self.stats.trouble(NO_ROOM, false);
+        self.stats.set_alarm(NO_ROOM, false);
         self.settled = 0;
         self.signing = Signing::Goes;
         Ok(())

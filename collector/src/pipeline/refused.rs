@@ -126,7 +126,7 @@ impl Pipeline {
     pub(super) fn pause_after_refusal(&mut self, why: String) {
         self.retries.begin(self.anchor.newest_from(), Instant::now());
         self.retries.awaits_refused = true;
-        self.stats.trouble_because(NOT_EXECUTED, Some(why));
+        self.stats.set_alarm_because(NOT_EXECUTED, Some(why));
     }
 
     /// Holds batches back while there is no events contract, and ends a pause at once when the configuration
@@ -136,7 +136,7 @@ impl Pipeline {
         let lacks_contract = config.chaincode(CHAINCODE).is_none();
         if self.retries.lacks_contract != lacks_contract {
             self.retries.lacks_contract = lacks_contract;
-            self.stats.trouble(NO_CONTRACT, lacks_contract);
+            self.stats.set_alarm(NO_CONTRACT, lacks_contract);
         }
         let newest_from = self.anchor.newest_from();
         if let Some(pause) = &mut self.retries.pause {
@@ -162,7 +162,7 @@ impl Pipeline {
                 head,
             } = proven;
             if self.retries.end(events.saturating_sub(failures.len() as u64)) {
-                self.stats.trouble(NOT_EXECUTED, false);
+                self.stats.set_alarm(NOT_EXECUTED, false);
             }
             for failure in failures {
                 self.take_back(&failure)?;
@@ -191,7 +191,8 @@ impl Pipeline {
             "the ledger did not execute an event: it is brought again, or named in a gap"
         );
         if gives_up && is_gap(&event) {
-            self.stats.trouble_because(GAP_REFUSED, Some(failure.why.clone()));
+            self.stats
+                .set_alarm_because(GAP_REFUSED, Some(failure.why.clone()));
             return Ok(());
         }
         let (height, index) = failure.place;

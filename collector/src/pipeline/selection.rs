@@ -3,19 +3,19 @@
 
 use super::Pipeline;
 use crate::events::labels::Labels;
-use crate::source::{Given, LeftOut};
+use crate::source::{LeftOut, SourceItem};
 use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_ledger::event::EventKind;
 use e2l_ledger::event::report::{EngineReport, Gap};
 
 impl Pipeline {
     /// Removes from a source's output everything about containers that the selector does not select.
-    pub(super) fn select(&self, mut given: Given) -> Given {
+    pub(super) fn select(&self, mut given: SourceItem) -> SourceItem {
         if !self.options.selector.is_limited() {
             return given;
         }
         match &mut given {
-            Given::Event(sourced) => {
+            SourceItem::Event(sourced) => {
                 let event = &mut sourced.event;
                 let is_own_report =
                     event.kind == EventKind::Collector && event.actor_id == self.spool.sender().to_string();
@@ -32,17 +32,17 @@ impl Pipeline {
                     || !self.is_selected(&event.actor_id, Some(&event.attributes))
                 {
                     // The fingerprint proves after a restart that no event was missed.
-                    return Given::LeftOut(LeftOut::of(sourced.print));
+                    return SourceItem::LeftOut(LeftOut::of(sourced.print));
                 }
             }
-            Given::Inventory(asked) => {
+            SourceItem::Inventory(asked) => {
                 let inventory = &mut asked.inventory;
                 inventory.services = None;
                 inventory
                     .containers
                     .retain(|(id, seen)| self.is_selected(id, seen.as_ref().map(|seen| &seen.labels)));
             }
-            Given::LeftOut(_) => {}
+            SourceItem::LeftOut(_) => {}
         }
         given
     }

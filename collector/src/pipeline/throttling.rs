@@ -45,7 +45,7 @@ impl Throttling {
         let advice = format!("stop noisy containers such as {container}, or raise that limit");
         tracing::error!(alarm = true, "{}: {advice}", self.cause);
         for trouble in [QUOTA_LOW, SPOOL_LOW] {
-            stats.trouble_because(trouble, (trouble == self.cause).then(|| advice.clone()));
+            stats.set_alarm_because(trouble, (trouble == self.cause).then(|| advice.clone()));
         }
     }
 }
@@ -69,8 +69,8 @@ impl Pipeline {
             .is_some()
         {
             tracing::info!("no container is throttled any more");
-            self.stats.trouble(QUOTA_LOW, false);
-            self.stats.trouble(SPOOL_LOW, false);
+            self.stats.set_alarm(QUOTA_LOW, false);
+            self.stats.set_alarm(SPOOL_LOW, false);
         }
     }
 

@@ -87,7 +87,7 @@ impl CodeFollower {
                 match self.obtain(wanted).await {
                     Ok(NewCode(component)) => {
                         self.used = wanted;
-                        self.stats.trouble(NOT_IN_USE, false);
+                        self.stats.set_alarm(NOT_IN_USE, false);
                         return component;
                     }
                     Err(error) => self.complain(&error),
@@ -148,7 +148,7 @@ impl CodeFollower {
                 Ok(code) => {
                     self.used = wanted;
                     self.limits = config.limits.clone();
-                    self.stats.trouble(NOT_IN_USE, false);
+                    self.stats.set_alarm(NOT_IN_USE, false);
                     if new.send(code).is_err() {
                         return;
                     }
@@ -162,7 +162,7 @@ impl CodeFollower {
     }
 
     fn complain(&self, error: &Unusable) {
-        self.stats.trouble(NOT_IN_USE, true);
+        self.stats.set_alarm(NOT_IN_USE, true);
         tracing::error!(alarm = true, %error, "the component in force cannot be used yet");
     }
 

@@ -1,6 +1,6 @@
 //! Parses a container engine's JSON events, and converts them to the ledger's form.
 
-use crate::labels::{Labels, bound, count_left_out};
+use crate::events::labels::{Labels, bound, count_left_out};
 use e2l_ledger::event::labels::RESERVED;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use serde::Deserialize;

@@ -1,7 +1,7 @@
 //! The [`Source`] trait, and the items that a source emits.
 
-use crate::clock::Ahead;
-use crate::recent::Fingerprint;
+use crate::base::clock::Ahead;
+use crate::events::recent::Fingerprint;
 use crate::reconcile::{Inventory, Known};
 #[cfg(doc)]
 use crate::source::common::identity::EngineIdentity;
@@ -26,16 +26,16 @@ pub(crate) const NOT_READ: &str = "the engine's events are not read";
     clippy::large_enum_variant,
     reason = "nearly all are events: a box would be an allocation for each"
 )]
-pub enum Given {
+pub enum SourceItem {
     /// An event.
     Event(Sourced),
     /// A snapshot of the container engine's state.
-    Inventory(Box<Asked>),
+    Inventory(Box<EngineState>),
     /// Events that are not recorded, and must be treated as duplicates if they come again.
     LeftOut(LeftOut),
 }
 
-impl From<Sourced> for Given {
+impl From<Sourced> for SourceItem {
     fn from(sourced: Sourced) -> Self {
         Self::Event(sourced)
     }
@@ -43,7 +43,7 @@ impl From<Sourced> for Given {
 
 /// A snapshot of a container engine's state, with a channel to request further inspections.
 #[derive(Debug)]
-pub struct Asked {
+pub struct EngineState {
     /// The containers and services that were found.
     pub inventory: Inventory,
     /// When the last inspection ended, by the collector's clock, in nanoseconds since the Unix epoch. Earlier
@@ -222,12 +222,12 @@ fn remedy(error: &std::io::Error) -> &'static str {
 ///    `event2ledger.action` keeps the original. An id always names the same container. Labels cannot
 ///    impersonate [`Facts`] or reserved attributes.
 ///
-/// 4. *Nothing is inferred.* A source emits observed events and state snapshots ([`Asked`]). Only the
+/// 4. *Nothing is inferred.* A source emits observed events and state snapshots ([`EngineState`]). Only the
 ///    comparison with the record ([`crate::reconcile`]) infers events.
 ///
 /// 5. *A snapshot follows the events that it reflects.* [`Inventory::asked_at`] says which events were read
 ///    before it. Snapshots are taken when a subscription begins, every [`EngineOptions::reconcile_every`],
-///    and on request ([`Asked::again`]). A removed container is reported as `None`; an unreadable one is
+///    and on request ([`EngineState::again`]). A removed container is reported as `None`; an unreadable one is
 ///    omitted.
 ///
 /// 6. *No silent loss.* Each new subscription either proves that no event was missed since the previous one,
@@ -267,7 +267,7 @@ pub trait Source: Send + Sync {
     fn run(
         self: Box<Self>,
         resume: Resume,
-        events: mpsc::Sender<Given>,
+        events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>>;
 }
 

@@ -1,6 +1,6 @@
 //! The sources of events: container engines, recordings and generators.
 //!
-//! A [`Source`] starts from a [`Resume`] position and emits [`Given`] items in order: events, and snapshots
+//! A [`Source`] starts from a [`Resume`] position and emits [`SourceItem`] items in order: events, and snapshots
 //! of the container engine's state.
 //!
 //! | module | contents |
@@ -30,7 +30,7 @@ pub use containerd::{ContainerdOptions, ContainerdSource};
 pub use docker::DockerSource;
 pub use engine_event::{Additions, EngineEvent, LineError};
 pub(crate) use interface::NOT_READ;
-pub use interface::{Alive, Asked, Given, LeftOut, Resume, Source, SourceError, Sourced};
+pub use interface::{Alive, EngineState, LeftOut, Resume, Source, SourceError, SourceItem, Sourced};
 pub use kubernetes::KubernetesSource;
 pub use options::{EngineOptions, TaskOptions};
 pub use replay::{ReplayPace, ReplaySource};

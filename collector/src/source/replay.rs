@@ -3,10 +3,10 @@
 mod objects;
 mod podman;
 
-use crate::clock::now_nano;
+use crate::base::clock::now_nano;
 use crate::source::docker::Dialect;
 use crate::source::engine_event::{EngineEvent, LineError};
-use crate::source::interface::{Given, Resume, Source, SourceError, Sourced};
+use crate::source::interface::{Resume, Source, SourceError, SourceItem, Sourced};
 use e2l_ledger::event::Event;
 use futures::future::BoxFuture;
 use objects::Objects;
@@ -66,7 +66,7 @@ async fn replay(
     path: &Path,
     pace: ReplayPace,
     skip: u64,
-    events: mpsc::Sender<Given>,
+    events: mpsc::Sender<SourceItem>,
 ) -> Result<(), SourceError> {
     let unreadable = |source| SourceError::Read {
         path: path.to_owned(),
@@ -106,7 +106,7 @@ async fn replay(
         event.received_nano = now_nano();
         let since_nano = event.received_nano;
         if events
-            .send(Given::Event(Sourced {
+            .send(SourceItem::Event(Sourced {
                 line: position,
                 ..Sourced::once(event, since_nano)
             }))
@@ -149,7 +149,7 @@ impl Source for ReplaySource {
     fn run(
         self: Box<Self>,
         resume: Resume,
-        events: mpsc::Sender<Given>,
+        events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move { replay(&self.path, self.pace, resume.lines, events).await })
     }

@@ -5,9 +5,9 @@
 
 mod shop;
 
-use crate::clock::now_nano;
-use crate::source::interface::{Given, Resume, Source, SourceError, Sourced};
-use crate::statement::statement;
+use crate::base::clock::now_nano;
+use crate::events::own_event;
+use crate::source::interface::{Resume, Source, SourceError, SourceItem, Sourced};
 use e2l_ledger::event::report::Heartbeat;
 use e2l_ledger::event::{Day, Event};
 use futures::future::BoxFuture;
@@ -30,7 +30,7 @@ impl SampleSource {
     }
 
     /// Emits the shop's events. Returns `None` when `events` is closed.
-    async fn play(&self, resume: Resume, events: mpsc::Sender<Given>) -> Option<()> {
+    async fn play(&self, resume: Resume, events: mpsc::Sender<SourceItem>) -> Option<()> {
         let give = async |event: Event, line: u64| {
             let received_nano = now_nano();
             let sourced = Sourced::once(
@@ -58,7 +58,7 @@ impl SampleSource {
             }
             give(shop.inventory(now), 0).await?;
             give(
-                statement(&resume.collector, Heartbeat::ACTION, heartbeat.attributes(), now),
+                own_event(&resume.collector, Heartbeat::ACTION, heartbeat.attributes(), now),
                 0,
             )
             .await?;
@@ -85,7 +85,7 @@ impl Source for SampleSource {
     fn run(
         self: Box<Self>,
         resume: Resume,
-        events: mpsc::Sender<Given>,
+        events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
             self.play(resume, events).await;

@@ -3,9 +3,9 @@
 
 mod generator;
 
-use crate::clock::now_nano;
-use crate::source::interface::{Given, Resume, Source, SourceError, Sourced};
-use crate::stats::SharedStats;
+use crate::base::clock::now_nano;
+use crate::base::stats::SharedStats;
+use crate::source::interface::{Resume, Source, SourceError, SourceItem, Sourced};
 use futures::executor::block_on;
 use futures::future::BoxFuture;
 use generator::Generator;
@@ -89,7 +89,7 @@ impl Source for SyntheticSource {
     fn run(
         self: Box<Self>,
         _resume: Resume,
-        events: mpsc::Sender<Given>,
+        events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
             // The thread ends when this future is dropped: its end of the channel closes.
@@ -111,7 +111,7 @@ impl Source for SyntheticSource {
 
 fn generate(
     options: &SyntheticOptions,
-    events: &mpsc::Sender<Given>,
+    events: &mpsc::Sender<SourceItem>,
     stopped: &Receiver<()>,
     stats: &SharedStats,
 ) {
@@ -182,7 +182,7 @@ mod tests {
         let stats = SharedStats::default();
         generate(options, &sender, &stopped, &stats);
         let mut events = Vec::new();
-        while let Ok(Given::Event(sourced)) = receiver.try_recv() {
+        while let Ok(SourceItem::Event(sourced)) = receiver.try_recv() {
             events.push(sourced.event);
         }
         (events, stats)

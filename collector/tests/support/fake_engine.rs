@@ -3,6 +3,7 @@
 #![allow(dead_code)]
 
 use super::engine::now_nano;
+use jiff::Timestamp;
 use parking_lot::{Condvar, Mutex};
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
@@ -10,8 +11,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::{JoinHandle, spawn};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 /// What an engine remembers.
 const REMEMBERED: usize = 256;
@@ -174,8 +173,8 @@ fn serve(log: &Log, stream: &UnixStream) -> std::io::Result<()> {
         }
         _ if path.contains("/info") => {
             let nano = i128::from(now_nano() + log.ahead_nano);
-            let now = OffsetDateTime::from_unix_timestamp_nanos(nano).unwrap();
-            let time = now.format(&Rfc3339).unwrap();
+            let now = Timestamp::from_nanosecond(nano).unwrap();
+            let time = now.to_string();
             answer(stream, "200 OK", &format!(r#"{{"SystemTime":"{time}"}}"#))
         }
         _ if path.contains("/containers/json") => answer(stream, "200 OK", &log.containers.lock()),

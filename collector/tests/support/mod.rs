@@ -5,9 +5,9 @@ use e2l_collector::spool::{Directory, Opening, Owner, Spool, SpoolError};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::event::{Event, EventKind, Observation};
 use e2l_ledger::{Digest, Member, Role, SenderHead};
+use jiff::Timestamp;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
-use time::OffsetDateTime;
 
 pub mod engine;
 pub mod fake_engine;
@@ -74,7 +74,7 @@ impl Collector {
 }
 
 fn validity() -> Validity {
-    Validity::days(OffsetDateTime::now_utc(), 30)
+    Validity::days(Timestamp::now(), 30)
 }
 
 fn issue(authority: &Authority, member: &Member, directory: &Path) -> Identity {

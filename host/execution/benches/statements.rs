@@ -10,7 +10,7 @@ mod common;
 
 use common::hosting::{HOUR, Hosting, biller, month, price_list};
 use e2l_billing::{Draft, StatementFile, Until};
-use e2l_reader::Keeping;
+use e2l_reader::RecordingSource;
 use e2l_usage::{EVENTS_CONTRACT, Filter, Gatherer, Interval, Key, Question};
 use futures::executor::block_on;
 use std::time::Instant;
@@ -33,7 +33,7 @@ fn after(months: usize) -> Hosting {
 
 /// Seconds for the last month's statement, bytes of its file, and seconds for that month's usage of the project.
 fn measure(hosting: &Hosting, months: usize) -> [f64; 3] {
-    let (began, verifier) = (Instant::now(), hosting.verifier(Keeping::new(hosting)));
+    let (began, verifier) = (Instant::now(), hosting.verifier(RecordingSource::new(hosting)));
     let draft = Draft {
         until: Until::Moment(month(months)),
         height: hosting.height(),

@@ -73,7 +73,7 @@ fn the_entries_of_a_page_are_one_run_that_its_head_commits_to() {
         assert_eq!((run.from, run.end, run.head.length), (10, 160, 170));
         assert!(read.heights.iter().eq(&[1, 2]));
         let entries = peer.store.view().log_read(&run.log, 0, 1000).unwrap();
-        let digests: Vec<_> = entries.iter().map(|entry| entry.own_digest()).collect();
+        let digests: Vec<_> = entries.iter().map(|entry| entry.leaf_digest()).collect();
         let beside = prove_range(&digests, 10..160);
         assert!(verify_range(&run.head, run.from, &run.entries, &beside));
         let mut swapped = run.entries.clone();

@@ -2,7 +2,7 @@
 
 use crate::common::deep;
 use crate::common::hosting::{HOUR, Host, Hosting, life, month, of_run, price_list};
-use e2l_billing::contract::{Bills, Deed, Exclusion, Tariff};
+use e2l_billing::contract::{Bills, Exclusion, Tariff, TariffAction};
 use e2l_billing::{BillingError, Statement};
 use e2l_event::{Event, Observation};
 use e2l_usage::DAY;
@@ -140,7 +140,9 @@ fn a_period_is_corrected_until_it_closes_and_afterwards_only_by_an_exclusion() {
             last: false_height,
         };
         for actor in ["provider", "user"] {
-            hosting.say(actor, Deed::Exclude(exclusion.clone())).unwrap();
+            hosting
+                .say(actor, TariffAction::Exclude(exclusion.clone()))
+                .unwrap();
         }
         assert_eq!(hosting.issue(month(4)).total, "-1.00");
     });
@@ -244,7 +246,7 @@ fn every_reader_notices_a_height_that_leaves_out_a_credit() {
         let stale = hosting.draft_at(month(0) + DAY, hosting.height());
         hosting.submit(Host::First, &[of_run("web", "die", (month(0), month(0) + HOUR))]);
         hosting
-            .say("provider", Deed::Issue(stale.issued().unwrap()))
+            .say("provider", TariffAction::Issue(stale.issued().unwrap()))
             .unwrap();
         assert!(
             matches!(hosting.again(1), Err(BillingError::Invalid(why)) if why.contains("24.00 EUR instead of 1.00"))
@@ -290,7 +292,7 @@ fn either_side_ends_a_tariff_from_a_future_day() {
         let mut hosting = Hosting::with(price_list());
         hosting.wait_until(month(0) + DAY);
         hosting.start("web");
-        let end = |until_nano| Deed::End { until_nano };
+        let end = |until_nano| TariffAction::End { until_nano };
         assert!(hosting.say("user", end(month(0))).unwrap_err().contains("future"));
         hosting.say("provider", end(month(1))).unwrap();
         hosting.say("user", end(month(0) + 14 * DAY)).unwrap();

@@ -10,13 +10,12 @@ use anyhow::{Context, Result};
 use clap::Parser;
 use e2l_daemon::{ask_health, exit_code, start_log};
 use e2l_store::wait_until_closed;
+use jiff::Timestamp;
 use std::ffi::{OsStr, OsString};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 /// Stack size of a subcommand's thread, in bytes: the least that contracts need.
 const TOOL_STACK: usize = e2l_runtime::REQUIRED_STACK_BYTES;
@@ -57,8 +56,8 @@ impl Arguments {
 
 /// Parses an RFC 3339 time into nanoseconds since the Unix epoch.
 fn parse_time(text: &str) -> Result<i64, &'static str> {
-    let time = OffsetDateTime::parse(text, &Rfc3339).ok();
-    time.and_then(|time| i64::try_from(time.unix_timestamp_nanos()).ok())
+    let time = text.parse::<Timestamp>().ok();
+    time.and_then(|time| i64::try_from(time.as_nanosecond()).ok())
         .ok_or("write a time before the year 2262, such as 2027-01-31T12:00:00Z")
 }
 

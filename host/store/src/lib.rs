@@ -38,7 +38,7 @@ mod repair;
 mod signer_store;
 
 pub use disk::counters::{syncs, wait_until_closed};
-pub use disk::directory::{condemned, copy_for_reading, is_database, is_in_use, set_aside, what_is_aside};
+pub use disk::directory::{condemned, copy_for_reading, is_database, is_in_use, list_set_aside, set_aside};
 pub use disk::error::StoreError;
 pub use disk::reason::Reason;
 #[doc(hidden)]

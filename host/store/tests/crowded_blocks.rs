@@ -80,7 +80,7 @@ fn entries_of(block: &Block) -> Vec<LogEntry> {
 fn with_log(block: Block, entries: &[LogEntry]) -> Prepared {
     let (mut head, mut items) = (LogHead::default(), Vec::new());
     for entry in entries {
-        head.append_with(entry.own_digest(), |_, _| {});
+        head.append_with(entry.leaf_digest(), |_, _| {});
         items.push(LogItem {
             index: entry.provenance.index,
             value: LogValue::Whole,

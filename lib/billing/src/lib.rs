@@ -45,18 +45,18 @@ mod tariff;
 
 pub use biller::{Affected, Biller, ContainerCost, Cost, Draft, Findings, Preview, Until};
 pub use error::BillingError;
-pub use file::{NotValid, StatementFile, Verified, confirm};
+pub use file::{InvalidStatement, StatementFile, Verified, confirm};
 pub use money::{Exact, exact, fixed, parse as parse_exact, shortened};
 pub use pricing::coverage::Coverage;
 pub use pricing::lines::{RunPart, sort_by_container};
-pub use reconcile::{Bill, BilledRow, Comparison, Difference, Precision, What, reconcile};
+pub use reconcile::{Bill, BilledRow, Comparison, Difference, DifferenceKind, Precision, reconcile};
 pub use statement::focus;
 pub use statement::text::{Note, Row, deed_in_words, unit_name};
 pub use statement::{
     Contradiction, Correction, CostGroup, EventCounts, LateRun, Line, Reporting, ServiceAmount, Statement,
     TaxAmount, TierPart,
 };
-pub use tariff::record::{Record, Said, State, TariffName, statement_of};
+pub use tariff::record::{Record, State, TariffMessage, TariffName, statement_of};
 pub use tariff::terms::Terms;
 
 /// The billing contract's messages, rules and log names.

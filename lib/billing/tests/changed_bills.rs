@@ -1,10 +1,10 @@
 //! The visible page of a bill is the one that follows from its proofs.
 
 use crate::kept;
-use e2l_billing::{NotValid, StatementFile};
+use e2l_billing::{InvalidStatement, StatementFile};
 use std::sync::Arc;
 
-fn verify(html: &str) -> Result<(), NotValid> {
+fn verify(html: &str) -> Result<(), InvalidStatement> {
     let file = StatementFile::from_html(html).unwrap().unwrap();
     futures::executor::block_on(file.verify_html(html, Arc::new(kept::anchor()))).map(drop)
 }
@@ -32,6 +32,9 @@ fn every_change_outside_the_data_is_found() {
         changed.push([&html[..at], other, &html[at + 1..]].concat());
     }
     for html in changed {
-        assert!(matches!(verify(&html), Err(NotValid::Page { .. })), "{html}");
+        assert!(
+            matches!(verify(&html), Err(InvalidStatement::Page { .. })),
+            "{html}"
+        );
     }
 }

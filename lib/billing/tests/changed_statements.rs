@@ -2,7 +2,7 @@
 
 use crate::kept;
 use e2l_billing::contract::logs::exchange;
-use e2l_billing::contract::{Deed, Message};
+use e2l_billing::contract::{Message, TariffAction};
 use e2l_billing::{Biller, CHAINCODE, Record, Statement, TariffName, confirm};
 use e2l_ledger::LogEntry;
 use e2l_usage::EVENTS_CONTRACT;
@@ -123,7 +123,7 @@ fn record_with(
     let mut entries = honest.to_vec();
     for entry in &mut entries {
         let mut message: Message = serde_json::from_slice(&entry.value).unwrap();
-        if let Deed::Issue(own) = &mut message.deed {
+        if let TariffAction::Issue(own) = &mut message.deed {
             *own = issued.clone();
             entry.value = serde_json::to_vec(&message).unwrap();
         }

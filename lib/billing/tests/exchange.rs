@@ -1,6 +1,8 @@
 //! Rules of the contract, which every reader applies again.
 
-use e2l_billing::contract::{Deed, Exchange, Exclusion, Issued, Message, Place, VersionState};
+use e2l_billing::contract::{
+    Exchange, Exclusion, Issued, Message, MessageOrigin, TariffAction, VersionState,
+};
 
 fn issue(number: u32, height: u64) -> Message {
     let issued = Issued {
@@ -16,10 +18,10 @@ fn issue(number: u32, height: u64) -> Message {
         extras: Vec::new(),
         digest: "0".repeat(64),
     };
-    message(Deed::Issue(issued))
+    message(TariffAction::Issue(issued))
 }
 
-fn message(deed: Deed) -> Message {
+fn message(deed: TariffAction) -> Message {
     Message {
         issuer: "provider".to_owned(),
         tariff: "shop".to_owned(),
@@ -28,7 +30,7 @@ fn message(deed: Deed) -> Message {
 }
 
 /// A tariff that `user` has agreed to, and a place after all of its statements.
-fn agreed() -> (Exchange, Place) {
+fn agreed() -> (Exchange, MessageOrigin) {
     let agreed = VersionState {
         from: "1970-01-01".to_owned(),
         is_agreed: true,
@@ -40,7 +42,7 @@ fn agreed() -> (Exchange, Place) {
         versions: vec![agreed],
         ..Exchange::default()
     };
-    let place = Place {
+    let place = MessageOrigin {
         digest: [0xab; 32],
         height: 100,
         time_nano: 1000,
@@ -55,7 +57,7 @@ fn a_customers_objections_leave_room_for_the_issuers_statements() {
         exchange.apply("provider", &issue(statement, 50), place).unwrap();
         for line in 99_901..=100_000 {
             let reason = "no".to_owned();
-            let dispute = message(Deed::Dispute {
+            let dispute = message(TariffAction::Dispute {
                 statement,
                 line,
                 reason,
@@ -71,7 +73,7 @@ fn a_customers_objections_leave_room_for_the_issuers_statements() {
     let bytes = serde_json::to_vec(&exchange).unwrap().len();
     assert!(bytes < 48 << 10, "the shared value has {bytes} bytes");
 
-    let cancel = message(Deed::Cancel { statement: 200 });
+    let cancel = message(TariffAction::Cancel { statement: 200 });
     exchange.apply("provider", &cancel, place).unwrap();
     assert!(exchange.statements[199].disputed.is_empty());
 }
@@ -94,11 +96,11 @@ fn an_answer_counts_only_for_the_offer_whose_digest_it_names() {
         "name": "shop", "version": 2, "customer": "user", "currency": "EUR", "from": "2030-01-01",
         "containers": ["project=shop"], "recorded_by": "provider", "lines": [{"name": "starts", "per": "start", "price": "1"}],
     });
-    let proposal = message(Deed::Propose(serde_json::from_value(tariff).unwrap()));
+    let proposal = message(TariffAction::Propose(serde_json::from_value(tariff).unwrap()));
     exchange.apply("provider", &proposal, place).unwrap();
-    let answers: [fn(String) -> Deed; 2] = [
-        |digest| Deed::Accept { statement: 1, digest },
-        |digest| Deed::Agree { version: 2, digest },
+    let answers: [fn(String) -> TariffAction; 2] = [
+        |digest| TariffAction::Accept { statement: 1, digest },
+        |digest| TariffAction::Agree { version: 2, digest },
     ];
     for answer in answers {
         for other in [String::new(), "cd".repeat(32)] {
@@ -126,7 +128,7 @@ fn nobody_excludes_future_events_or_uses_up_the_other_sides_exclusions() {
     let (mut exchange, place) = agreed();
     let mut exclude = |actor, exclusion| {
         exchange
-            .apply(actor, &message(Deed::Exclude(exclusion)), place)
+            .apply(actor, &message(TariffAction::Exclude(exclusion)), place)
             .is_ok()
     };
     for wrong in [
@@ -150,7 +152,8 @@ fn nobody_excludes_future_events_or_uses_up_the_other_sides_exclusions() {
 #[test]
 fn an_exclusion_is_in_force_only_while_both_sides_want_it() {
     let (mut exchange, place) = agreed();
-    let [exclude, include] = [Deed::Exclude, Deed::Include].map(|deed| message(deed(exclusion("a", 1, 1))));
+    let [exclude, include] =
+        [TariffAction::Exclude, TariffAction::Include].map(|deed| message(deed(exclusion("a", 1, 1))));
     for (actor, message, in_force) in [
         ("user", &exclude, 0),
         ("user", &include, 0),

@@ -2,8 +2,8 @@
 
 use crate::kept;
 use e2l_billing::{
-    Bill, BilledRow, Biller, Comparison, Exact, Precision, RunPart, Statement, TaxAmount, TierPart, What,
-    exact, parse_exact, reconcile, shortened,
+    Bill, BilledRow, Biller, Comparison, DifferenceKind, Exact, Precision, RunPart, Statement, TaxAmount,
+    TierPart, exact, parse_exact, reconcile, shortened,
 };
 use e2l_usage::{EVENTS_CONTRACT, Interval};
 use futures::executor::block_on;
@@ -64,7 +64,7 @@ impl Issued {
     }
 
     /// The kind and the amount of each difference.
-    fn differences(&self, precision: Precision, change: Way<'_>) -> Vec<(What, String)> {
+    fn differences(&self, precision: Precision, change: Way<'_>) -> Vec<(DifferenceKind, String)> {
         let found = self.compare(precision, change).differences;
         found.iter().map(|one| (one.what, exact(&one.amount))).collect()
     }
@@ -154,8 +154,8 @@ fn whole_seconds_and_cents_are_one_sum_and_hide_no_mistake() {
     assert_eq!(
         issued.differences(CENTS, &mistaken),
         [
-            (What::Longer, "0.1".to_owned()),
-            (What::Amount, "0.105".to_owned())
+            (DifferenceKind::Longer, "0.1".to_owned()),
+            (DifferenceKind::Amount, "0.105".to_owned())
         ]
     );
 }
@@ -163,35 +163,35 @@ fn whole_seconds_and_cents_are_one_sum_and_hide_no_mistake() {
 #[test]
 fn each_mistake_is_one_difference_with_its_amount() {
     let issued = Issued::new();
-    let mistakes: [(What, &str, Way<'_>); 8] = [
-        (What::Missing, "-18", &|rows| drop(rows.remove(0))),
-        (What::Invented, "18", &|rows| {
+    let mistakes: [(DifferenceKind, &str, Way<'_>); 8] = [
+        (DifferenceKind::Missing, "-18", &|rows| drop(rows.remove(0))),
+        (DifferenceKind::Invented, "18", &|rows| {
             rows.push(BilledRow {
                 container: "ghost".to_owned(),
                 ..rows[0].clone()
             })
         }),
-        (What::Doubled, "0.6", &|rows| {
+        (DifferenceKind::Doubled, "0.6", &|rows| {
             by_minute(rows);
             rows.push(rows[7].clone());
         }),
-        (What::Shorter, "-0.6", &|rows| {
+        (DifferenceKind::Shorter, "-0.6", &|rows| {
             by_minute(rows);
             rows.remove(7);
         }),
-        (What::Outside, "18", &|rows| {
+        (DifferenceKind::Outside, "18", &|rows| {
             rows.push(BilledRow {
                 time: Some(Interval::new(0, 1800 * SECOND)),
                 ..rows[0].clone()
             })
         }),
-        (What::Price, "18", &|rows| {
+        (DifferenceKind::Price, "18", &|rows| {
             (rows[0].price, rows[0].amount) = (Some(number("0.02")), number("36"))
         }),
-        (What::Amount, "1", &|rows| {
+        (DifferenceKind::Amount, "1", &|rows| {
             (rows[0].quantity, rows[0].amount) = (None, number("19"))
         }),
-        (What::Extra, "18", &|rows| {
+        (DifferenceKind::Extra, "18", &|rows| {
             rows.push(BilledRow {
                 container: String::new(),
                 line: None,
@@ -205,7 +205,7 @@ fn each_mistake_is_one_difference_with_its_amount() {
     let with_credit = Issued(kept::file().statement, issued.1);
     assert_eq!(
         with_credit.differences(CENTS, &|_| {}),
-        [(What::Missing, "1".to_owned())]
+        [(DifferenceKind::Missing, "1".to_owned())]
     );
 }
 
@@ -218,7 +218,7 @@ fn neither_a_minimum_nor_many_rows_nor_floats_change_what_is_rounding() {
         .map(|time| Interval::new(time.from, time.from + SECOND / 10));
     assert_eq!(
         issued.differences(CENTS, &|rows| set_quantity(&mut rows[1], "600")),
-        [(What::Longer, "5.4".to_owned())]
+        [(DifferenceKind::Longer, "5.4".to_owned())]
     );
     let one_more_minute = |rows: &mut Vec<BilledRow>| {
         by_minute(rows);
@@ -228,7 +228,7 @@ fn neither_a_minimum_nor_many_rows_nor_floats_change_what_is_rounding() {
     };
     assert_eq!(
         issued.differences(CENTS, &one_more_minute),
-        [(What::Longer, "0.1".to_owned())]
+        [(DifferenceKind::Longer, "0.1".to_owned())]
     );
     let floats = Precision { amount: 17, ..CENTS };
     assert_eq!(
@@ -259,7 +259,7 @@ fn a_total_is_no_charge_and_a_tax_is_compared_by_its_name() {
     };
     assert_eq!(
         issued.differences(CENTS, &with_sums),
-        [(What::Amount, "0.1".to_owned())]
+        [(DifferenceKind::Amount, "0.1".to_owned())]
     );
 }
 
@@ -279,7 +279,7 @@ fn free_units_belong_to_the_whole_line() {
     );
     assert_eq!(
         issued.differences(CENTS, &|_| {}),
-        [(What::Amount, "10".to_owned())]
+        [(DifferenceKind::Amount, "10".to_owned())]
     );
     let credited = |rows: &mut Vec<BilledRow>| {
         rows.push(BilledRow {

@@ -1,5 +1,4 @@
-//! A bill that was issued on a real network, with its genesis.
-//! `E2L_BLESS=1 cargo test --workspace --test networks statements::a_bill_is_agreed` writes both files again.
+//! A bill that release 0.1.0 has issued on a real network, with its genesis.
 
 use e2l_billing::{StatementFile, TariffName};
 use e2l_ledger::GenesisFile;
@@ -8,7 +7,11 @@ use e2l_reader::{Answers, Verifier};
 use std::sync::Arc;
 
 fn read(name: &str) -> String {
-    std::fs::read_to_string(format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+    std::fs::read_to_string(format!(
+        "{}/../../tests/releases/0.1.0/bill/{name}",
+        env!("CARGO_MANIFEST_DIR")
+    ))
+    .unwrap()
 }
 
 pub fn html() -> String {

@@ -32,7 +32,7 @@ pub use error::VerifyError;
 pub use events::block::{FoundEvents, block_events, log_events};
 pub use events::filter::says_gap;
 pub use events::verified::{VerifiedEvents, verified_events};
-pub use ledger::agreement::{Agreed, AgreementError, Said};
+pub use ledger::agreement::{Agreed, AgreementError, PeerAnswer};
 pub use ledger::client::LedgerClient;
 pub use ledger::event_stream::EventStream;
 pub use ledger::submit::{Outcome, SubmitReceiver, SubmitSender, SubmitStream};

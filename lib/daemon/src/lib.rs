@@ -23,7 +23,6 @@
 mod checkup;
 mod engine_profile;
 mod http_server;
-pub mod latency_bucket;
 mod log;
 mod log_writer;
 mod metrics;

@@ -1,7 +1,7 @@
 //! The canonical event record, shared by collectors, contracts and readers (docs/spec/event.md).
 //!
 //! A collector encodes an [`Event`] about a [`Subject`]: a container, a service or itself ([`report`]). The
-//! events contract validates the bytes with a [`Glance`], and appends them to the logs that [`logs`] names.
+//! events contract validates the bytes with a [`EventRef`], and appends them to the logs that [`logs`] names.
 //! [`labels`] says which labels are recorded.
 //!
 //! This is a separate crate so that contracts do not depend on the rest of the ledger: a contract's digest
@@ -12,7 +12,7 @@
 //! Encode an event as a collector does, and find its history as the contract does:
 //!
 //! ```
-//! use e2l_event::{Event, EventKind, Glance, Observation, logs::Recording};
+//! use e2l_event::{Event, EventKind, EventRef, Observation, logs::Recording};
 //!
 //! let event = Event {
 //!     kind: EventKind::Container,
@@ -29,7 +29,7 @@
 //! };
 //! let bytes = event.encode();
 //!
-//! let glance = Glance::of(&bytes).ok_or("not an event")??;
+//! let glance = EventRef::of(&bytes).ok_or("not an event")??;
 //! let history = Recording::by("provider", "host-1", glance.subject);
 //! assert_eq!(history.log(), b"container/provider/host-1/default/web");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
@@ -37,7 +37,7 @@
 
 mod day;
 mod event;
-mod glance;
+mod event_ref;
 pub mod labels;
 pub mod logs;
 pub mod report;
@@ -46,6 +46,6 @@ mod subject;
 
 pub use day::Day;
 pub use event::{Event, EventError, EventKind, Facts, Observation, Resources};
-pub use glance::{Attributes, Glance};
+pub use event_ref::{Attributes, EventRef};
 pub use routine::{Stretch, is_probe};
 pub use subject::{Subject, made_up_id};

@@ -5,7 +5,7 @@
 //! (docs/decisions/0015-histories-per-collector.md).
 
 use crate::event::{EventKind, Observation};
-use crate::glance::Glance;
+use crate::event_ref::EventRef;
 use crate::report::{Heartbeat, Inventory};
 use crate::subject::Subject;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -18,7 +18,7 @@ pub fn is_probe(action: &str) -> bool {
         .any(|rest| rest.is_empty() || rest.starts_with(':'))
 }
 
-impl Glance<'_> {
+impl EventRef<'_> {
     /// Whether the event is routine. An inventory that names a paused container is not: it may be the only
     /// record of the pause.
     pub fn is_routine(&self) -> bool {

@@ -13,6 +13,7 @@ use e2l_text::quoted;
 use e2l_usage::{RULES, time_of};
 use serde::{Deserialize, Serialize};
 use std::io::Write;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 /// The manifest's file name. pandas and Spark skip files whose names begin with `_`.
@@ -214,7 +215,10 @@ impl Manifest {
             .map_err(|error| ExportError::unusable(error, "report this as a defect"))?;
         let path = directory.join(MANIFEST);
         let replace = || {
-            let mut file = tempfile::NamedTempFile::new_in(directory)?;
+            // Whoever may read the rows must be able to read this too: the umask decides.
+            let mut file = tempfile::Builder::new()
+                .permissions(PermissionsExt::from_mode(0o666))
+                .tempfile_in(directory)?;
             file.write_all(text.as_bytes())?;
             file.as_file().sync_all()?;
             file.persist(&path).map(drop).map_err(|error| error.error)

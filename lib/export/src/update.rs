@@ -11,7 +11,7 @@ use e2l_client::Verifier;
 use e2l_ledger::StateKey;
 use e2l_ledger::event::Day;
 use e2l_reader::proof_file::ProofFile;
-use e2l_reader::{Checkpoint, Shelf};
+use e2l_reader::{Checkpoint, VerifiedCache};
 use e2l_usage::{DAY, Gatherer, RULES};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +28,7 @@ pub struct UpdateOptions<'a> {
     /// The last day to export. The default is the last day with events.
     pub until: Option<Day>,
     /// A cache of verified logs. Exports with proofs do not use it.
-    pub shelf: Option<&'a dyn Shelf>,
+    pub shelf: Option<&'a dyn VerifiedCache>,
     /// Receives notes for the user.
     pub note: &'a dyn Fn(&str),
 }

@@ -70,7 +70,7 @@ fn every_actor_gets_an_authority_and_members_that_it_vouches_for() {
     let authorities = BTreeSet::from_iter(config.actors.iter().flat_map(|actor| actor.authorities.iter()));
     assert_eq!(authorities.len(), 6, "each actor has two of its own");
     let in_force = made.genesis.in_force();
-    let at = i64::try_from(now().unix_timestamp_nanos()).unwrap();
+    let at = i64::try_from(now().as_nanosecond()).unwrap();
     let mut ends = BTreeSet::new();
     for actor in ACTORS {
         let home = root.join("actors").join(actor);

@@ -9,7 +9,7 @@ use e2l_ledger::{Certificate, Role, Signer};
 use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256};
 
 fn now_nano() -> i64 {
-    i64::try_from(now().unix_timestamp_nanos()).unwrap()
+    i64::try_from(now().as_nanosecond()).unwrap()
 }
 
 /// Takes a successor if it fits.

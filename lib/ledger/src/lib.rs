@@ -59,7 +59,7 @@ pub use block::{
 pub use config::limits;
 pub use config::{
     ActorConfig, COLLECTOR, ChaincodeDefinition, ConfigError, EngineProfile, InForce, InvalidAddress, Limits,
-    NetworkConfig, PeerConfig, PeerPlace, Policy, RECORD, ReplacedCollector, Revocations, Suffrage,
+    NetworkConfig, NewPeer, PeerConfig, Policy, RECORD, ReplacedCollector, Revocations, Suffrage,
     check_address,
 };
 pub use e2l_event as event;
@@ -68,9 +68,9 @@ pub use encoding::{
 };
 pub use envelope::{
     BatchHeader, Call, Envelope, EnvelopeSource, GROUP_BYTES, Inspection, PackError, PackedCalls,
-    PackedEnvelope, QuotaUse, Refused, RequestHeader, SenderHead, SignedBatch, SignedRequest,
-    StatementHeader, TransactionIds, ValidationCode, check_code, check_envelope, check_signature, over_quota,
-    pack_calls, refused_certificate, refused_envelope, request_fits,
+    PackedEnvelope, QuotaUse, Refused, RequestHeader, SenderHead, SignedBatch, SignedHeader, SignedRequest,
+    TransactionIds, ValidationCode, check_code, check_envelope, check_signature, over_quota, pack_calls,
+    refused_certificate, refused_envelope, request_fits,
 };
 pub use pki::{
     Algorithm, Certificate, CertificateError, InvalidName, Member, ParseKeyError, PublicKey, Role, Signature,

@@ -176,7 +176,7 @@ fn a_refused_call_is_not_shown_with_the_result_of_another_of_its_number() {
             path: InclusionProof::new(&[call.digest()], 0),
             call,
         },
-        statement: e2l_ledger::StatementHeader::Batch(refused.header),
+        statement: e2l_ledger::SignedHeader::Batch(refused.header),
         signature: refused.signature,
         ..valid
     };

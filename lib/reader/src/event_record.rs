@@ -4,11 +4,9 @@ use e2l_ledger::attributes::CONFLICT;
 use e2l_ledger::event::{Event, EventError, Facts};
 use e2l_ledger::proof::FinalHeader;
 use e2l_ledger::{Digest, Limits, LogEntry, Member, Provenance, Role, ValidationCode};
+use jiff::Timestamp;
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 use std::collections::BTreeMap;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-use time::macros::format_description;
 
 /// One event of the ledger. Times are nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -120,24 +118,21 @@ event_fields! { event:
 
 /// Formats nanoseconds since the Unix epoch as RFC 3339, in UTC and with nine decimals.
 pub fn rfc3339(nano: i64) -> String {
-    let form = format_description!("[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:9]Z");
-    let moment = OffsetDateTime::from_unix_timestamp_nanos(nano.into()).ok();
+    let moment = Timestamp::from_nanosecond(nano.into()).ok();
     // This cannot fail: every `i64` is a time between the years 1677 and 2262.
-    moment
-        .and_then(|moment| moment.format(form).ok())
-        .unwrap_or_default()
+    moment.map(|moment| format!("{moment:.9}")).unwrap_or_default()
 }
 
 /// Parses the output of [`rfc3339`] into nanoseconds since the Unix epoch; `None` for any other format.
 pub fn nano_of(text: &str) -> Option<i64> {
-    let moment = OffsetDateTime::parse(text, &Rfc3339).ok()?;
-    let nano = i64::try_from(moment.unix_timestamp_nanos()).ok()?;
+    let moment = text.parse::<Timestamp>().ok()?;
+    let nano = i64::try_from(moment.as_nanosecond()).ok()?;
     (rfc3339(nano) == text).then_some(nano)
 }
 
 /// The position of an event on the ledger, and its sender.
 #[derive(Debug, Clone, Copy)]
-pub struct Place<'a> {
+pub struct EventOrigin<'a> {
     /// Id of the event's transaction.
     pub transaction: Digest,
     /// The transaction's result.
@@ -152,7 +147,7 @@ pub struct Place<'a> {
     pub sender: &'a Member,
 }
 
-impl<'a> From<&'a Provenance> for Place<'a> {
+impl<'a> From<&'a Provenance> for EventOrigin<'a> {
     fn from(entry: &'a Provenance) -> Self {
         Self {
             transaction: entry.transaction,
@@ -186,7 +181,12 @@ impl From<&FinalHeader> for Endorsers {
 
 impl EventRecord {
     /// Combines an event with its position on the ledger, its [`lateness`] and its block's endorsers.
-    pub fn new(event: Event, place: &Place<'_>, (late, delay_ms): (bool, i64), endorsers: Endorsers) -> Self {
+    pub fn new(
+        event: Event,
+        place: &EventOrigin<'_>,
+        (late, delay_ms): (bool, i64),
+        endorsers: Endorsers,
+    ) -> Self {
         let sender = place.sender;
         let from_collector = sender.role == Role::Collector;
         Self {
@@ -225,7 +225,7 @@ impl EventRecord {
     /// The entry is not an event.
     pub fn of_entry(entry: &LogEntry, limits: &Limits, endorsers: Endorsers) -> Result<Self, EventError> {
         let event = Event::decode(&entry.value)?;
-        let place = Place::from(&entry.provenance);
+        let place = EventOrigin::from(&entry.provenance);
         let lateness = lateness(event.time_nano, place.block_time_nano, limits);
         Ok(Self::new(event, &place, lateness, endorsers))
     }

@@ -7,7 +7,7 @@
 //!
 //! - [`Source`] supplies the proofs: a gRPC client, a browser page, or the files of an export.
 //! - [`Verifier`] requests them and checks each one. A failed check is an [`Unproven`] error.
-//! - [`Keeping`] records a source's [`Answers`], which others can replay without a peer.
+//! - [`RecordingSource`] records a source's [`Answers`], which others can replay without a peer.
 //! - [`proof_file`] stores one proof as JSON, which [`strict_json`] parses.
 //! - [`EventRecord`] is an event in the form that all outputs show.
 //!
@@ -31,12 +31,12 @@ pub mod strict_json;
 mod unproven;
 mod verify;
 
-pub use event_record::{EVENT_FIELDS, Endorsers, EventRecord, Place, lateness, nano_of, rfc3339};
+pub use event_record::{EVENT_FIELDS, Endorsers, EventOrigin, EventRecord, lateness, nano_of, rfc3339};
 pub use member_name::{actor_of, is_by, is_sender};
 pub use read_limit::{ENTRY_BYTES, MemoryUse, decoded_size};
 pub use unproven::Unproven;
 pub use verify::{
-    Answers, Chained, Checkpoint, Heights, Keeping, LogPages, LogRead, Page, SHORT_LOGS_AT_ONCE, SenderPlace,
-    SentBlock, SentCode, SentHead, Shelf, Source, Summary, Verifier, actors_of, learn_changes,
-    learn_changes_from,
+    Answers, Chained, Checkpoint, Heights, LogPages, LogRead, Page, RecordingSource, SHORT_LOGS_AT_ONCE,
+    SenderPlace, SentBlock, SentCode, SentHead, Source, Summary, VerifiedCache, Verifier, actors_of,
+    learn_changes, learn_changes_from,
 };

@@ -3,12 +3,12 @@
 //! Only the proofs are trusted. Verification derives the claim from them, and requires the file's claim to be
 //! equal.
 
-use crate::event_record::{Endorsers, EventRecord, Place, lateness};
+use crate::event_record::{Endorsers, EventOrigin, EventRecord, lateness};
 use e2l_ledger::event::logs::{Recording, recorded};
 use e2l_ledger::event::{Event, Subject};
 use e2l_ledger::proof::{
-    Anchor, ConfigChange, Evidence, FinalHeader, FinalHeaderProof, Guilt, LogPageProof, ProofError, Receipt,
-    VerifiedTransaction,
+    Anchor, ConfigChange, Equivocation, Evidence, FinalHeader, FinalHeaderProof, LogPageProof, ProofError,
+    Receipt, VerifiedTransaction,
 };
 use e2l_ledger::{COLLECTOR, Canonical, DecodeError, Digest, LogEntry, LogHead};
 use serde::{Deserialize, Serialize};
@@ -142,7 +142,7 @@ impl ProofFile {
     }
 
     /// Creates the proof file of a piece of evidence.
-    pub fn of_evidence(network: Digest, evidence: &Evidence, guilt: &Guilt) -> Self {
+    pub fn of_evidence(network: Digest, evidence: &Evidence, guilt: &Equivocation) -> Self {
         Self::new(ProofKind::Evidence, network, evidence_claim(guilt), [evidence])
     }
 
@@ -158,7 +158,7 @@ impl ProofFile {
     /// The proof is invalid.
     pub fn of_final_header(proof: &FinalHeaderProof, anchor: &Anchor) -> Result<Self, FileError> {
         let block = proof.verify(anchor)?;
-        Ok(Self::of_checkpoint(*anchor.network(), proof, &block).resting_on(anchor))
+        Ok(Self::of_checkpoint(*anchor.network(), proof, &block).with_config_changes(anchor))
     }
 
     fn new<'a, P: Canonical + 'a>(
@@ -181,7 +181,7 @@ impl ProofFile {
     }
 
     /// Adds the configuration changes that the file's proofs depend on, as far as `anchor` knows them.
-    pub fn resting_on(self, anchor: &Anchor) -> Self {
+    pub fn with_config_changes(self, anchor: &Anchor) -> Self {
         let changes = anchor.changes_up_to(self.height(anchor).unwrap_or_default());
         Self {
             configurations: changes
@@ -292,7 +292,7 @@ impl ProofFile {
 fn event_of(proven: &VerifiedTransaction, anchor: &Anchor) -> Option<EventRecord> {
     let event = Event::decode(&proven.call.as_ref()?.argument).ok()?;
     let header = &proven.block.header;
-    let place = Place {
+    let place = EventOrigin {
         transaction: proven.result.id,
         code: proven.result.code,
         height: header.height,
@@ -531,7 +531,7 @@ fn checkpoint_claim(block: &FinalHeader) -> Value {
     })
 }
 
-fn evidence_claim(guilt: &Guilt) -> Value {
+fn evidence_claim(guilt: &Equivocation) -> Value {
     json!({
         "guilty": guilt.member.to_string(),
         "what": guilt.what,

@@ -4,7 +4,7 @@
 //! All sizes are estimates in bytes, computed from the ledger's content rather than measured.
 
 use crate::unproven::Unproven;
-use e2l_ledger::event::Glance;
+use e2l_ledger::event::EventRef;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Estimated memory of one entry of a list or map, in bytes, without its strings.
@@ -12,7 +12,7 @@ pub const ENTRY_BYTES: u64 = 192;
 
 /// Estimates the memory of an encoded event after decoding, in bytes.
 pub fn decoded_size(encoded: &[u8]) -> u64 {
-    let glance = Glance::of(encoded).and_then(Result::ok);
+    let glance = EventRef::of(encoded).and_then(Result::ok);
     let attributes = glance.map_or(0, |event| event.attributes().count());
     (1024 + 128 * attributes + encoded.len()) as u64
 }

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use e2l_ledger::governance::{Resume, ResumeSigner};
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof, StateValueProof};
 use e2l_ledger::{Canonical, Digest, Header, Role, Signer, StateKey};
-use e2l_reader::{Keeping, Source, Unproven, Verifier, learn_changes, learn_changes_from};
+use e2l_reader::{RecordingSource, Source, Unproven, Verifier, learn_changes, learn_changes_from};
 use futures::executor::block_on;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -81,7 +81,13 @@ fn kept_answers_prove_all_changes_to_somebody_who_has_only_the_genesis() {
     let (anchor, changes) = history("team");
     learn(&anchor, |_| changes.clone()).0.unwrap();
     let stranger = anchor.afresh();
-    assert!(block_on(learn_changes(&Keeping::new(()).answers(&anchor), &stranger)).unwrap());
+    assert!(
+        block_on(learn_changes(
+            &RecordingSource::new(()).answers(&anchor),
+            &stranger
+        ))
+        .unwrap()
+    );
     assert_eq!(stranger.known_changes(), anchor.known_changes());
 }
 

@@ -2,8 +2,7 @@
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::{Day, Event, is_probe};
-use time::Date;
-use time::macros::format_description;
+use jiff::Timestamp;
 
 /// A half-open interval of time, in nanoseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, BorshSerialize, BorshDeserialize)]
@@ -89,9 +88,9 @@ pub const DAY: i64 = 86_400_000_000_000;
 
 /// Returns the interval of a UTC day. Days beyond the year 2262 saturate at `i64::MAX`.
 pub fn time_of(day: Day) -> Interval {
-    let date = Date::parse(&day.to_string(), format_description!("[year]-[month]-[day]"));
-    // Parsing cannot fail: every `Day` is a valid date from 1970 on.
-    let from = date.map_or(0, |date| date.midnight().assume_utc().unix_timestamp_nanos());
+    let midnight = format!("{day}T00:00:00Z").parse::<Timestamp>();
+    // Every `Day` is a valid date from 1970 on. Only the last ones of the year 9999 are out of range.
+    let from = midnight.map_or(i128::MAX, Timestamp::as_nanosecond);
     let from = i64::try_from(from).unwrap_or(i64::MAX);
     Interval::new(from, from.saturating_add(DAY))
 }

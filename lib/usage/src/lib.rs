@@ -8,7 +8,7 @@
 //! ```
 //!
 //! A *recording* is one collector's events of one container. Where events leave usage open, a quantity is a
-//! [`Range`], and a [`Why`] gives the reason. [`Lookup`] resolves names and id prefixes, and [`SwarmCheck`]
+//! [`Range`], and a [`Uncertainty`] gives the reason. [`Lookup`] resolves names and id prefixes, and [`SwarmCheck`]
 //! checks whether containers are the Swarm tasks that their labels claim.
 //!
 //! Each room uses only those before it: `collector`, `runs`, `metering`, `recording`, `days`, `gather`,
@@ -83,7 +83,7 @@ pub use rows::{
     CONTAINER_FIELDS, COUNT_FIELDS, QUANTITY_FIELDS, container_fields, line_object, measured_fields, paused,
     run_fields, run_object,
 };
-pub use runs::life::{End, HostCap, Life, OtherLimits, Run, Unknown, Why};
+pub use runs::life::{End, HostCap, Life, OtherLimits, Run, Uncertainty, Unknown};
 pub use runs::life_events::LifeEvents;
 pub use runs::share::Share;
 pub use swarm::{Histories, SwarmCheck, SwarmLog};

@@ -3,7 +3,7 @@
 use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, Facts, Observation, Resources};
-use e2l_usage::{Life, LifeEvents, Range, Usage, Watch, Why};
+use e2l_usage::{Life, LifeEvents, Range, Uncertainty, Usage, Watch};
 
 const MANY: i64 = 100_000;
 const COUNT: u128 = MANY.unsigned_abs() as u128;
@@ -101,7 +101,7 @@ fn many_containers_and_many_gaps_with_many_reasons() {
     }
     let line = &usage.lines()[0];
     assert_eq!(seconds(line.measured.paused), (0, COUNT * COUNT / 2));
-    assert_eq!(line.reasons, [Why::Gap(GapKind::Unread)]);
+    assert_eq!(line.reasons, [Uncertainty::Gap(GapKind::Unread)]);
 }
 
 #[test]
@@ -122,7 +122,10 @@ fn many_gaps_do_not_cut_up_the_contradictions_of_many_containers() {
         let mut life = Life::of(ID, &[start()], &honest);
         life.compare(&honest, &denied, &liar, "m/liar");
         assert_eq!(life.unknown.len(), 1);
-        assert_eq!(life.unknown[0].why, Why::Contradicted("m/liar".to_owned()));
+        assert_eq!(
+            life.unknown[0].why,
+            Uncertainty::Contradicted("m/liar".to_owned())
+        );
         assert_eq!(seconds(life.measure(ALWAYS, &honest).run), (0, COUNT));
     }
 }

@@ -10,7 +10,7 @@ use e2l_ledger::event::logs::{Recording, collectors, days, of_day};
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Subject, made_up_id};
 use e2l_ledger::proof::{Anchor, FinalHeaderProof, LogPageProof, MapProof, PageEntry};
 use e2l_ledger::{Canonical, Digest, GenesisFile, Header, LogEntry, LogHead, Member, Provenance, Role};
-use e2l_reader::{Shelf, Source, Unproven, Verifier};
+use e2l_reader::{Source, Unproven, VerifiedCache, Verifier};
 use e2l_usage::{Gatherer, Interval, Key, Line, Meaning, Question};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -86,7 +86,7 @@ impl Ledger {
                 provenance: entry.provenance.clone(),
                 value: entry.value.clone(),
             };
-            head.append(entry.own_digest());
+            head.append(entry.leaf_digest());
         }
         let header = Header {
             network: Digest::ZERO,
@@ -146,7 +146,7 @@ impl Source for &Ledger {
 #[derive(Default)]
 struct Memory(Mutex<BTreeMap<String, Vec<u8>>>);
 
-impl Shelf for Memory {
+impl VerifiedCache for Memory {
     fn get(&self, name: &str) -> Option<Vec<u8>> {
         self.0.lock().unwrap().get(name).cloned()
     }
@@ -235,7 +235,7 @@ fn verifier(ledger: &Ledger) -> Verifier<&Ledger> {
     Verifier::new(ledger, Arc::new(Anchor::checked(&genesis.genesis))).believing()
 }
 
-fn lines(ledger: &Ledger, shelf: Option<&dyn Shelf>, question: Question<'_>) -> (Vec<Line>, u64) {
+fn lines(ledger: &Ledger, shelf: Option<&dyn VerifiedCache>, question: Question<'_>) -> (Vec<Line>, u64) {
     let verifier = verifier(ledger);
     let gatherer = Gatherer::new(&verifier, "eventdb", shelf, &|_, _, _| {});
     let gathered = futures::executor::block_on(gatherer.gather(question)).unwrap();

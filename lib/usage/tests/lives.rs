@@ -2,7 +2,7 @@
 
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Day, Event, EventKind, Facts, Observation, Resources};
-use e2l_usage::{End, Interval, Life, Measured, Range, Usage, Watch, Why};
+use e2l_usage::{End, Interval, Life, Measured, Range, Uncertainty, Usage, Watch};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
@@ -116,7 +116,7 @@ fn a_container_that_was_gone_before_it_could_be_inspected_has_a_range_of_a_secon
         event("destroy", 20),
     ];
     let life = Life::of(ID, &history, &Watch::default());
-    assert_eq!(life.unknown[0].why, Why::NotInspected);
+    assert_eq!(life.unknown[0].why, Uncertainty::NotInspected);
     assert_eq!(seconds(life.measure(ALWAYS, &Watch::default()).run), (9, 10));
 }
 
@@ -202,7 +202,7 @@ fn pauses_before_the_collector_began_are_not_known_and_one_that_goes_on_is() {
     assert!(
         life.unknown_pauses
             .iter()
-            .all(|unknown| unknown.why == Why::Before)
+            .all(|unknown| unknown.why == Uncertainty::Before)
     );
 }
 
@@ -267,7 +267,7 @@ fn an_end_that_was_not_read_lies_between_the_last_sign_of_life_and_the_gaps_end(
     assert!(
         life.unknown
             .iter()
-            .any(|unknown| unknown.why == Why::Gap(GapKind::Unread))
+            .any(|unknown| unknown.why == Uncertainty::Gap(GapKind::Unread))
     );
 }
 

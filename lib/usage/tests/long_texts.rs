@@ -3,7 +3,7 @@
 use crate::lives::{ALWAYS, ID, SECOND, event, gap, inspected, said, seconds, watch};
 use e2l_ledger::event::report::GapKind;
 use e2l_ledger::event::{Event, Observation, Resources};
-use e2l_usage::{Life, Usage, Watch, Why, brief_gap};
+use e2l_usage::{Life, Uncertainty, Usage, Watch, brief_gap};
 
 const MANY: i64 = 100_000;
 const COUNT: u128 = MANY.unsigned_abs() as u128;
@@ -36,7 +36,7 @@ fn many_runs_cut_up_a_gap_with_a_long_reason() {
     usage.add("all", "m", &Life::of(ID, &history, &none), &none);
     let line = &usage.lines()[0];
     assert_eq!(seconds(line.measured.run), (COUNT, 2 * COUNT));
-    assert_eq!(line.reasons, [Why::Gap(GapKind::Unread)]);
+    assert_eq!(line.reasons, [Uncertainty::Gap(GapKind::Unread)]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use crate::network::wait_until;
 use crate::test_engine::ContainerState;
+use jiff::Timestamp;
 use serde_json::Value;
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
@@ -9,8 +10,6 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 /// Longest wait for an engine to know what it did.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -111,7 +110,7 @@ impl DockerCli<'_> {
 }
 
 fn nano(text: &Value) -> Option<i64> {
-    let moment = OffsetDateTime::parse(text.as_str()?, &Rfc3339).ok()?;
-    let nano = i64::try_from(moment.unix_timestamp_nanos()).ok()?;
+    let moment = text.as_str()?.parse::<Timestamp>().ok()?;
+    let nano = i64::try_from(moment.as_nanosecond()).ok()?;
     (nano > 0).then_some(nano)
 }

@@ -59,7 +59,8 @@ pub struct Network {
 }
 
 impl Network {
-    pub(crate) fn in_new_directory() -> Self {
+    /// Creates a network without files, which the test copies to [`root`](Self::root).
+    pub fn in_new_directory() -> Self {
         Self {
             directory: tempfile::tempdir().expect("a temporary directory"),
             peers: BTreeMap::new(),

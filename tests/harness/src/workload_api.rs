@@ -2,12 +2,12 @@
 
 use anyhow::{Context, Result};
 use futures::StreamExt;
+use jiff::{SignedDuration, Timestamp};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, SanType,
 };
 use std::path::{Path, PathBuf};
-use time::{Duration, OffsetDateTime};
 use tokio::net::UnixListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -85,8 +85,11 @@ impl AgentAuthority {
         params.distinguished_name = DistinguishedName::new();
         params.distinguished_name.push(DnType::OrganizationName, "SPIRE");
         params.distinguished_name.push(DnType::CommonName, name);
-        params.not_before = OffsetDateTime::now_utc() - Duration::seconds(10);
-        params.not_after = OffsetDateTime::now_utc() + Duration::hours(1);
+        let validity = e2l_identity::Validity {
+            not_before: Timestamp::now() - SignedDuration::from_secs(10),
+            not_after: Timestamp::now() + SignedDuration::from_hours(1),
+        };
+        validity.apply_to(&mut params);
         params.is_ca = IsCa::ExplicitNoCa;
         params.key_usages = vec![
             KeyUsagePurpose::DigitalSignature,

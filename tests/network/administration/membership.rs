@@ -186,7 +186,7 @@ fn an_auditor_sees_and_verifies_everything_and_decides_nothing() {
     let network = Network::start(1);
     network.configure_synthetic(1, 500.0, 2_000);
     let mut collector = network.collector(1, &["--source", "synthetic"]);
-    let mut auditor = Newcomer::of(&network, "auditor", &["--observer"]);
+    let mut auditor = Newcomer::of(&network, "auditor", &["--auditor"]);
     let id = proposed(&network, "provider", &["peer", "join", &auditor.file()]);
     approved(&network, &["developer", "user"], &id);
     auditor.start_peer();

@@ -439,7 +439,10 @@ fn a_peer_takes_a_new_certificate_while_it_restores_its_ledger() {
     network.stop_peer("user");
     network.set_ledger_aside("user");
     let authority = e2l_identity::Authority::load("user", &home.with_file_name("ca")).unwrap();
-    let expired = e2l_identity::Validity::days(time::OffsetDateTime::now_utc() - time::Duration::days(2), 1);
+    let expired = e2l_identity::Validity::days(
+        jiff::Timestamp::now() - jiff::SignedDuration::from_hours(24 * 2),
+        1,
+    );
     let name = Members::of(&network).unwrap().config().network.clone();
     let issued = authority.issue(&name, &e2l_ledger::Member::peer("user", "peer"), expired, &[]);
     for file in ["peer.pem", "peer.key"] {

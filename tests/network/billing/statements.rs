@@ -159,8 +159,9 @@ fn a_bill_is_agreed_on_issued_checked_disputed_and_accepted() {
         verified.contains("issued      by provider/admin/admin"),
         "{verified}"
     );
-    if std::env::var_os("E2L_BLESS").is_some() {
-        let kept = repository().join("lib/billing/tests/data");
+    let kept = repository().join(concat!("tests/releases/", env!("CARGO_PKG_VERSION"), "/bill"));
+    if std::env::var_os("E2L_BLESS").is_some() && !kept.exists() {
+        std::fs::create_dir_all(&kept).unwrap();
         office.does(
             "provider",
             &[

@@ -3,9 +3,9 @@
 use e2l_identity::{Authority, Identity, Token, Validity, certificate_pem, read_certificate};
 use e2l_ledger::{Certificate, Role, Signer};
 use e2l_tests::{Background, Members, Network, TIMEOUT, binary, said, wait_until};
+use jiff::{SignedDuration, Timestamp};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use time::{Duration, OffsetDateTime};
 
 /// A host's directory with nothing but a token.
 fn host(network: &Network, directory: &str, token: &str) -> PathBuf {
@@ -124,9 +124,9 @@ fn a_collector_renews_with_its_key_and_follows_a_new_authority() {
     );
     let authority = authority.unwrap().unwrap();
     let age = |days_left: i64| {
-        let not_after = OffsetDateTime::now_utc() + Duration::days(days_left);
+        let not_after = Timestamp::now() + SignedDuration::from_hours(24 * days_left);
         let validity = Validity {
-            not_before: not_after - Duration::days(365),
+            not_before: not_after - SignedDuration::from_hours(24 * 365),
             not_after,
         };
         let der = authority

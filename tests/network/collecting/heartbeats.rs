@@ -156,11 +156,8 @@ fn what_runs_at_a_moment_is_attested() {
     ]);
     let state = engine.inspect(&id).unwrap();
     let started = state["StartedAt"].as_str().unwrap();
-    let started = time::OffsetDateTime::parse(started, &time::format_description::well_known::Rfc3339);
-    let found = wait_for(
-        "it runs",
-        &format!("{id}@{}", started.unwrap().unix_timestamp_nanos()),
-    );
+    let started = started.parse::<jiff::Timestamp>();
+    let found = wait_for("it runs", &format!("{id}@{}", started.unwrap().as_nanosecond()));
     assert_eq!(found["attributes"]["alive"], "1", "{found}");
     engine.run(&["kill", &id]);
     wait_for("nothing runs any more", "");

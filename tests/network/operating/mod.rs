@@ -5,5 +5,6 @@ mod daemons;
 mod demo;
 mod deploy;
 mod metrics;
+mod release;
 mod settings_reference;
 mod storage;

@@ -1,7 +1,7 @@
 //! Who may speak about what, and whose word a reader is shown.
 
 use e2l_event::{Event, EventKind};
-use e2l_ledger::swarm::{TASKS_ACTION, TaskStatement};
+use e2l_ledger::swarm::{TASKS_ACTION, TaskList};
 use e2l_tests::{Scenario, event, made_up_id, said};
 use std::process::Output;
 use std::time::{Duration, Instant};
@@ -257,7 +257,7 @@ fn false_claims_to_be_tasks_make_no_listing_slow() {
     let claims = claims.map(|(what, id)| (format!("com.docker.swarm.{what}.id"), id.to_owned()));
     let mut tasks = event("none", TASKS_ACTION);
     (tasks.kind, tasks.actor_id) = (EventKind::Collector, service.to_owned());
-    let said = TaskStatement::attributes(&[], true, 10).remove(0).into_iter();
+    let said = TaskList::attributes(&[], true, 10).remove(0).into_iter();
     tasks.attributes = said.map(|(name, value)| (name.to_owned(), value)).collect();
     scenario.record_as_user(&[tasks]);
     for container in ["plain", "claiming"] {

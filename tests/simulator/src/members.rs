@@ -4,12 +4,12 @@
 use anyhow::{Result, anyhow};
 use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{
-    ActorConfig, Approval, Certificate, Domain, Genesis, GenesisFile, Limits, Member, NetworkConfig,
-    PeerConfig, PeerPlace, Policy, Role, SigningKey, Suffrage,
+    ActorConfig, Approval, Certificate, Domain, Genesis, GenesisFile, Limits, Member, NetworkConfig, NewPeer,
+    PeerConfig, Policy, Role, SigningKey, Suffrage,
 };
 use e2l_peer::Engine;
 use ed25519_dalek::pkcs8::{EncodePrivateKey, KeypairBytes};
-use time::OffsetDateTime;
+use jiff::Timestamp;
 
 /// When every run begins, in nanoseconds since the Unix epoch.
 pub const START_NANO: i64 = 1_800_000_000_000_000_000;
@@ -30,8 +30,8 @@ pub fn actor_at(address: &str) -> Option<usize> {
 }
 
 /// Returns the name, address and signing key of an actor's peer. `generation` counts its replacements.
-pub fn peer(number: usize, generation: usize) -> PeerPlace {
-    PeerPlace {
+pub fn peer(number: usize, generation: usize) -> NewPeer {
+    NewPeer {
         name: format!("peer-{generation}"),
         address: format!("{}:7051", actor(number)),
         signing_key: SigningKey::from_seed(&signing_key(number, generation).secret_key).public_key(),
@@ -59,10 +59,7 @@ pub fn pem(key: &KeypairBytes) -> Result<String> {
 }
 
 fn validity() -> Result<Validity> {
-    Ok(Validity::days(
-        OffsetDateTime::from_unix_timestamp_nanos(START_NANO.into())?,
-        1,
-    ))
+    Ok(Validity::days(Timestamp::from_nanosecond(START_NANO.into())?, 1))
 }
 
 fn authority(number: usize) -> Result<Authority> {
@@ -93,7 +90,7 @@ pub fn identity(number: usize, role: Role, name: &str) -> Result<Identity> {
 /// voter can change the configuration.
 pub fn genesis(actors: usize, voters: usize, finality: Policy) -> Result<GenesisFile> {
     let configure = |number: usize| {
-        let PeerPlace {
+        let NewPeer {
             name,
             address,
             signing_key,

@@ -2,7 +2,7 @@
 
 use crate::MAX_OPEN_VERSIONS;
 use crate::exclusions::{Exclusions, Side};
-use crate::message::{Deed, Issued, Message, Place};
+use crate::message::{Issued, Message, MessageOrigin, TariffAction};
 use crate::tariff::{Extra, Tariff, is_text};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -49,7 +49,7 @@ pub struct StatementState {
     pub is_cancelled: bool,
     /// Numbers of the lines with an open dispute.
     pub disputed: BTreeSet<u32>,
-    /// [Digest](Place::digest) of the message that issued the statement. Empty once the statement is accepted
+    /// [Digest](MessageOrigin::digest) of the message that issued the statement. Empty once the statement is accepted
     /// or cancelled.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub digest: String,
@@ -64,7 +64,7 @@ pub struct Exchange {
     pub currency: String,
     /// The tariff's versions. Version 1 is at index 0.
     pub versions: Vec<VersionState>,
-    /// [Digest](Place::digest) of the message that proposed the newest version.
+    /// [Digest](MessageOrigin::digest) of the message that proposed the newest version.
     pub proposed: String,
     /// When the tariff ends, nanoseconds since the Unix epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -84,30 +84,32 @@ impl Exchange {
     ///
     /// # Errors
     /// The actor may not send this message, or not in the current state. The state is then unchanged.
-    pub fn apply(&mut self, actor: &str, message: &Message, place: Place) -> Result<(), Refused> {
+    pub fn apply(&mut self, actor: &str, message: &Message, place: MessageOrigin) -> Result<(), Refused> {
         let side = self.side_of(actor, message)?;
         match &message.deed {
-            Deed::Propose(tariff) => self.propose(tariff, &message.tariff, place),
-            Deed::Agree { version, digest } => self.agree(*version, digest),
-            Deed::Decline { version } => self
+            TariffAction::Propose(tariff) => self.propose(tariff, &message.tariff, place),
+            TariffAction::Agree { version, digest } => self.agree(*version, digest),
+            TariffAction::Decline { version } => self
                 .unanswered_version(*version)
                 .map(|last| last.is_declined = true),
-            Deed::Retract { version } => self.open_version(*version).map(|open| open.is_retracted = true),
-            Deed::End { until_nano } => self.end(*until_nano, place),
-            Deed::Exclude(exclusion) => {
+            TariffAction::Retract { version } => {
+                self.open_version(*version).map(|open| open.is_retracted = true)
+            }
+            TariffAction::End { until_nano } => self.end(*until_nano, place),
+            TariffAction::Exclude(exclusion) => {
                 self.check_agreed()?;
                 self.exclusions.exclude(side, exclusion, place.height)
             }
-            Deed::Include(exclusion) => self.exclusions.include(side, exclusion),
-            Deed::Issue(issued) => self.issue(issued, place),
-            Deed::Cancel { statement } => self.cancel(*statement),
-            Deed::Accept { statement, digest } => self.accept(*statement, digest),
-            Deed::Dispute {
+            TariffAction::Include(exclusion) => self.exclusions.include(side, exclusion),
+            TariffAction::Issue(issued) => self.issue(issued, place),
+            TariffAction::Cancel { statement } => self.cancel(*statement),
+            TariffAction::Accept { statement, digest } => self.accept(*statement, digest),
+            TariffAction::Dispute {
                 statement,
                 line,
                 reason,
             } => self.dispute(*statement, *line, reason),
-            Deed::Answer {
+            TariffAction::Answer {
                 statement,
                 line,
                 text,
@@ -115,7 +117,7 @@ impl Exchange {
                 readable(text)?;
                 self.disputed(*statement, *line).map(drop)
             }
-            Deed::Withdraw { statement, line } => {
+            TariffAction::Withdraw { statement, line } => {
                 self.disputed(*statement, *line)?.disputed.remove(line);
                 Ok(())
             }
@@ -127,26 +129,27 @@ impl Exchange {
         let (issuer, customer) = (&message.issuer, &self.customer);
         let (is_issuer, is_customer) = (actor == issuer, actor == customer);
         match &message.deed {
-            Deed::Propose(_) if !is_issuer => Err(format!("only {issuer} proposes its tariffs")),
-            deed if customer.is_empty() && !matches!(deed, Deed::Propose(_)) => Err(format!(
+            TariffAction::Propose(_) if !is_issuer => Err(format!("only {issuer} proposes its tariffs")),
+            deed if customer.is_empty() && !matches!(deed, TariffAction::Propose(_)) => Err(format!(
                 "{issuer} has proposed no tariff `{}`",
                 message.tariff.escape_debug()
             )),
-            Deed::Propose(_)
-            | Deed::Retract { .. }
-            | Deed::Issue(_)
-            | Deed::Cancel { .. }
-            | Deed::Answer { .. } => is_issuer
+            TariffAction::Propose(_)
+            | TariffAction::Retract { .. }
+            | TariffAction::Issue(_)
+            | TariffAction::Cancel { .. }
+            | TariffAction::Answer { .. } => is_issuer
                 .then_some(())
                 .ok_or_else(|| format!("only {issuer} may say that")),
-            Deed::Agree { .. }
-            | Deed::Decline { .. }
-            | Deed::Accept { .. }
-            | Deed::Dispute { .. }
-            | Deed::Withdraw { .. } => is_customer
+            TariffAction::Agree { .. }
+            | TariffAction::Decline { .. }
+            | TariffAction::Accept { .. }
+            | TariffAction::Dispute { .. }
+            | TariffAction::Withdraw { .. } => is_customer
                 .then_some(())
                 .ok_or_else(|| format!("only {customer}, who pays, may say that")),
-            Deed::End { .. } | Deed::Exclude(_) | Deed::Include(_) => (is_issuer || is_customer)
+            TariffAction::End { .. } | TariffAction::Exclude(_) | TariffAction::Include(_) => (is_issuer
+                || is_customer)
                 .then_some(())
                 .ok_or_else(|| format!("only {issuer} and {customer} may say that")),
         }?;
@@ -183,7 +186,7 @@ impl Exchange {
             .count()
     }
 
-    fn propose(&mut self, tariff: &Tariff, name: &str, place: Place) -> Result<(), Refused> {
+    fn propose(&mut self, tariff: &Tariff, name: &str, place: MessageOrigin) -> Result<(), Refused> {
         tariff.check()?;
         if tariff.name != name {
             return Err(format!("the tariff is called `{}`", tariff.name));
@@ -236,7 +239,7 @@ impl Exchange {
         Ok(())
     }
 
-    fn end(&mut self, until_nano: i64, place: Place) -> Result<(), Refused> {
+    fn end(&mut self, until_nano: i64, place: MessageOrigin) -> Result<(), Refused> {
         self.check_agreed()?;
         if until_nano <= place.time_nano {
             return Err("a tariff can only end in the future".to_owned());
@@ -278,7 +281,7 @@ impl Exchange {
         self.open_version(version).map(|open| open.is_agreed = true)
     }
 
-    fn issue(&mut self, issued: &Issued, place: Place) -> Result<(), Refused> {
+    fn issue(&mut self, issued: &Issued, place: MessageOrigin) -> Result<(), Refused> {
         let next = self.statements.len() as u64 + 1;
         if u64::from(issued.number) != next {
             return Err(format!("the next statement has number {next}"));
@@ -333,8 +336,8 @@ impl Exchange {
     ///
     /// # Errors
     /// The tariff has 300 or more open disputes, and the statement has one already.
-    pub fn check_room(&self, deed: &Deed) -> Result<(), Refused> {
-        let Deed::Dispute { statement, .. } = deed else {
+    pub fn check_room(&self, deed: &TariffAction) -> Result<(), Refused> {
+        let TariffAction::Dispute { statement, .. } = deed else {
             return Ok(());
         };
         let valid = self.statements.iter().filter(|one| !one.is_cancelled);

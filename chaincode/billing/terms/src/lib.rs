@@ -10,14 +10,14 @@
 //! A customer cannot agree to a tariff that nobody has proposed:
 //!
 //! ```
-//! use billing_terms::{Deed, Exchange, Message, Place};
+//! use billing_terms::{TariffAction, Exchange, Message, MessageOrigin};
 //!
 //! let message = Message {
 //!     issuer: "provider".to_owned(),
 //!     tariff: "shop".to_owned(),
-//!     deed: Deed::Agree { version: 1, digest: String::new() },
+//!     deed: TariffAction::Agree { version: 1, digest: String::new() },
 //! };
-//! let place = Place { digest: [0; 32], height: 7, time_nano: 0 };
+//! let place = MessageOrigin { digest: [0; 32], height: 7, time_nano: 0 };
 //!
 //! let refusal = Exchange::default().apply("user", &message, place);
 //! assert_eq!(refusal, Err("provider has proposed no tariff `shop`".to_owned()));
@@ -32,7 +32,7 @@ mod tariff;
 pub use calendar::Calendar;
 pub use exchange::{Exchange, Refused, StatementState, VersionState};
 pub use exclusions::{Exclusion, Exclusions};
-pub use message::{Deed, Issued, Message, Place};
+pub use message::{Issued, Message, MessageOrigin, TariffAction};
 pub use tariff::{Basis, Bills, Extra, Invoice, Party, Rate, Rounding, Tariff, Tax, Tier, Unit};
 
 /// The member roles that may send messages about tariffs and statements.

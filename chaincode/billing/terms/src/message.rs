@@ -15,20 +15,20 @@ pub struct Message {
     /// The tariff's name.
     pub tariff: String,
     /// The action that the sender takes.
-    pub deed: Deed,
+    pub deed: TariffAction,
 }
 
 /// An action of the issuer or the customer on a tariff or one of its statements.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Deed {
+pub enum TariffAction {
     /// The issuer proposes a version of the tariff.
     Propose(#[serde(deserialize_with = "read_tariff")] Box<Tariff>),
     /// The customer agrees to a version.
     Agree {
         /// The version's number.
         version: u32,
-        /// [Digest](Place::digest) of the message that proposed the version.
+        /// [Digest](MessageOrigin::digest) of the message that proposed the version.
         digest: String,
     },
     /// The customer declines the newest version, even a retracted one. This counts as an answer to all
@@ -62,7 +62,7 @@ pub enum Deed {
     Accept {
         /// The statement's number.
         statement: u32,
-        /// [Digest](Place::digest) of the message that issued the statement.
+        /// [Digest](MessageOrigin::digest) of the message that issued the statement.
         digest: String,
     },
     /// The customer disputes a line of a statement.
@@ -92,7 +92,7 @@ pub enum Deed {
     },
 }
 
-// Peers limit the compiler's work for one function. Inlined, this would take the parser of `Deed` beyond that
+// Peers limit the compiler's work for one function. Inlined, this would take the parser of `TariffAction` beyond that
 // limit.
 #[inline(never)]
 fn read_tariff<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Tariff>, D::Error> {
@@ -132,7 +132,7 @@ pub struct Issued {
 
 /// The metadata that the ledger records with a message: its digest and its block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Place {
+pub struct MessageOrigin {
     /// BLAKE3 hash of the message's bytes, with the context `value`. Later messages refer to the message by
     /// this digest, in lower-case hexadecimal.
     ///
@@ -145,7 +145,7 @@ pub struct Place {
     pub time_nano: i64,
 }
 
-impl Place {
+impl MessageOrigin {
     pub(crate) fn hex_digest(&self) -> String {
         self.digest.iter().map(|byte| format!("{byte:02x}")).collect()
     }

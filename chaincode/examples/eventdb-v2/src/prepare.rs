@@ -97,6 +97,9 @@ fn positions(actor: &str) -> Vec<u64> {
 }
 
 fn keep(actor: &str, positions: &[u64]) {
-    let bytes: Vec<u8> = positions.iter().flat_map(|position| position.to_be_bytes()).collect();
+    let bytes: Vec<u8> = positions
+        .iter()
+        .flat_map(|position| position.to_be_bytes())
+        .collect();
     state::put(&progress(actor), &bytes);
 }

@@ -38,7 +38,9 @@ impl Transition {
     /// Extracts the transition from an encoded event. `None` if the event does not start or end a service's
     /// container.
     pub fn of((actor, collector): (&str, &str), event: &[u8]) -> Result<Option<Self>, Rejection> {
-        let kind = KINDS.iter().find_map(|(begin, became)| Some((event.strip_prefix(*begin)?, *became)));
+        let kind = KINDS
+            .iter()
+            .find_map(|(begin, became)| Some((event.strip_prefix(*begin)?, *became)));
         let Some((rest, became)) = kind else {
             return Ok(None);
         };
@@ -54,7 +56,10 @@ impl Transition {
 
     /// Indexes the transition of the event that was just appended to its day's log.
     pub fn keep_newest(&self, context: &CallContext) {
-        let day = of_day(&context.actor, Day::filed(self.time_nano as i64, context.block_time_nano));
+        let day = of_day(
+            &context.actor,
+            Day::filed(self.time_nano as i64, context.block_time_nano),
+        );
         self.keep(logs::length(&day).saturating_sub(1));
     }
 

@@ -1,6 +1,6 @@
 //! Checks a bill for `verify.html`, as `e2l verify` does.
 
-use e2l_billing::{NotValid, StatementFile, Verified};
+use e2l_billing::{InvalidStatement, StatementFile, Verified};
 use e2l_ledger::GenesisFile;
 use e2l_ledger::proof::Anchor;
 use serde_json::{Value, json};
@@ -23,7 +23,7 @@ fn facts(html: &str, genesis: &str) -> Result<Value, (&'static str, String)> {
     let file = file.map_err(|error| ("invalid", format!("its proofs cannot be read: {error}")))?;
     let verified = futures::executor::block_on(file.verify_html(html, Arc::new(anchor))).map_err(
         |error| match error {
-            NotValid::Version(_) => ("unreadable", format!("{error}: use a newer verify.html")),
+            InvalidStatement::Version(_) => ("unreadable", format!("{error}: use a newer verify.html")),
             _ => ("invalid", error.to_string()),
         },
     )?;

@@ -3,7 +3,7 @@
 use crate::page_source::Failure;
 use crate::session::{Session, milliseconds};
 use crate::tariffs::{biller, failed, names_of, open_version, state};
-use e2l_billing::contract::{Calendar, Deed, Exchange};
+use e2l_billing::contract::{Calendar, Exchange, TariffAction};
 use e2l_billing::{
     CHAINCODE, CostGroup, Record, State, TariffName, Terms, exact, fixed, shortened, unit_name,
 };
@@ -195,12 +195,15 @@ pub async fn tasks(session: &Session) -> Result<Value, Failure> {
             let name = format!("{}/{number}", record.name);
             let total = record.issued(number).map_or("", |(issued, _)| &issued.total);
             let last_words = || {
-                let words = record.said_about(number).rev().find_map(|said| match &said.deed {
-                    Deed::Dispute { reason: text, .. } | Deed::Answer { text, .. } => {
-                        Some(format!("“{text}”"))
-                    }
-                    _ => None,
-                });
+                let words = record
+                    .messages_about(number)
+                    .rev()
+                    .find_map(|said| match &said.deed {
+                        TariffAction::Dispute { reason: text, .. } | TariffAction::Answer { text, .. } => {
+                            Some(format!("“{text}”"))
+                        }
+                        _ => None,
+                    });
                 words.unwrap_or_default()
             };
             match record.state_of(number) {

@@ -1,7 +1,7 @@
 //! The state that questions are answered with, and the conversion of the page's times.
 
 use crate::page_source::PageSource;
-use e2l_reader::{Shelf, Verifier};
+use e2l_reader::{VerifiedCache, Verifier};
 use e2l_usage::{EVENTS_CONTRACT, Gatherer};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -33,7 +33,7 @@ impl Session {
 #[derive(Default)]
 pub struct MemoryCache(Mutex<BTreeMap<String, Vec<u8>>>);
 
-impl Shelf for MemoryCache {
+impl VerifiedCache for MemoryCache {
     fn get(&self, name: &str) -> Option<Vec<u8>> {
         let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         kept.get(name).cloned()

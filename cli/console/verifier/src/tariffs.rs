@@ -2,9 +2,10 @@
 
 use crate::page_source::{Failure, PageSource};
 use crate::session::{Session, milliseconds};
-use e2l_billing::contract::{Deed, Exchange, logs};
+use e2l_billing::contract::{Exchange, TariffAction, logs};
 use e2l_billing::{
-    Biller, BillingError, CHAINCODE, Record, Said, State, TariffName, deed_in_words, sort_by_container,
+    Biller, BillingError, CHAINCODE, Record, State, TariffMessage, TariffName, deed_in_words,
+    sort_by_container,
 };
 use e2l_reader::actors_of;
 use e2l_usage::EVENTS_CONTRACT;
@@ -145,12 +146,12 @@ pub fn state(record: &Record, number: u32) -> Option<String> {
 /// Returns the last dispute of each disputed line, followed by its answers, as pairs of actor and text.
 fn disputes(record: &Record, number: u32) -> BTreeMap<u32, Vec<(&str, &str)>> {
     let mut disputes = BTreeMap::<_, Vec<_>>::new();
-    for said in record.said_about(number) {
+    for said in record.messages_about(number) {
         match &said.deed {
-            Deed::Dispute { line, reason, .. } => {
+            TariffAction::Dispute { line, reason, .. } => {
                 drop(disputes.insert(*line, vec![(said.by.actor.as_str(), reason.as_str())]))
             }
-            Deed::Answer { line, text, .. } => {
+            TariffAction::Answer { line, text, .. } => {
                 disputes.entry(*line).or_default().push((&said.by.actor, text))
             }
             _ => {}
@@ -172,7 +173,7 @@ pub async fn statement(session: &Session, tariff: &str, number: u32) -> Result<V
     let record = biller.record().await.map_err(failed)?;
     let statement = biller.again(&record, number).await.map_err(failed)?;
     let issued = record.issued(number).map(|(issued, _)| issued.clone());
-    if issued != statement.issued() || record.not_waited_for(&statement).is_some() {
+    if issued != statement.issued() || record.unawaited_collector(&statement).is_some() {
         return Err(Failure::FalseStatement(format!(
             "Do not pay it. Its issuer has signed other amounts, or has not waited for the collectors. The events and the tariff come to {} {}.",
             statement.total, statement.currency
@@ -197,11 +198,11 @@ pub async fn statement(session: &Session, tariff: &str, number: u32) -> Result<V
         "state": state(&record, number), "statement": statement, "period": statement.period_in_words(), "viewer": session.viewer,
         "rows": statement.rows(), "sums": statement.sums(), "notes": statement.notes(), "disputes": disputes(&record, number),
         "services": Vec::from_iter(statement.services.iter().map(|one| (one.group.to_string(), &one.amount))),
-        "said": Vec::from_iter(record.said_about(number).map(said)), "runs": runs.collect::<Vec<_>>(),
+        "said": Vec::from_iter(record.messages_about(number).map(said)), "runs": runs.collect::<Vec<_>>(),
     }))
 }
 
-fn said(said: &Said) -> Value {
+fn said(said: &TariffMessage) -> Value {
     json!({
         "deed": said.deed, "words": deed_in_words(&said.deed), "by": said.by.actor, "time": milliseconds(said.time_nano),
         "tx_id": said.transaction,

@@ -63,7 +63,7 @@ fn gaps(gathered: &Gathered, period: Interval) -> Value {
 fn began(gathered: &Gathered, period: Interval) -> Option<Value> {
     let firsts = gathered
         .watches()
-        .filter_map(|(recorder, watch)| Some((watch.first_word()?, recorder)));
+        .filter_map(|(recorder, watch)| Some((watch.first_report()?, recorder)));
     let (first, recorder) = firsts.max().filter(|(first, _)| *first > period.from)?;
     Some(json!({ "collector": recorder.to_string(), "time": milliseconds(first) }))
 }

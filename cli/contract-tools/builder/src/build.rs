@@ -1,7 +1,7 @@
 //! Compiles a contract's source reproducibly, and encodes the module as a component.
 
 use crate::built::Built;
-use crate::cargo::{Onlooker, run};
+use crate::cargo::{BuildObserver, run};
 use crate::error::BuildError;
 use crate::package::Package;
 use crate::source_tree::{SourceTree, fail};
@@ -50,7 +50,7 @@ pub fn build_tree(source: &SourceTree, target: Option<&Path>) -> Result<Built, B
 pub fn build_watched(
     source: &SourceTree,
     target: Option<&Path>,
-    observer: &mut Onlooker<'_>,
+    observer: &mut BuildObserver<'_>,
 ) -> Result<Built, BuildError> {
     build_in(source, target, Some(observer))
 }
@@ -71,7 +71,7 @@ impl Package {
 fn build_in(
     source: &SourceTree,
     target: Option<&Path>,
-    observer: Option<&mut Onlooker<'_>>,
+    observer: Option<&mut BuildObserver<'_>>,
 ) -> Result<Built, BuildError> {
     let place = Path::new(BUILD_DIRECTORY);
     std::fs::create_dir_all(place).map_err(fail(place))?;
@@ -120,7 +120,7 @@ fn build_staged(
     staged: &Path,
     work: &Path,
     target: &Path,
-    observer: Option<&mut Onlooker<'_>>,
+    observer: Option<&mut BuildObserver<'_>>,
 ) -> Result<Built, BuildError> {
     let toolchain = toolchain(source, staged)?;
     let release = target.join(TARGET).join("release");
@@ -149,7 +149,7 @@ fn compile(
     staged: &Path,
     work: &Path,
     target: &Path,
-    observer: Option<&mut Onlooker<'_>>,
+    observer: Option<&mut BuildObserver<'_>>,
 ) -> Result<(), BuildError> {
     // Not `$CARGO`, which belongs to one toolchain: rustup's proxy must select the toolchain.
     let mut command = Command::new("cargo");

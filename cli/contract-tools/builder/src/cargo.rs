@@ -13,7 +13,7 @@ use std::time::Duration;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Callbacks and options with which a caller follows a build's output and cancels the build.
-pub struct Onlooker<'a> {
+pub struct BuildObserver<'a> {
     /// Whether cargo's output is coloured.
     pub colour: bool,
     /// Whether cargo prints only warnings and errors, and no progress.
@@ -36,7 +36,7 @@ pub(crate) struct CargoOutput {
 /// Cargo cannot be started, or the caller cancels the build.
 pub(crate) fn run(
     mut command: Command,
-    observer: Option<&mut Onlooker<'_>>,
+    observer: Option<&mut BuildObserver<'_>>,
 ) -> Result<CargoOutput, BuildError> {
     let Some(observer) = observer else {
         let output = command.output().map_err(BuildError::NoCargo)?;

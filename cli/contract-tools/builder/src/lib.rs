@@ -47,7 +47,7 @@ pub use built::Built;
 #[cfg(feature = "build")]
 pub use cached::build_once;
 #[cfg(feature = "build")]
-pub use cargo::Onlooker;
+pub use cargo::BuildObserver;
 pub use error::BuildError;
 pub use package::{Described, Manifest, Package, PackageError, PackagedFunction};
 #[cfg(feature = "build")]

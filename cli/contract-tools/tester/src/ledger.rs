@@ -15,11 +15,11 @@ use e2l_ledger::{
 };
 use e2l_runtime::{Failure, Runtime, engine_profile};
 use e2l_store::{LedgerStore, StoreOptions};
+use jiff::Timestamp;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tempfile::TempDir;
-use time::OffsetDateTime;
 
 /// Time of the genesis, in nanoseconds since the Unix epoch: 2027-01-01. It is fixed so that tests repeat.
 const CREATED: i64 = 1_798_761_600_000_000_000;
@@ -73,7 +73,7 @@ impl TestLedger {
         let directory = tempfile::tempdir().map_err(TestError::Directory)?;
         let keys = directory.path().join("keys");
         std::fs::create_dir(&keys).map_err(TestError::Directory)?;
-        let now = OffsetDateTime::UNIX_EPOCH + time::Duration::nanoseconds(CREATED);
+        let now = Timestamp::UNIX_EPOCH + jiff::SignedDuration::from_nanos(CREATED);
         let named = actors.iter().map(String::as_str).chain([HOST]);
         let members = Members::new(NETWORK, named, now, keys)?;
         let components = Arc::new(SingleComponent(

@@ -6,10 +6,10 @@ use e2l_ledger::{Domain, Member};
 use ed25519_dalek::SigningKey;
 use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::pkcs8::spki::der::pem::LineEnding;
+use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
-use time::OffsetDateTime;
 
 /// Lifetime of certificates. It is long because a test may advance the time by years.
 const VALID_DAYS: i64 = 36_500;
@@ -30,7 +30,7 @@ impl Members {
     pub fn new<'a>(
         network: &str,
         actors: impl Iterator<Item = &'a str>,
-        now: OffsetDateTime,
+        now: Timestamp,
         directory: PathBuf,
     ) -> Result<Self, TestError> {
         let validity = Validity::days(now, VALID_DAYS);

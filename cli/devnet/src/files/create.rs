@@ -8,11 +8,11 @@ use crate::files::profile::{JoinedPeer, Profile};
 use e2l_client::PeerAddress;
 use e2l_identity::{ActorPlan, Terms, create_network, create_signer_file, prepare_actor};
 use e2l_ledger::Role;
+use jiff::Timestamp;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
-use time::OffsetDateTime;
 
 /// A peer's data directory, relative to its `peer.toml`.
 const DATA_DIR: &str = "data";
@@ -54,7 +54,7 @@ pub fn create(directory: &Path, terms: &Terms, options: &NetworkOptions) -> Resu
                 collectors: options.collectors.get(name).map_or(0, |count| *count as usize),
             }),
     );
-    create_network(directory, terms, &actors, OffsetDateTime::now_utc())?;
+    create_network(directory, terms, &actors, Timestamp::now())?;
     let file = NetworkFile {
         network: terms.network.clone(),
         actors: options.actors.clone(),
@@ -72,11 +72,11 @@ pub fn create(directory: &Path, terms: &Terms, options: &NetworkOptions) -> Resu
 /// # Errors
 /// A name is invalid, or files cannot be written.
 pub fn prepare(directory: &Path, network: &str, plan: &ActorPlan, joins: bool) -> Result<ActorFile> {
-    let now = OffsetDateTime::now_utc();
+    let now = Timestamp::now();
     let file = ActorFile {
         version: ActorFile::VERSION,
         network: network.to_owned(),
-        prepared: now.unix_timestamp(),
+        prepared: now.as_second(),
         actor: prepare_actor(directory, network, plan, now)?,
     };
     write_configurations(directory, plan, file.peer().filter(|_| joins), false)?;

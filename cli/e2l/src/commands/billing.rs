@@ -6,7 +6,7 @@ use crate::error::{CliError, CliResult};
 use crate::files::shelf::CacheShelf;
 use crate::session::Session;
 use crate::session::request::request;
-use e2l_billing::contract::{Calendar, Deed, Exchange, Message, logs};
+use e2l_billing::contract::{Calendar, Exchange, Message, TariffAction, logs};
 use e2l_billing::{Biller, BillingError, CHAINCODE, Coverage, Record, TariffName, Until, statement_of};
 use e2l_client::{Verifier, VerifyError};
 use e2l_ledger::proof::VerifiedTransaction;
@@ -306,7 +306,7 @@ async fn has_contract(session: &Session) -> CliResult<()> {
 pub async fn send_message(
     session: &Session,
     name: &TariffName,
-    deed: Deed,
+    deed: TariffAction,
 ) -> CliResult<VerifiedTransaction> {
     has_contract(session).await?;
     let message = Message {
@@ -352,15 +352,15 @@ fn remedy(why: &str, Message { issuer, tariff, deed }: &Message) -> String {
                 crate::output::quoted(actor)
             )
         }
-        Deed::Accept { statement, .. } if why.contains("withdraw") => {
+        TariffAction::Accept { statement, .. } if why.contains("withdraw") => {
             format!(
                 "wait for the issuer's answer, or run `e2l statement withdraw {issuer}/{tariff}/{statement} --line N`"
             )
         }
-        Deed::Propose(_) => {
+        TariffAction::Propose(_) => {
             format!("correct the file; `e2l tariff show {issuer}/{tariff}` shows the versions so far")
         }
-        Deed::Issue(_) => "run the command again".to_owned(),
+        TariffAction::Issue(_) => "run the command again".to_owned(),
         deed => match statement_of(deed) {
             Some(_) => "`e2l statement list` shows the state of each statement".to_owned(),
             None => format!("`e2l tariff show {issuer}/{tariff}` shows the state of the tariff"),

@@ -45,9 +45,9 @@ pub struct HistoryArgs {
     )]
     pub id: String,
     /// Prove one transaction instead: at least 8 digits of its id (TRANSACTION in a history, `tx_id` in JSON)
-    #[arg(long, value_name = "TX_ID", value_parser = receipt::TransactionStart::parse)]
+    #[arg(long, value_name = "TX_ID", value_parser = receipt::TransactionPrefix::parse)]
     #[arg(conflicts_with_all = ["id", "collector", "chaincode", "no_verify"])]
-    pub transaction: Option<receipt::TransactionStart>,
+    pub transaction: Option<receipt::TransactionPrefix>,
     /// Only the history that this collector has recorded, or those of an actor's collectors
     #[arg(long, value_name = "ACTOR[/NAME]", value_parser = collector_name)]
     pub collector: Option<String>,
@@ -118,7 +118,7 @@ async fn read_histories(reader: &Reader<'_>, chaincode: &str, logs: &[&[u8]]) ->
 }
 
 fn write_proof(session: &Session, file: ProofFile, path: &Path) -> CliResult<()> {
-    let file = file.resting_on(session.anchor());
+    let file = file.with_config_changes(session.anchor());
     file.check_complete(session.anchor())?;
     file.write(path)?;
     session.note(&format!(

@@ -8,7 +8,7 @@ mod replace;
 use crate::commands::proposal::{Lifetime, authority_digest, propose, propose_removal};
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
-use crate::settings::{Place, Settings};
+use crate::settings::{IdentitySource, Settings};
 use crate::values::peer_address::peer_address;
 use e2l_devnet::ActorFile;
 use e2l_ledger::Role;
@@ -99,7 +99,7 @@ impl PeerCommand {
     /// The network's directory has several actors, and none is named.
     pub fn check_actor_is_named(&self, settings: &Settings) -> CliResult<()> {
         match (self, &settings.place, &settings.actor) {
-            (Self::Replace { .. }, Place::Network(network), None) if network.actors().len() > 1 => {
+            (Self::Replace { .. }, IdentitySource::Network(network), None) if network.actors().len() > 1 => {
                 Err(CliError::usage(
                     "a replacement cannot be undone, and it is not clear whose peer is meant",
                     format!("add --actor with one of: {}", network.actors().join(", ")),

@@ -24,7 +24,7 @@ use checks::{
     check_as_issued, check_earlier, check_excluded, not_accepted, recompute, warn_of_unconfirmed,
     warn_of_unexcluded,
 };
-use e2l_billing::contract::Deed;
+use e2l_billing::contract::TariffAction;
 use e2l_billing::{Biller, BillingError, Record, State, Statement, TariffName, shortened, sort_by_container};
 use e2l_ledger::Role;
 use e2l_usage::EVENTS_CONTRACT;
@@ -146,14 +146,14 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
         StatementCommand::List(scope) => return list(session, *scope).await,
         StatementCommand::Cancel { statement } => (
             statement,
-            Deed::Cancel {
+            TariffAction::Cancel {
                 statement: statement.number,
             },
         ),
         StatementCommand::Accept { statement } => return accept(session, statement).await,
         StatementCommand::Dispute { line, reason } => {
             check_line(session, &line.statement, line.line).await?;
-            let deed = Deed::Dispute {
+            let deed = TariffAction::Dispute {
                 statement: line.statement.number,
                 line: line.line,
                 reason: reason.clone(),
@@ -161,7 +161,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
             (&line.statement, deed)
         }
         StatementCommand::Answer { line, text } => {
-            let deed = Deed::Answer {
+            let deed = TariffAction::Answer {
                 statement: line.statement.number,
                 line: line.line,
                 text: text.clone(),
@@ -169,7 +169,7 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
             (&line.statement, deed)
         }
         StatementCommand::Withdraw(line) => {
-            let deed = Deed::Withdraw {
+            let deed = TariffAction::Withdraw {
                 statement: line.statement.number,
                 line: line.line,
             };
@@ -223,12 +223,12 @@ async fn accept(session: &Session, name: &StatementName) -> CliResult<()> {
     if let Some(State::Answered(lines)) = record.state_of(name.number) {
         for line in lines {
             let statement = name.number;
-            send_message(session, &name.tariff, Deed::Withdraw { statement, line }).await?;
+            send_message(session, &name.tariff, TariffAction::Withdraw { statement, line }).await?;
             session.note(&format!("the dispute of line {line} is withdrawn"));
         }
     }
     let digest = record.state(name.number).map(|state| state.digest.clone());
-    let deed = Deed::Accept {
+    let deed = TariffAction::Accept {
         statement: name.number,
         digest: digest.unwrap_or_default(),
     };

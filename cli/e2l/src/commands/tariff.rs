@@ -13,7 +13,7 @@ use crate::commands::usage::PeriodArgs;
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table, quoted, sanitise, short_stamp};
 use crate::session::Session;
-use e2l_billing::contract::{Bills, Deed, Tariff};
+use e2l_billing::contract::{Bills, Tariff, TariffAction};
 use e2l_billing::{Record, TariffName, Terms, deed_in_words, statement_of, unit_name};
 use e2l_ledger::Role;
 use e2l_reader::actor_of;
@@ -110,10 +110,16 @@ pub async fn run(session: &Session, command: &TariffCommand) -> CliResult<()> {
         TariffCommand::Propose { file } => propose(session, file).await,
         TariffCommand::Agree(args) => agree(session, args).await,
         TariffCommand::Decline { tariff } => {
-            close(session, tariff, "declined", |version| Deed::Decline { version }).await
+            close(session, tariff, "declined", |version| TariffAction::Decline {
+                version,
+            })
+            .await
         }
         TariffCommand::Retract { tariff } => {
-            close(session, tariff, "retracted", |version| Deed::Retract { version }).await
+            close(session, tariff, "retracted", |version| TariffAction::Retract {
+                version,
+            })
+            .await
         }
         TariffCommand::End { tariff, day } => end(session, tariff, day).await,
         TariffCommand::Exclude {
@@ -165,7 +171,7 @@ async fn propose(session: &Session, file: &PathBuf) -> CliResult<()> {
     warn_of_short_ids(session, &terms);
     let (version, customer) = (terms.tariff.version, terms.tariff.customer.clone());
     let prices = prices(&terms);
-    send_message(session, &name, Deed::Propose(Box::new(terms.tariff))).await?;
+    send_message(session, &name, TariffAction::Propose(Box::new(terms.tariff))).await?;
     let which = if version > 1 {
         format!(" --version {version}")
     } else {
@@ -251,7 +257,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
         ));
     }
     let digest = record.exchange.proposed.clone();
-    send_message(session, &name, Deed::Agree { version, digest }).await?;
+    send_message(session, &name, TariffAction::Agree { version, digest }).await?;
     session.note(&format!(
         "agreed to version {version} of {name}: {}",
         prices(&terms)
@@ -275,7 +281,7 @@ async fn end(session: &Session, name: &TariffName, day: &str) -> CliResult<()> {
             "write it like 2027-01-01",
         )
     })?;
-    send_message(session, name, Deed::End { until_nano }).await?;
+    send_message(session, name, TariffAction::End { until_nano }).await?;
     session.note(&format!(
         "{name} bills nothing from {day} on; the time before is billed as agreed"
     ));
@@ -283,7 +289,12 @@ async fn end(session: &Session, name: &TariffName, day: &str) -> CliResult<()> {
 }
 
 /// Declines or retracts the newest version.
-async fn close(session: &Session, name: &TariffName, done: &str, deed: fn(u32) -> Deed) -> CliResult<()> {
+async fn close(
+    session: &Session,
+    name: &TariffName,
+    done: &str,
+    deed: fn(u32) -> TariffAction,
+) -> CliResult<()> {
     let record = biller(session)?.of(name).record().await?;
     let version = newest(&record).map_or(0, |tariff| tariff.version);
     send_message(session, name, deed(version)).await?;
@@ -339,7 +350,7 @@ fn prices(terms: &Terms) -> String {
 /// Returns the tariff's most recently proposed version.
 fn newest(record: &Record) -> Option<&Tariff> {
     record.said.iter().rev().find_map(|said| match &said.deed {
-        Deed::Propose(tariff) => Some(tariff.as_ref()),
+        TariffAction::Propose(tariff) => Some(tariff.as_ref()),
         _ => None,
     })
 }
@@ -433,7 +444,7 @@ async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
     let mut out = std::io::stdout().lock();
     if session.format() != Format::Table {
         let versions = record.said.iter().filter_map(|said| match &said.deed {
-            Deed::Propose(tariff) => Some(json!(tariff)),
+            TariffAction::Propose(tariff) => Some(json!(tariff)),
             _ => None,
         });
         let shown = json!({
@@ -445,7 +456,7 @@ async fn show(session: &Session, wanted: &TariffArgs) -> CliResult<()> {
     for said in &record.said {
         let when = short_stamp(said.time_nano);
         match &said.deed {
-            Deed::Propose(tariff) => {
+            TariffAction::Propose(tariff) => {
                 writeln!(
                     out,
                     "# version {}, proposed by {} at {when} UTC",

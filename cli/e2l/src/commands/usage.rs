@@ -274,7 +274,7 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
         gathered.height
     )];
     // A heartbeat from before the period says nothing about runs within the period.
-    let heard = gathered.watches().filter_map(|(_, watch)| watch.last_word());
+    let heard = gathered.watches().filter_map(|(_, watch)| watch.last_report());
     if let Some(last) = heard
         .filter(|last| period.contains(*last))
         .min()
@@ -309,7 +309,7 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
     };
     notes.extend(doubled.map(|doubled| format!("{doubled}, which are compared and not added up")));
     let began = gathered.watches().filter_map(|(recorder, watch)| {
-        let first = stamp(watch.first_word().filter(|first| *first > period.from)?);
+        let first = stamp(watch.first_report().filter(|first| *first > period.from)?);
         Some((recorder, format!("{recorder} began to record at {first:.19} UTC")))
     });
     notes.extend(a_few_of_each_actor(

@@ -6,7 +6,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, stamp};
 use crate::reading::event_view::{event_table, life_table};
 use crate::session::Session;
-use crate::settings::{Global, Place, Surroundings};
+use crate::settings::{Environment, Global, IdentitySource};
 use e2l_billing::StatementFile;
 use e2l_devnet::read_genesis;
 use e2l_export::{Manifest, ManifestKind};
@@ -40,7 +40,7 @@ pub struct VerifyArgs {
 /// # Errors
 /// Exit 1 when the proof is false, 2 when a file cannot be read or the genesis is refused, 3 when it lacks
 /// what is needed to decide.
-pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) -> CliResult<()> {
+pub async fn run(args: &VerifyArgs, global: &Global, around: &Environment<'_>) -> CliResult<()> {
     let format = global.format(around)?;
     if args.file.is_dir() {
         return Err(CliError::usage(
@@ -53,13 +53,13 @@ pub async fn run(args: &VerifyArgs, global: &Global, around: &Surroundings<'_>) 
         .then(|| global.resolve(around))
         .transpose()?;
     let profile = settings.as_ref().and_then(|settings| match &settings.place {
-        Place::Profile(profile) => Some(profile),
-        Place::Network(_) => None,
+        IdentitySource::Profile(profile) => Some(profile),
+        IdentitySource::Network(_) => None,
     });
     let anchor = match (&args.genesis, settings.as_ref().map(|settings| &settings.place)) {
         (Some(genesis), _) => trusted(genesis)?,
-        (None, Some(Place::Profile(profile))) => trusted(&profile.genesis)?,
-        (None, Some(Place::Network(network))) => Anchor::checked(&network.genesis().genesis),
+        (None, Some(IdentitySource::Profile(profile))) => trusted(&profile.genesis)?,
+        (None, Some(IdentitySource::Network(network))) => Anchor::checked(&network.genesis().genesis),
         (None, None) => {
             return Err(CliError::usage(
                 "no genesis is named",
@@ -132,7 +132,7 @@ fn statement_at(path: &Path) -> CliResult<Option<(StatementFile, Option<String>)
     let read = match StatementFile::from_html(&text) {
         Some(file) => file.map(|file| (file, Some(text))).map_err(quoted),
         None if text.trim_start().starts_with('<') => Err("it carries no proofs".to_owned()),
-        None if StatementFile::is_one(&text) => {
+        None if StatementFile::is_statement_file(&text) => {
             strict_json::read(&text).map(|file| (file, None)).map_err(quoted)
         }
         None => return Ok(None),
@@ -447,7 +447,7 @@ mod tests {
             checkpoint: Some("none.json".into()),
             ..Global::default()
         };
-        let around = Surroundings {
+        let around = Environment {
             variable: &|_| None,
             directory: Path::new("/"),
         };

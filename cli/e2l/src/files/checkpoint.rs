@@ -74,7 +74,7 @@ pub fn write(path: &Path, anchor: &Anchor, proof: &FinalHeaderProof) -> CliResul
     let block = proof
         .verify(anchor)
         .map_err(|error| CliError::refused(error, "audit again"))?;
-    let file = ProofFile::of_checkpoint(*anchor.network(), proof, &block).resting_on(anchor);
+    let file = ProofFile::of_checkpoint(*anchor.network(), proof, &block).with_config_changes(anchor);
     file.check_complete(anchor)?;
     file.replace(path)
 }

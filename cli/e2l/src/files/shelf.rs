@@ -2,11 +2,11 @@
 
 use crate::files::cache_dir::cache_dir;
 use e2l_ledger::Digest;
-use e2l_reader::Shelf;
+use e2l_reader::VerifiedCache;
 use std::io::Write;
 use std::path::PathBuf;
 
-/// A [`Shelf`] in the user's cache directory, for one contract of one network.
+/// A [`VerifiedCache`] in the user's cache directory, for one contract of one network.
 #[derive(Clone)]
 pub struct CacheShelf(Option<PathBuf>);
 
@@ -17,7 +17,7 @@ impl CacheShelf {
     }
 }
 
-impl Shelf for CacheShelf {
+impl VerifiedCache for CacheShelf {
     fn get(&self, name: &str) -> Option<Vec<u8>> {
         let bytes = std::fs::read(self.0.as_ref()?.join(name)).ok()?;
         let (checksum, packed) = bytes.split_first_chunk::<32>()?;

@@ -4,9 +4,6 @@ use e2l_usage::DAY;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use std::time::Duration;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-use time::macros::format_description;
 
 /// Parses a time into nanoseconds since the Unix epoch. Accepts RFC 3339, a date, any time that `e2l` prints,
 /// seconds since the epoch, `now`, `today`, `yesterday`, or an age before `now_nano` such as `10m`, `2h` or
@@ -78,7 +75,7 @@ pub fn to_local(nano: i64, zone: &TimeZone) -> Option<i64> {
 /// Parses a date, a time or both, and returns whether the text names a time zone. If the year or the date is
 /// missing, as in the output of [`short_stamp`] and [`clock`], it chooses the latest match up to an hour from
 /// now, which allows for clock skew.
-fn written(text: &str, now_nano: i64) -> Option<(OffsetDateTime, bool)> {
+fn written(text: &str, now_nano: i64) -> Option<(Timestamp, bool)> {
     let utc = text.strip_suffix(" UTC");
     let text = utc.unwrap_or(text);
     let (date, time) = match text.split_once(['T', 't', ' ']) {
@@ -91,21 +88,21 @@ fn written(text: &str, now_nano: i64) -> Option<(OffsetDateTime, bool)> {
     let names_zone = utc.is_some() || zone.is_some();
     let (time, zone) = zone.map_or((time, "Z"), |at| time.split_at(at));
     let seconds = if time.matches(':').count() == 1 { ":00" } else { "" };
-    let on = |date: &str| OffsetDateTime::parse(&format!("{date}T{time}{seconds}{zone}"), &Rfc3339).ok();
-    let latest =
-        OffsetDateTime::from_unix_timestamp_nanos(i128::from(now_nano)).ok()? + Duration::from_secs(3600);
+    let on = |date: &str| format!("{date}T{time}{seconds}{zone}").parse::<Timestamp>().ok();
+    let date_of = |moment| TimeZone::UTC.to_datetime(moment).date();
+    let latest = Timestamp::from_nanosecond(i128::from(now_nano)).ok()? + Duration::from_secs(3600);
     let mut dates: Box<dyn Iterator<Item = String>> = match date.len() {
-        0 => Box::new((0..=1).map(|days| (latest - Duration::from_secs(days * 86_400)).date().to_string())),
+        0 => Box::new((0..=1).map(|days| date_of(latest - Duration::from_secs(days * 86_400)).to_string())),
         // The 29th of February may be eight years back.
-        5 => Box::new((0..=8).map(|years| format!("{:04}-{date}", latest.year() - years))),
+        5 => Box::new((0..=8).map(|years| format!("{:04}-{date}", date_of(latest).year() - years))),
         _ => return on(date).map(|moment| (moment, names_zone)),
     };
     let found = dates.find_map(|date| on(&date).filter(|moment| *moment <= latest));
     found.map(|moment| (moment, names_zone))
 }
 
-fn nanos(moment: OffsetDateTime) -> Option<i64> {
-    i64::try_from(moment.unix_timestamp_nanos()).ok()
+fn nanos(moment: Timestamp) -> Option<i64> {
+    i64::try_from(moment.as_nanosecond()).ok()
 }
 
 /// Parses seconds since the Unix epoch with at most nine decimals, as `docker events --since` takes them.
@@ -170,28 +167,22 @@ pub fn span(duration: Duration) -> String {
 
 /// Formats a Unix time in nanoseconds as `2026-05-09 22:23:21.123`, in UTC.
 pub fn stamp(nano: i64) -> String {
-    show(
-        nano,
-        format_description!("[year]-[month]-[day] [hour]:[minute]:[second].[subsecond digits:3]"),
-    )
+    show(nano, "%F %T%.3f")
 }
 
 /// Formats a Unix time in nanoseconds as `05-09 22:23:21`, in UTC, for narrow terminals.
 pub fn short_stamp(nano: i64) -> String {
-    show(
-        nano,
-        format_description!("[month]-[day] [hour]:[minute]:[second]"),
-    )
+    show(nano, "%m-%d %T")
 }
 
 /// Formats a Unix time in nanoseconds as `22:23:21`, in UTC.
 pub fn clock(nano: i64) -> String {
-    show(nano, format_description!("[hour]:[minute]:[second]"))
+    show(nano, "%T")
 }
 
-fn show(nano: i64, format: &[time::format_description::BorrowedFormatItem<'_>]) -> String {
-    OffsetDateTime::from_unix_timestamp_nanos(i128::from(nano))
-        .ok()
-        .and_then(|moment| moment.format(format).ok())
-        .unwrap_or_else(|| format!("{nano} ns"))
+fn show(nano: i64, format: &str) -> String {
+    Timestamp::from_nanosecond(i128::from(nano)).map_or_else(
+        |_| format!("{nano} ns"),
+        |moment| moment.strftime(format).to_string(),
+    )
 }

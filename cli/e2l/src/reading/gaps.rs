@@ -13,7 +13,7 @@ const NAMED: usize = 3;
 const ALL: &str = "`e2l events --type collector --action gap` lists them";
 
 /// An event's position on the ledger: its height, and its index in the block.
-type Place = (u64, u32);
+type Position = (u64, u32);
 
 /// A summary of the gaps among the events that were read.
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub struct Gaps {
     /// The number of gaps of each actor.
     counts: BTreeMap<String, usize>,
     /// The newest gaps of each actor, in words.
-    newest: BTreeMap<String, BTreeMap<Place, String>>,
+    newest: BTreeMap<String, BTreeMap<Position, String>>,
 }
 
 impl Gaps {
@@ -48,7 +48,7 @@ impl Gaps {
         let at_least = if is_cut { "at least " } else { "" };
         let of_each = if count > NAMED { 1 } else { NAMED };
         let newest = self.newest.values();
-        let named: BTreeMap<&Place, &str> = newest
+        let named: BTreeMap<&Position, &str> = newest
             .flat_map(|gaps| gaps.iter().rev().take(of_each))
             .map(|(place, words)| (place, words.as_str()))
             .collect();

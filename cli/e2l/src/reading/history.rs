@@ -8,7 +8,7 @@ use e2l_client::{LedgerClient, Verifier, VerifyError};
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::Recording;
 use e2l_ledger::proof::{FinalHeader, LogPageProof};
-use e2l_reader::{EventRecord, LogRead, MemoryUse, Shelf, decoded_size};
+use e2l_reader::{EventRecord, LogRead, MemoryUse, VerifiedCache, decoded_size};
 use e2l_usage::{Gatherer, SwarmLog};
 use std::sync::Arc;
 
@@ -108,8 +108,8 @@ impl<'a> Reader<'a> {
         Gatherer::new(verifier, &self.chaincode, self.shelf(), progress)
     }
 
-    fn shelf(&self) -> Option<&dyn Shelf> {
-        self.shelf.as_ref().map(|shelf| shelf as &dyn Shelf)
+    fn shelf(&self) -> Option<&dyn VerifiedCache> {
+        self.shelf.as_ref().map(|shelf| shelf as &dyn VerifiedCache)
     }
 
     async fn read(&self, log: &[u8]) -> CliResult<LogRead> {

@@ -5,7 +5,7 @@ use crate::output::{sanitise, stamp};
 use crate::reading::gaps::Gaps;
 use crate::reading::history::Reader;
 use e2l_ledger::event::Event;
-use e2l_reader::{Endorsers, EventRecord, Place, actor_of};
+use e2l_reader::{Endorsers, EventOrigin, EventRecord, actor_of};
 use e2l_usage::{Lookup, Match, Meaning, SHORT_ID};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -182,7 +182,7 @@ impl Resolved<'_> {
         let mut gaps = Gaps::default();
         for entry in self.lookup.searched.iter().flatten() {
             if let Ok(gap) = Event::decode(&entry.value) {
-                let place = Place::from(&entry.provenance);
+                let place = EventOrigin::from(&entry.provenance);
                 gaps.note(&EventRecord::new(
                     gap,
                     &place,

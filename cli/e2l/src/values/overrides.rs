@@ -13,6 +13,8 @@ pub enum Override {
     AbsentPeers,
     /// Move a peer without trying the address. A wrong one stops a ledger that needs this peer
     UncheckedAddress,
+    /// Approve a proposal although a thief keeps rejecting in your actor's name. Let all other actors approve first
+    OwnRejections,
     /// Stop recording labels. Tariffs that select by them then bill nothing
     DroppedLabels,
     /// Deploy an `eventdb` or `collector` without trying it with ordinary events

@@ -1,6 +1,6 @@
 //! Raises an alarm while a container engine delivers events but fails other requests.
 
-use crate::stats::SharedStats;
+use crate::base::stats::SharedStats;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -70,7 +70,7 @@ impl EngineHealth {
         let reasons: BTreeSet<&str> = all.values().map(String::as_str).collect();
         let reasons: Vec<&str> = reasons.into_iter().collect();
         let why = (!reasons.is_empty()).then(|| reasons.join("; "));
-        self.stats.trouble_because(ALARM, why);
+        self.stats.set_alarm_because(ALARM, why);
     }
 }
 

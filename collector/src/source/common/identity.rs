@@ -1,6 +1,6 @@
 //! The product, version and host that a container engine reports about itself.
 
-use crate::statement::statement;
+use crate::events::own_event;
 use e2l_ledger::event::Event;
 use e2l_ledger::event::report::EngineReport;
 
@@ -49,6 +49,6 @@ impl EngineIdentity {
             memory: host.memory.and_then(|memory| memory.try_into().ok()),
             selector: None,
         };
-        statement(collector, EngineReport::ACTION, report.attributes(), now_nano)
+        own_event(collector, EngineReport::ACTION, report.attributes(), now_nano)
     }
 }

@@ -1,9 +1,9 @@
 //! The last stage of a source: drops the labels that containers have [inherited](remove_inherited) from their
 //! images.
 
-use crate::labels::{Labels, remove_inherited};
-use crate::source::interface::Given;
-use crate::stats::SharedStats;
+use crate::base::stats::SharedStats;
+use crate::events::labels::{Labels, remove_inherited};
+use crate::source::interface::SourceItem;
 use e2l_ledger::attributes::IMAGE_LABELS;
 use e2l_ledger::event::EventKind;
 use std::collections::HashMap;
@@ -36,7 +36,7 @@ pub struct Image<'a> {
 
 /// Looks up image labels at a container engine.
 pub trait Images: Send {
-    /// Returns an image's labels, within the same [bounds](crate::labels::bound) as a container's. A deleted
+    /// Returns an image's labels, within the same [bounds](crate::events::labels::bound) as a container's. A deleted
     /// image has no labels.
     ///
     /// # Errors
@@ -67,7 +67,7 @@ impl<I: Images> ImageLabels<I> {
     }
 
     /// Passes everything on in order, until either end is closed.
-    pub async fn run(mut self, mut from: mpsc::Receiver<Given>, to: mpsc::Sender<Given>) {
+    pub async fn run(mut self, mut from: mpsc::Receiver<SourceItem>, to: mpsc::Sender<SourceItem>) {
         while let Some(mut given) = tokio::select! { given = from.recv() => given, () = to.closed() => None }
         {
             self.clean(&mut given).await;
@@ -77,9 +77,9 @@ impl<I: Images> ImageLabels<I> {
         }
     }
 
-    async fn clean(&mut self, given: &mut Given) {
+    async fn clean(&mut self, given: &mut SourceItem) {
         match given {
-            Given::Event(sourced) if sourced.event.kind == EventKind::Container => {
+            SourceItem::Event(sourced) if sourced.event.kind == EventKind::Container => {
                 let event = &mut sourced.event;
                 if let Some(name) = event.attributes.get("image").cloned() {
                     let image = Image {
@@ -96,7 +96,7 @@ impl<I: Images> ImageLabels<I> {
                     self.of_container.remove(&event.actor_id);
                 }
             }
-            Given::Inventory(asked) => {
+            SourceItem::Inventory(asked) => {
                 for seen in asked
                     .inventory
                     .containers
@@ -157,7 +157,7 @@ impl<I: Images> ImageLabels<I> {
         }
         let answer = timeout(TIMEOUT, self.images.labels(image)).await;
         let answer = answer.unwrap_or_else(|late| Err(late.to_string()));
-        self.stats.trouble(UNREAD, answer.is_err());
+        self.stats.set_alarm(UNREAD, answer.is_err());
         match answer {
             Ok(labels) => Some(labels),
             Err(error) => {

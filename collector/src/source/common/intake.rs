@@ -1,10 +1,10 @@
 //! The in-memory queue between reading a container engine and the spool. It drops duplicates, is bounded in
 //! bytes, and never blocks the reader: on overflow it records a gap.
 
-use crate::gap;
-use crate::recent::{Fingerprint, Recent, fingerprint};
+use crate::events::gap;
+use crate::events::recent::{Fingerprint, Recent, fingerprint};
 use crate::source::engine_event::EngineEvent;
-use crate::source::interface::{Asked, Given, LeftOut, Resume, Sourced};
+use crate::source::interface::{EngineState, LeftOut, Resume, SourceItem, Sourced};
 use e2l_ledger::event::{Event, EventKind};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ pub enum Offered {
 
 /// A queued item, which counts against the memory limit until it is [released](Outlet::release).
 pub struct Waiting {
-    pub given: Given,
+    pub given: SourceItem,
     bytes: usize,
 }
 
@@ -192,13 +192,13 @@ impl Intake {
     }
 
     /// Queues a snapshot of the container engine's state.
-    pub fn push_snapshot(&self, mut asked: Asked) {
+    pub fn push_snapshot(&self, mut asked: EngineState) {
         let state = self.state.lock();
         // After an overflow the snapshot must not advance the read position: the gap comes later, and must
         // reach back to the lost events.
         asked.inventory.read_nano.take_if(|_| state.lost.is_some());
         let _ = self.queue.send(Waiting {
-            given: Given::Inventory(Box::new(asked)),
+            given: SourceItem::Inventory(Box::new(asked)),
             bytes: 0,
         });
     }
@@ -251,7 +251,7 @@ impl Intake {
         // Queue the gap under the lock, so that no later event gets ahead of it.
         self.put(&mut state, gap::overrun(&self.collector, bounds, lost.events));
         let _ = self.queue.send(Waiting {
-            given: Given::LeftOut(lost.last),
+            given: SourceItem::LeftOut(lost.last),
             bytes: 0,
         });
     }
@@ -280,7 +280,7 @@ fn note_lost(state: &mut State, print: Fingerprint, (time_nano, received_nano): 
 
 impl Outlet {
     /// Polls for the next item and the number of items behind it. Returns `None` when the queue is closed.
-    pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<(Given, usize)>> {
+    pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<(SourceItem, usize)>> {
         let next = ready!(self.queue.poll_recv(context));
         Poll::Ready(next.map(|waiting| (self.release(waiting), self.queue.len())))
     }
@@ -296,7 +296,7 @@ impl Outlet {
     }
 
     /// Stops counting an item against the memory limit, and returns its content.
-    pub fn release(&self, waiting: Waiting) -> Given {
+    pub fn release(&self, waiting: Waiting) -> SourceItem {
         self.intake.release(waiting.bytes);
         waiting.given
     }
@@ -332,7 +332,7 @@ mod tests {
 
     async fn next(outlet: &mut Outlet) -> Sourced {
         match poll_fn(|context| outlet.poll_next(context)).await {
-            Some((Given::Event(sourced), _)) => sourced,
+            Some((SourceItem::Event(sourced), _)) => sourced,
             other => panic!("{other:?}"),
         }
     }
@@ -364,7 +364,7 @@ mod tests {
         assert_eq!(gap.attributes["events"], (101 - taken).to_string());
         assert_eq!(gap.attributes["from"], (7 + taken).to_string());
         let left_out = poll_fn(|context| outlet.poll_next(context)).await;
-        let Some((Given::LeftOut(left_out), _)) = left_out else {
+        let Some((SourceItem::LeftOut(left_out), _)) = left_out else {
             panic!("{left_out:?}")
         };
         let print = |number| fingerprint(&raw(number).normalise(1).unwrap().unwrap());

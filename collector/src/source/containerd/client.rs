@@ -16,7 +16,7 @@ use super::api::tasks::tasks_client::TasksClient;
 use super::api::tasks::{GetRequest, ListTasksRequest, Process};
 use super::api::version::version_client::VersionClient;
 use super::resources;
-use crate::causes::whole;
+use crate::base::causes::whole;
 use e2l_ledger::event::Resources;
 use hyper_util::rt::TokioIo;
 use std::io;

@@ -5,7 +5,7 @@ use super::api::containers::Container;
 use super::api::nano;
 use super::client::{Client, ContainerdError};
 use super::selection::split;
-use crate::labels::Labels;
+use crate::events::labels::Labels;
 use crate::source::engine_event::of_labels;
 use e2l_ledger::event::{Event, Facts, Resources};
 use std::collections::{BTreeMap, HashMap};

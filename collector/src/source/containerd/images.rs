@@ -4,7 +4,7 @@
 use super::client::{Client, ContainerdError};
 use super::describer;
 use super::selection::split;
-use crate::labels::Labels;
+use crate::events::labels::Labels;
 use crate::source::common::image_labels::{Image, Images};
 use serde::Deserialize;
 use std::path::PathBuf;

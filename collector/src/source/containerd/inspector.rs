@@ -6,11 +6,11 @@
 use super::client::{Client, ContainerdError};
 use super::state::{ReadState, State};
 use super::task_table::TaskTable;
-use crate::clock::{Ahead, now_nano};
+use crate::base::clock::{Ahead, now_nano};
 use crate::reconcile::{Inspected, Inventory};
 use crate::source::common::health::{EngineHealth, Failures, RequestKind};
 use crate::source::common::intake::{Intake, PUBLISHED_WITHIN};
-use crate::source::interface::Asked;
+use crate::source::interface::EngineState;
 use e2l_transport::Backoff;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -152,7 +152,7 @@ impl<S: ReadState> Inspector<S> {
             Some((seen.name, Some(there)))
         }));
         let now = now_nano();
-        self.intake.push_snapshot(Asked {
+        self.intake.push_snapshot(EngineState {
             inventory: Inventory {
                 asked_at,
                 read_nano: (!epoch.is_multiple_of(2)).then_some(asked_nano.saturating_sub(PUBLISHED_WITHIN)),

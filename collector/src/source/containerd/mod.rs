@@ -31,12 +31,12 @@ pub use selection::ContainerdOptions;
 pub(super) use selection::{KUBERNETES, name, split};
 pub(super) use state::{FoundContainer, ReadState, State};
 
+use crate::base::stats::SharedStats;
 use crate::source::common::health::{EngineHealth, monitor_liveness};
 use crate::source::common::image_labels::{ImageLabels, QUEUE};
 use crate::source::common::intake::{Intake, Outlet};
-use crate::source::interface::{Given, Resume, Source, SourceError};
+use crate::source::interface::{Resume, Source, SourceError, SourceItem};
 use crate::source::options::EngineOptions;
-use crate::stats::SharedStats;
 use describer::Describer;
 use e2l_ledger::event::Observation;
 use futures::future::{BoxFuture, poll_fn};
@@ -182,7 +182,7 @@ impl Source for ContainerdSource {
     fn run(
         self: Box<Self>,
         resume: Resume,
-        events: mpsc::Sender<Given>,
+        events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
             let Subscription {
@@ -200,20 +200,20 @@ impl Source for ContainerdSource {
     }
 }
 
-async fn pass_on(mut describer: Describer, mut outlet: Outlet, events: mpsc::Sender<Given>) {
+async fn pass_on(mut describer: Describer, mut outlet: Outlet, events: mpsc::Sender<SourceItem>) {
     loop {
         let next = tokio::select! {
             next = poll_fn(|context| outlet.poll_next(context)) => next,
             () = events.closed() => return,
         };
         let Some((mut given, backlog)) = next else { return };
-        if let Given::Event(sourced) = &mut given
+        if let SourceItem::Event(sourced) = &mut given
             && sourced.number > 0
         {
             let may_ask = backlog < DESCRIBED_BACKLOG || sourced.event.action == "create";
             describer.describe(&mut sourced.event, may_ask).await;
         }
-        if matches!(&given, Given::Event(sourced) if sourced.event.observation == Observation::Gap) {
+        if matches!(&given, SourceItem::Event(sourced) if sourced.event.observation == Observation::Gap) {
             describer.forget();
         }
         if events.send(given).await.is_err() {

@@ -9,12 +9,12 @@ use super::host::own_host;
 use super::selection::ContainerdOptions;
 use super::task_table::TaskTable;
 use super::translate;
-use crate::clock::now_nano;
-use crate::gap;
+use crate::base::clock::now_nano;
+use crate::base::stats::SharedStats;
+use crate::events::gap;
 use crate::source::common::identity::EngineIdentity;
 use crate::source::common::intake::{Intake, Origin, PUBLISHED_WITHIN};
 use crate::source::interface::NOT_READ;
-use crate::stats::SharedStats;
 use e2l_ledger::event::report::EngineReport;
 use e2l_transport::Backoff;
 use parking_lot::Mutex;
@@ -60,7 +60,7 @@ impl Reader {
     pub async fn run(mut self) {
         let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
         let intake = Arc::clone(&self.intake);
-        self.stats.trouble(NOT_READ, true);
+        self.stats.set_alarm(NOT_READ, true);
         loop {
             let ended = tokio::select! {
                 ended = self.subscribe(&mut pauses) => ended,
@@ -75,7 +75,7 @@ impl Reader {
                 Ok(()) => "it ended the stream".to_owned(),
                 Err(error) => error.to_string(),
             };
-            self.stats.trouble_because(NOT_READ, Some(why.clone()));
+            self.stats.set_alarm_because(NOT_READ, Some(why.clone()));
             let pause = pauses.fail();
             tracing::warn!(
                 socket = %self.socket.display(), %why, retry_ms = pause.as_millis(),
@@ -102,7 +102,7 @@ impl Reader {
         let begun_nano = now_nano();
         self.record_gap(begun_nano);
         self.epoch.send_modify(|epoch| *epoch += 1);
-        self.stats.trouble(NOT_READ, false);
+        self.stats.set_alarm(NOT_READ, false);
         pauses.reset();
         let stream = match early {
             Some(stream) => stream,

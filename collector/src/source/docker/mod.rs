@@ -16,13 +16,13 @@ mod enrichment;
 mod events;
 mod state;
 
+use crate::base::stats::SharedStats;
 use crate::source::common::health::{EngineHealth, monitor_liveness};
 use crate::source::common::image_labels::{ImageLabels, QUEUE};
 use crate::source::common::intake::Intake;
-use crate::source::interface::{Given, Resume, Source, SourceError};
+use crate::source::interface::{Resume, Source, SourceError, SourceItem};
 use crate::source::options::EngineOptions;
 use crate::source::spec::SourceSpec;
-use crate::stats::SharedStats;
 use api::endpoint::{Address, Endpoint};
 use api::images::DockerImages;
 use api::ping;
@@ -105,7 +105,7 @@ impl Source for DockerSource {
     fn run(
         self: Box<Self>,
         resume: Resume,
-        events: mpsc::Sender<Given>,
+        events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
             let engine = Endpoint::open(&self.address)?;

@@ -1,7 +1,7 @@
 //! Watches the pods of one node. It needs `list` and `watch` on pods, and `get` on ReplicaSets and Jobs.
 
 use super::pod::PodObject;
-use crate::causes::whole;
+use crate::base::causes::whole;
 use e2l_transport::Backoff;
 use futures::TryStreamExt;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;

@@ -17,17 +17,17 @@ mod runtime;
 #[cfg(test)]
 mod tests;
 
-use crate::clock::now_nano;
-use crate::gap;
+use crate::base::clock::now_nano;
+use crate::base::stats::SharedStats;
+use crate::events::gap;
 use crate::source::common::intake::{Intake, Origin, Outlet};
 use crate::source::containerd::{
     Client, ContainerdError, ContainerdOptions, ContainerdSource, KUBERNETES, ReadState, State, Subscription,
     name, own_host, split,
 };
 use crate::source::engine_event::{EngineActor, EngineEvent};
-use crate::source::interface::{Given, LeftOut, Resume, Source, SourceError, Sourced};
+use crate::source::interface::{LeftOut, Resume, Source, SourceError, SourceItem, Sourced};
 use crate::source::options::EngineOptions;
-use crate::stats::SharedStats;
 use api_server::{Change, PodWatch};
 use e2l_ledger::event::{Event, EventKind};
 use futures::future::{BoxFuture, poll_fn};
@@ -128,7 +128,7 @@ impl Source for KubernetesSource {
     fn run(
         self: Box<Self>,
         resume: Resume,
-        events: mpsc::Sender<Given>,
+        events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
             let Subscription {
@@ -152,7 +152,7 @@ impl Source for KubernetesSource {
                     for id in node.note(&scope, change) {
                         intake.offer(resize(&id, now_nano()), Origin::Memory, now_nano());
                     }
-                    stats.trouble_because(API_AWAY, node.api_error().map(str::to_owned));
+                    stats.set_alarm_because(API_AWAY, node.api_error().map(str::to_owned));
                 }));
             }
             let translator = Translator {
@@ -210,7 +210,7 @@ struct Translator {
 
 impl Translator {
     /// Translates and forwards all items in order, until `events` is closed.
-    async fn run(mut self, mut outlet: Outlet, events: mpsc::Sender<Given>) {
+    async fn run(mut self, mut outlet: Outlet, events: mpsc::Sender<SourceItem>) {
         wait_while(FIRST_LIST_TIMEOUT, || self.node.lock().is_connecting()).await;
         loop {
             let next = tokio::select! {
@@ -218,7 +218,7 @@ impl Translator {
                 () = events.closed() => None,
             };
             let given = match next {
-                Some((Given::Event(sourced), _)) if sourced.event.kind == EventKind::Container => {
+                Some((SourceItem::Event(sourced), _)) if sourced.event.kind == EventKind::Container => {
                     self.translate(sourced).await
                 }
                 Some((other, _)) => other,
@@ -230,7 +230,7 @@ impl Translator {
         }
     }
 
-    async fn translate(&mut self, mut sourced: Sourced) -> Given {
+    async fn translate(&mut self, mut sourced: Sourced) -> SourceItem {
         let id = split(&sourced.event.actor_id).map_or("", |(_, id)| id).to_owned();
         if self.node.lock().needs_status(&id, &sourced.event.action) {
             let is_start = sourced.event.action == "start";
@@ -245,7 +245,7 @@ impl Translator {
             Verdict::Probe => self.stats.change(|stats| stats.probes += 1),
             Verdict::LeaveOut => {}
         }
-        Given::LeftOut(LeftOut::of(sourced.print))
+        SourceItem::LeftOut(LeftOut::of(sourced.print))
     }
 
     /// Fetches a container's CRI status and passes it to the [`Node`]. Sandboxes are ignored. The error says

@@ -6,7 +6,7 @@
 use super::api_server::{Change, Scope};
 use super::pod::{Container, Pod};
 use super::runtime::{PodContainer, RuntimeContainer};
-use crate::labels::{Labels, count_left_out, is_wanted};
+use crate::events::labels::{Labels, count_left_out, is_wanted};
 use crate::reconcile::{Attempt, Inspected, Phase, RunMark};
 use crate::source::containerd::{FoundContainer, State};
 use crate::source::interface::Sourced;

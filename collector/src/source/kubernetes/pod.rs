@@ -2,7 +2,7 @@
 //! or a command line.
 
 use super::runtime::exit;
-use crate::labels::Labels;
+use crate::events::labels::Labels;
 use crate::reconcile::Attempt;
 use crate::source::engine_event::of_labels;
 use e2l_ledger::event::Resources;

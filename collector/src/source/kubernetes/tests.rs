@@ -60,7 +60,7 @@ impl Replay {
     /// `api_outage`.
     fn of(outage: Range<i64>, api_outage: Range<i64>) -> Self {
         let inputs = recording();
-        crate::labels::want(["customer".to_owned()]);
+        crate::events::labels::want(["customer".to_owned()]);
         let mut replay = Self::new(inputs[0].0 - SECOND);
         let (mut pods, mut is_down, mut is_listed) = (BTreeMap::new(), false, false);
         for (now, input) in inputs {
@@ -459,7 +459,7 @@ async fn record() {
             status = scenario.wait() => break assert!(status.unwrap().success()),
         };
         if let Some((
-            Given::Event(Sourced {
+            SourceItem::Event(Sourced {
                 event, number: 1.., ..
             }),
             _,

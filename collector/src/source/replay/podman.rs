@@ -1,6 +1,6 @@
 //! An event as `podman events --format json` writes it. Podman's API writes Docker's form instead.
 
-use crate::labels::{Labels, bound};
+use crate::events::labels::{Labels, bound};
 use crate::source::docker::nano;
 use crate::source::engine_event::{EngineActor, EngineEvent, LineError};
 use serde::Deserialize;

@@ -4,8 +4,8 @@
 //! week. `reports` runs every night. On the 9th day the collector is down for some hours, and on the 17th the
 //! worker is in a crash loop.
 
-use crate::gap;
-use crate::statement::statement;
+use crate::events::gap;
+use crate::events::own_event;
 use e2l_ledger::Domain;
 use e2l_ledger::event::labels::{COMPOSE_PROJECT, COMPOSE_SERVICE, RELABEL_ACTION};
 use e2l_ledger::event::report::{EngineReport, Inventory, RunningContainer};
@@ -80,7 +80,7 @@ impl Replica {
         Event {
             kind: EventKind::Container,
             facts: Some(facts),
-            ..statement(&self.id(), action, attributes, time_nano)
+            ..own_event(&self.id(), action, attributes, time_nano)
         }
     }
 
@@ -178,7 +178,7 @@ impl Shop {
             alive: Some(self.running.len() as u64),
             ..Inventory::default()
         };
-        statement(
+        own_event(
             &self.collector,
             Inventory::ACTION,
             inventory.attributes(),
@@ -251,7 +251,7 @@ impl Shop {
             memory: Some(32 << 30),
             ..EngineReport::default()
         };
-        self.schedule([statement(
+        self.schedule([own_event(
             &self.collector,
             EngineReport::ACTION,
             engine.attributes(),

@@ -173,7 +173,7 @@ impl HostState for QueryHost {
             head,
             from: start,
             end: end.max(start),
-            entries: found.iter().map(LogEntry::own_digest).collect(),
+            entries: found.iter().map(LogEntry::leaf_digest).collect(),
         });
         drop(reads);
         Ok(found.into_iter().map(record).collect())

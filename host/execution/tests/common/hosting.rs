@@ -4,7 +4,7 @@ use super::members::{CREATED, Members};
 use super::peer::{Orderer, Peer, Shelf, executor, outcomes};
 use super::{call, contracts, create_event, event};
 use bytes::Bytes;
-use e2l_billing::contract::{Calendar, Deed, Message, Tariff};
+use e2l_billing::contract::{Calendar, Message, Tariff, TariffAction};
 use e2l_billing::{Biller, BillingError, Draft, Record, Statement, Until};
 use e2l_event::labels::{COMPOSE_PROJECT, RELABEL_ACTION, RELABEL_EVERY};
 use e2l_event::{Event, EventKind, Facts, Observation, Resources};
@@ -124,9 +124,13 @@ impl Hosting {
             batches: BTreeMap::new(),
             running: BTreeMap::new(),
         };
-        hosting.say("provider", Deed::Propose(Box::new(tariff))).unwrap();
+        hosting
+            .say("provider", TariffAction::Propose(Box::new(tariff)))
+            .unwrap();
         let digest = hosting.record().exchange.proposed;
-        hosting.say("user", Deed::Agree { version: 1, digest }).unwrap();
+        hosting
+            .say("user", TariffAction::Agree { version: 1, digest })
+            .unwrap();
         hosting.report(Host::First, "engine", &[("host", "host-1")]);
         hosting
     }
@@ -146,7 +150,7 @@ impl Hosting {
     }
 
     /// An actor says something about the tariff. The error is the contract's refusal.
-    pub fn say(&mut self, actor: &str, deed: Deed) -> Result<(), String> {
+    pub fn say(&mut self, actor: &str, deed: TariffAction) -> Result<(), String> {
         let message = Message {
             issuer: "provider".to_owned(),
             tariff: "hosting".to_owned(),
@@ -270,7 +274,7 @@ impl Hosting {
     pub fn issue(&mut self, until: i64) -> Statement {
         self.wait_until(until + HOUR);
         let statement = self.draft_at(until, self.height());
-        self.say("provider", Deed::Issue(statement.issued().unwrap()))
+        self.say("provider", TariffAction::Issue(statement.issued().unwrap()))
             .unwrap();
         assert_eq!(self.again(statement.number).unwrap(), statement);
         statement

@@ -8,7 +8,7 @@ use e2l_ledger::{
 };
 use ed25519_dalek::pkcs8::DecodePrivateKey;
 use ed25519_dalek::{Signer as _, SigningKey};
-use time::OffsetDateTime;
+use jiff::Timestamp;
 
 /// Time of the genesis: fixed, for nothing here may depend on a clock.
 pub const CREATED: i64 = 1_800_000_000_000_000_000;
@@ -60,7 +60,7 @@ pub struct Members {
 
 impl Members {
     pub fn new(limits: Limits) -> Self {
-        let now = OffsetDateTime::from_unix_timestamp_nanos(i128::from(CREATED)).unwrap();
+        let now = Timestamp::from_nanosecond(i128::from(CREATED)).unwrap();
         let validity = Validity::days(now, 1000);
         let authority = Authority::create(ACTOR, validity).unwrap();
         let other = Authority::create(ACTOR, validity).unwrap();

@@ -5,11 +5,11 @@ use crate::common::peer::outcomes;
 use crate::common::stage::{Stage, governance, limits};
 use crate::common::{count, deep};
 use e2l_ledger::governance::{Change, ProposalStatus, Proposing, Resume, ResumeSigner, function};
-use e2l_ledger::{Block, Canonical, InspectedProposal, Limits, PeerPlace, Signer, StateKey, ValidationCode};
+use e2l_ledger::{Block, Canonical, InspectedProposal, Limits, NewPeer, Signer, StateKey, ValidationCode};
 
 /// A peer with the signing key of this name.
-fn place(name: &str, key: &str) -> PeerPlace {
-    PeerPlace {
+fn place(name: &str, key: &str) -> NewPeer {
+    NewPeer {
         name: name.to_owned(),
         address: "127.0.0.1:7051".to_owned(),
         signing_key: signing_key(key),

@@ -5,7 +5,7 @@ use crate::common::members::{ACTOR, Identity, Members, signing_key};
 use crate::common::stage::Stage;
 use crate::common::{count, deep};
 use e2l_ledger::governance::{Change, NewActor};
-use e2l_ledger::{Digest, Envelope, Limits, PeerPlace, Signer, StateKey, ValidationCode};
+use e2l_ledger::{Digest, Envelope, Limits, NewPeer, Signer, StateKey, ValidationCode};
 
 /// A network in which a collector of `ACTOR` and one of another actor have written.
 fn after_two_batches(members: &Members) -> Stage<'_> {
@@ -66,7 +66,7 @@ fn replace(name: &str) -> Change {
 fn replace_with_key(name: &str, key: &str) -> Change {
     Change::ReplacePeer {
         actor: "user".to_owned(),
-        peer: PeerPlace {
+        peer: NewPeer {
             name: name.to_owned(),
             address: "new.example:7051".to_owned(),
             signing_key: signing_key(key),
@@ -110,7 +110,7 @@ fn no_signing_key_enters_the_configuration_twice() {
             Change::AddActor(NewActor {
                 name: "newcomer".to_owned(),
                 authorities: members.genesis.config.actor("user").unwrap().authorities.to_vec(),
-                peer: Some(PeerPlace {
+                peer: Some(NewPeer {
                     name: "peer".to_owned(),
                     address: "newcomer.example:7051".to_owned(),
                     signing_key: signing_key(key),

@@ -18,12 +18,12 @@ use anyhow::{Context, Result};
 use e2l_identity::{Authority, Trust, Validity, replace_file};
 use e2l_ledger::{Certificate, Digest, InForce, Member, Role};
 use e2l_transport::wire::EnrolReply;
+use jiff::Timestamp;
 use parking_lot::{Mutex, RwLock};
 use register::{Register, Request};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use time::OffsetDateTime;
 
 /// Days for which a collector's certificate is valid. The collector renews it halfway.
 const CERTIFICATE_DAYS: i64 = 365;
@@ -106,7 +106,7 @@ impl Enrolment {
         previous: Option<&Certificate>,
     ) -> Result<EnrolReply, Refusal> {
         let (authority, config, member) = (self.authority()?, self.config(), caller.member());
-        let now = OffsetDateTime::from_unix_timestamp(self.now()).map_err(Refusal::broken)?;
+        let now = Timestamp::from_second(self.now()).map_err(Refusal::broken)?;
         let der = authority.certify(
             key,
             &config.network,

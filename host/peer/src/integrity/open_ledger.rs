@@ -13,8 +13,8 @@ use e2l_identity::CurrentIdentity;
 use e2l_ledger::{Genesis, SigningKey};
 use e2l_runtime::Runtime;
 use e2l_store::{
-    LedgerStore, RaftLog, SignerStore, StateCheck, StoreError, condemned, is_database, set_aside,
-    wait_until_closed, what_is_aside,
+    LedgerStore, RaftLog, SignerStore, StateCheck, StoreError, condemned, is_database, list_set_aside,
+    set_aside, wait_until_closed,
 };
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -119,8 +119,8 @@ impl LedgerOpener<'_> {
 
     /// Copies the incidents and evidence of ledgers that were set aside into a new ledger.
     fn carry_over(&self, store: &LedgerStore) -> Result<(), StoreError> {
-        let abandoned = what_is_aside(&self.options.data_dir.join(data_dir::ABANDONED))?;
-        for dir in what_is_aside(&aside(self.options))?.into_iter().chain(abandoned) {
+        let abandoned = list_set_aside(&self.options.data_dir.join(data_dir::ABANDONED))?;
+        for dir in list_set_aside(&aside(self.options))?.into_iter().chain(abandoned) {
             if dir.to_string_lossy().ends_with(LEDGER_ASIDE) {
                 let records = store.carry_over(&dir)?;
                 tracing::info!(from = %dir.display(), records, "copied incidents and evidence from a former ledger");
@@ -133,7 +133,7 @@ impl LedgerOpener<'_> {
         let dir = self.options.data_dir.join(data_dir::LEDGER);
         let store = LedgerStore::open(&dir, &self.options.store())?;
         // A crash or a full disk may have ended the last start between creating the ledger and marking it.
-        let has_run_before = log.group()?.is_some() || !what_is_aside(&aside(self.options))?.is_empty();
+        let has_run_before = log.group()?.is_some() || !list_set_aside(&aside(self.options))?.is_empty();
         if store.genesis().is_err() && store.restoring()?.is_none() && has_run_before {
             store.set_restoring(Some("it is empty, and this peer has run before"))?;
         }

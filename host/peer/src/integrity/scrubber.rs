@@ -177,7 +177,7 @@ impl Scrubber {
 
     /// Checks the local records: incidents, evidence, voters' certificates and quarantined records.
     async fn records(&mut self) -> Result<bool, Stopped> {
-        let damaged = self.work(|chain| chain.store.damaged_kept()).await?;
+        let damaged = self.work(|chain| chain.store.damaged_local_records()).await?;
         let Some(damaged) = self.readable(damaged) else {
             return Ok(false);
         };

@@ -289,7 +289,7 @@ impl Application for LedgerApplication {
 
     fn contradiction(&self, held: &[u8], sent: &[u8]) {
         // Evidence needs only the signed headers, so the envelopes are not unpacked.
-        let signed = |bytes| PackedProposal::decode(bytes).map(PackedProposal::into_statement);
+        let signed = |bytes| PackedProposal::decode(bytes).map(PackedProposal::without_envelopes);
         let (Ok(held), Ok(sent)) = (signed(held), signed(sent)) else {
             return;
         };

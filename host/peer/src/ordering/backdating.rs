@@ -12,7 +12,7 @@ use crate::chain::{Chain, check_signed};
 use crate::intake::Pooled;
 use crate::sync::Peers;
 use e2l_client::UNNOTICED_BACKDATING_NANO;
-use e2l_ledger::{Certificate, Envelope, PackedProposal, ProposalHeader, SignedProposal, StatementHeader};
+use e2l_ledger::{Certificate, Envelope, PackedProposal, ProposalHeader, SignedHeader, SignedProposal};
 use e2l_reader::rfc3339;
 use tokio::time::Instant;
 
@@ -33,8 +33,8 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
             .envelopes
             .iter()
             .filter_map(|envelope| match &envelope.statement {
-                StatementHeader::Batch(batch) => Some(batch.created_nano),
-                StatementHeader::Request(_) => None,
+                SignedHeader::Batch(batch) => Some(batch.created_nano),
+                SignedHeader::Request(_) => None,
             })
     };
     if behind_nano(header.time_nano, batches(), i64::MAX) <= REFUSED_NANO {
@@ -43,7 +43,7 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
     // Check the signature before the clock. Otherwise this peer could accept a forged header that names it as
     // the signer. The other peers would blame it when it passes that header on.
     let certificate =
-        check_signed(chain, &proposal.clone().into_statement()).map_err(TimeError::SignerUnknown)?;
+        check_signed(chain, &proposal.clone().without_envelopes()).map_err(TimeError::SignerUnknown)?;
     let (behind, signer) = (
         behind_nano(header.time_nano, batches(), peers.process.now_nano()),
         &header.leader.actor,

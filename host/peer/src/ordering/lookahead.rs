@@ -6,7 +6,7 @@
 //! always replicate its log.
 
 use crate::chain::check_certificates;
-use e2l_ledger::{PackedEnvelope, PackedProposal, StatementHeader};
+use e2l_ledger::{PackedEnvelope, PackedProposal, SignedHeader};
 
 /// Lookahead for the smallest proposals, in heights: as many as two full Raft messages carry.
 const MAX_LOOKAHEAD: u64 = 128;
@@ -38,7 +38,7 @@ pub fn check_lookahead(proposal: &PackedProposal, newest: u64) -> Result<(), Str
 /// Returns the lookahead for `proposal`, from the sizes that it claims. A proposal that understates them
 /// cannot be unpacked, and is void.
 fn lookahead(proposal: &PackedProposal) -> u64 {
-    let is_request = |envelope: &PackedEnvelope| matches!(envelope.statement, StatementHeader::Request(_));
+    let is_request = |envelope: &PackedEnvelope| matches!(envelope.statement, SignedHeader::Request(_));
     if proposal.envelopes.iter().any(is_request) {
         return WITH_REQUEST;
     }

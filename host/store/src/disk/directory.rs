@@ -105,7 +105,7 @@ pub fn set_aside(dir: &Path, into: &Path, name: &str) -> Result<PathBuf, StoreEr
 ///
 /// # Errors
 /// The directory cannot be read.
-pub fn what_is_aside(into: &Path) -> Result<Vec<PathBuf>, StoreError> {
+pub fn list_set_aside(into: &Path) -> Result<Vec<PathBuf>, StoreError> {
     let look = || match std::fs::read_dir(into) {
         // Nothing was ever set aside.
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),

@@ -98,7 +98,7 @@ impl LedgerStore {
     ///
     /// # Errors
     /// The database cannot be read.
-    pub fn damaged_kept(&self) -> Result<Vec<String>, StoreError> {
+    pub fn damaged_local_records(&self) -> Result<Vec<String>, StoreError> {
         let database = self.database();
         let mut damaged = Vec::new();
         let mut iterator = database.db().raw_iterator_cf(database.column(META)?);

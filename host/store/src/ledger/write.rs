@@ -14,7 +14,7 @@ use crate::records::skeleton::Skeleton;
 use crate::records::tip::Tip;
 use crate::records::transactions::TransactionWriter;
 use borsh::BorshSerialize;
-use e2l_ledger::{Block, Canonical, Digest, MapUpdate, PackedCalls, StateKey, StatementHeader, pack_calls};
+use e2l_ledger::{Block, Canonical, Digest, MapUpdate, PackedCalls, SignedHeader, StateKey, pack_calls};
 use rocksdb::WriteBatch;
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -177,7 +177,7 @@ impl BlockWrite<'_> {
     ) -> Result<(), StoreError> {
         let column = database.column(BATCHES)?;
         for envelope in skeleton.envelopes.iter().filter(|envelope| !envelope.refused) {
-            let StatementHeader::Batch(header) = &envelope.statement else {
+            let SignedHeader::Batch(header) = &envelope.statement else {
                 continue;
             };
             let key = batch_key(&header.sender, header.incarnation, header.sequence);

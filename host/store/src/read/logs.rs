@@ -228,7 +228,7 @@ impl View {
         if level == 0 {
             let entries =
                 self.log_read(log, positions.start, usize::try_from(count).unwrap_or(usize::MAX))?;
-            let digests: Vec<Digest> = entries.iter().map(LogEntry::own_digest).collect();
+            let digests: Vec<Digest> = entries.iter().map(LogEntry::leaf_digest).collect();
             return Ok(perfect_root(&digests));
         }
         let mut roots = Vec::new();

@@ -11,7 +11,7 @@ use crate::disk::error::StoreError;
 use crate::read::view::View;
 use crate::records::skeleton::{Skeleton, sender, transaction_id};
 use borsh::{BorshDeserialize, BorshSerialize};
-use e2l_ledger::{Block, Canonical, Provenance, StatementHeader};
+use e2l_ledger::{Block, Canonical, Provenance, SignedHeader};
 use rocksdb::WriteBatch;
 use std::sync::Arc;
 
@@ -35,7 +35,7 @@ impl Canonical for OriginPage {
 /// An executed envelope.
 #[derive(BorshSerialize, BorshDeserialize)]
 struct Origin {
-    statement: StatementHeader,
+    statement: SignedHeader,
     /// Index of its first transaction in the block.
     first: u32,
     transactions: u32,

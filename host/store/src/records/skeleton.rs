@@ -8,14 +8,14 @@ use crate::records::transactions::StoredTransaction;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{
     Block, Call, Canonical, Digest, Domain, Envelope, Header, Member, ProposalHeader, Provenance, Signature,
-    SignedBatch, SignedProposal, SignedRequest, StatementHeader, merkle_root,
+    SignedBatch, SignedHeader, SignedProposal, SignedRequest, merkle_root,
 };
 use std::sync::Arc;
 
 /// An envelope without its calls.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub(crate) struct EnvelopeHeader {
-    pub statement: StatementHeader,
+    pub statement: SignedHeader,
     pub signature: Signature,
     /// Index in the block of the envelope's first result.
     pub first: u32,
@@ -26,18 +26,18 @@ pub(crate) struct EnvelopeHeader {
 }
 
 /// Who has signed an envelope.
-pub(crate) fn sender(statement: &StatementHeader) -> &Member {
+pub(crate) fn sender(statement: &SignedHeader) -> &Member {
     match statement {
-        StatementHeader::Batch(header) => &header.sender,
-        StatementHeader::Request(header) => &header.sender,
+        SignedHeader::Batch(header) => &header.sender,
+        SignedHeader::Request(header) => &header.sender,
     }
 }
 
 /// Id of an envelope's transaction. `number` counts from 0 within the envelope.
-pub(crate) fn transaction_id(statement: &StatementHeader, number: u32) -> Digest {
+pub(crate) fn transaction_id(statement: &SignedHeader, number: u32) -> Digest {
     match statement {
-        StatementHeader::Batch(header) => header.transaction_id(number),
-        StatementHeader::Request(header) => header.transaction_id(),
+        SignedHeader::Batch(header) => header.transaction_id(number),
+        SignedHeader::Request(header) => header.transaction_id(),
     }
 }
 
@@ -47,11 +47,11 @@ impl EnvelopeHeader {
     fn result_ids(&self) -> Vec<Digest> {
         match &self.statement {
             _ if self.refused => vec![self.digest()],
-            StatementHeader::Batch(header) => {
+            SignedHeader::Batch(header) => {
                 let ids = header.transaction_ids();
                 (0..self.results).map(|index| ids.at(index)).collect()
             }
-            StatementHeader::Request(header) => vec![header.transaction_id()],
+            SignedHeader::Request(header) => vec![header.transaction_id()],
         }
     }
 
@@ -88,7 +88,7 @@ impl Skeleton {
             let refused = first.is_some_and(|result| result.refuses(envelope));
             let results = if refused { 1 } else { envelope.transactions() };
             envelopes.push(EnvelopeHeader {
-                statement: StatementHeader::of(envelope),
+                statement: SignedHeader::of(envelope),
                 signature: envelope.signature().clone(),
                 first: u32::try_from(cursor).map_err(|_| "too many results")?,
                 results: u32::try_from(results).map_err(|_| "too many results")?,
@@ -169,7 +169,7 @@ impl Skeleton {
             let first = next;
             next = next.saturating_add(envelope.results);
             let results = match &envelope.statement {
-                StatementHeader::Batch(header) if !envelope.refused => header.count,
+                SignedHeader::Batch(header) if !envelope.refused => header.count,
                 _ => 1,
             };
             envelope.first == first && envelope.results == results
@@ -225,8 +225,8 @@ impl EnvelopeHeader {
     fn assemble(self, mut calls: Vec<Call>) -> Result<Envelope, String> {
         let refused = self.refused;
         let call = match self.statement {
-            StatementHeader::Batch(_) => Call::none(),
-            StatementHeader::Request(_) => match (calls.pop(), calls.is_empty()) {
+            SignedHeader::Batch(_) => Call::none(),
+            SignedHeader::Request(_) => match (calls.pop(), calls.is_empty()) {
                 (Some(call), true) => call,
                 _ => return Err("a request without exactly one call".to_owned()),
             },
@@ -245,12 +245,12 @@ impl EnvelopeHeader {
     fn envelope(&self, calls: Vec<Call>, call: Call) -> Envelope {
         let signature = self.signature.clone();
         match self.statement.clone() {
-            StatementHeader::Batch(header) => Envelope::Batch(SignedBatch {
+            SignedHeader::Batch(header) => Envelope::Batch(SignedBatch {
                 header,
                 calls,
                 signature,
             }),
-            StatementHeader::Request(header) => Envelope::Request(SignedRequest {
+            SignedHeader::Request(header) => Envelope::Request(SignedRequest {
                 header,
                 call,
                 signature,

@@ -57,7 +57,7 @@ impl View {
             return Ok(None);
         };
         match self.resolve_reference(position, reference.clone(), last) {
-            Ok(entry) => Ok(Some((reference, entry.own_digest()))),
+            Ok(entry) => Ok(Some((reference, entry.leaf_digest()))),
             Err(error) if error.is_damage() => Ok(None),
             Err(error) => Err(error),
         }
@@ -152,7 +152,7 @@ impl View {
         };
         let mut nodes = Vec::new();
         for entry in self.log_read_within(log, found.length, STRIDE, STEP_BYTES)? {
-            found.append_with(entry.own_digest(), |level, root| {
+            found.append_with(entry.leaf_digest(), |level, root| {
                 nodes.extend(LogNode::kept(level, entry.position, root));
             });
         }

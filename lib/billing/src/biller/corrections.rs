@@ -114,7 +114,7 @@ impl<S: Source> Biller<'_, S> {
         if read[1]
             .iter()
             .flat_map(Gathered::watches)
-            .any(|(_, watch)| watch.last_word().is_some_and(|last| last < time.to))
+            .any(|(_, watch)| watch.last_report().is_some_and(|last| last < time.to))
         {
             let all = self
                 .read(&versions, &LedgerView::new(record, heights[1], time.from))

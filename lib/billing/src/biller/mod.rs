@@ -31,7 +31,7 @@ use crate::tariff::record::{Record, TariffName};
 use crate::tariff::terms::Terms;
 use billing_terms::{Calendar, Extra, Issued, Rounding, Tariff};
 use e2l_ledger::event::labels::is_always_recorded;
-use e2l_reader::{Shelf, Source, Unproven, Verifier, actor_of, actors_of, rfc3339};
+use e2l_reader::{Source, Unproven, VerifiedCache, Verifier, actor_of, actors_of, rfc3339};
 use e2l_usage::{Container, Gathered, Interval, Key, RULES, label_days};
 use reading::LedgerView;
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,7 +62,7 @@ pub struct Biller<'a, S> {
     /// Name of the events contract.
     events: &'a str,
     name: TariffName,
-    shelf: Option<&'a dyn Shelf>,
+    shelf: Option<&'a dyn VerifiedCache>,
 }
 
 /// A billing period, and the ledger height as of which it is computed.
@@ -84,7 +84,7 @@ impl<'a, S: Source> Biller<'a, S> {
     }
 
     /// Keeps the tariff's messages in a cache, so that each is fetched only once.
-    pub fn with_shelf(self, shelf: &'a dyn Shelf) -> Self {
+    pub fn with_shelf(self, shelf: &'a dyn VerifiedCache) -> Self {
         Self {
             shelf: Some(shelf),
             ..self

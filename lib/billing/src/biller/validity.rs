@@ -29,7 +29,7 @@ impl<S: Source> Biller<'_, S> {
         };
         // An issuer may stop waiting for a silent collector, but may not choose an old height to make it look
         // silent.
-        if record.not_waited_for(&statement).is_none()
+        if record.unawaited_collector(&statement).is_none()
             && self.has_reported_since(record, &statement, height).await?
         {
             return Err(BillingError::Invalid(format!(

@@ -10,7 +10,7 @@ use crate::biller::Biller;
 use crate::error::BillingError;
 use crate::reconcile::{Bill, Comparison, reconcile};
 use crate::statement::Statement;
-use crate::tariff::record::{Record, Said, TariffName};
+use crate::tariff::record::{Record, TariffMessage, TariffName};
 use billing_terms::Message;
 use e2l_ledger::proof::{Anchor, Receipt};
 use e2l_ledger::{Canonical, Certificate, Header};
@@ -61,13 +61,13 @@ pub struct StatementFile {
 #[derive(Debug, Clone)]
 pub struct Verified {
     /// The message that issued the statement; `None` for a draft.
-    pub issued: Option<Said>,
+    pub issued: Option<TariffMessage>,
     /// The oldest block that any of the proofs refers to. The file shows the ledger up to this block.
     pub block: Header,
     /// The actors whose peers have endorsed `block`.
     pub signed_by: Vec<String>,
     /// The customer's agreements to the tariff, each with the certificate that has signed it.
-    pub agreements: Vec<(Said, Certificate)>,
+    pub agreements: Vec<(TariffMessage, Certificate)>,
     /// How the attached bill of another system differs from the statement; `None` if no bill is attached.
     pub comparison: Option<Comparison>,
     /// The tariff's messages up to `block`.
@@ -109,7 +109,7 @@ impl Verified {
 
 /// Why a statement file or a bill fails verification.
 #[derive(Debug, thiserror::Error)]
-pub enum NotValid {
+pub enum InvalidStatement {
     /// The file has a format version that this release cannot read.
     #[error("the file has version {0}, and this release reads version {VERSION}")]
     Version(u32),
@@ -186,17 +186,17 @@ impl StatementFile {
     /// follows from the proofs.
     ///
     /// # Errors
-    /// As for `verify`, and [`NotValid::Page`] if the HTML was changed.
-    pub async fn verify_html(&self, html: &str, anchor: Arc<Anchor>) -> Result<Verified, NotValid> {
+    /// As for `verify`, and [`InvalidStatement::Page`] if the HTML was changed.
+    pub async fn verify_html(&self, html: &str, anchor: Arc<Anchor>) -> Result<Verified, InvalidStatement> {
         let verified = self.verify(anchor).await?;
         match bill::difference(html, &self.to_html(&verified.record)) {
             None => Ok(verified),
-            Some((shown, proven)) => Err(NotValid::Page { shown, proven }),
+            Some((shown, proven)) => Err(InvalidStatement::Page { shown, proven }),
         }
     }
 
     /// Returns whether a text is JSON with the `kind` of a statement file. The other fields are not checked.
-    pub fn is_one(text: &str) -> bool {
+    pub fn is_statement_file(text: &str) -> bool {
         #[derive(Deserialize)]
         struct Kind {
             #[serde(rename = "kind")]
@@ -218,11 +218,11 @@ impl StatementFile {
     ///
     /// # Errors
     /// The proofs are invalid or incomplete, or they yield a different statement.
-    pub async fn verify(&self, anchor: Arc<Anchor>) -> Result<Verified, NotValid> {
+    pub async fn verify(&self, anchor: Arc<Anchor>) -> Result<Verified, InvalidStatement> {
         let shown = &self.statement;
-        let wrong = |why: &str| NotValid::Unproven(why.to_owned());
+        let wrong = |why: &str| InvalidStatement::Unproven(why.to_owned());
         if self.version != VERSION {
-            return Err(NotValid::Version(self.version));
+            return Err(InvalidStatement::Version(self.version));
         }
         if shown.network != *anchor.network() {
             return Err(wrong("it is of another network than the genesis"));
@@ -235,7 +235,7 @@ impl StatementFile {
             name: shown.tariff.clone(),
         };
         let biller = Biller::new(&verifier, EVENTS_CONTRACT, name);
-        let failed = |error: BillingError<Unproven>| NotValid::Unproven(error.to_string());
+        let failed = |error: BillingError<Unproven>| InvalidStatement::Unproven(error.to_string());
         let record = biller.record().await.map_err(failed)?;
         let issued = confirm(&biller, &record, shown).await?.cloned();
         let comparison = match &self.bill {
@@ -267,7 +267,7 @@ impl StatementFile {
 
     /// Returns the certificate that has signed the agreement with this index; `None` if the file's receipt
     /// does not prove that agreement.
-    fn signer(&self, number: usize, agreement: &Said, anchor: &Anchor) -> Option<Certificate> {
+    fn signer(&self, number: usize, agreement: &TariffMessage, anchor: &Anchor) -> Option<Certificate> {
         let receipt = Receipt::decode(&hex::decode(self.agreements.get(number)?).ok()?).ok()?;
         let proven = receipt.verify(anchor).ok()?;
         let message: Message = serde_json::from_slice(&proven.call?.argument).ok()?;
@@ -291,11 +291,11 @@ pub async fn confirm<'r>(
     biller: &Biller<'_, Answers>,
     record: &'r Record,
     shown: &Statement,
-) -> Result<Option<&'r Said>, NotValid> {
+) -> Result<Option<&'r TariffMessage>, InvalidStatement> {
     let computed = biller.check(record, shown).await;
-    let computed = computed.map_err(|error| NotValid::Unproven(error.to_string()))?;
+    let computed = computed.map_err(|error| InvalidStatement::Unproven(error.to_string()))?;
     if computed != *shown {
-        return Err(NotValid::Other(Box::new(computed)));
+        return Err(InvalidStatement::Other(Box::new(computed)));
     }
     let Some((issued, said)) = record.issued(shown.number) else {
         return Ok(None);
@@ -305,15 +305,15 @@ pub async fn confirm<'r>(
             "{} has cancelled it, at height {}",
             cancelled.by, cancelled.height
         );
-        return Err(NotValid::Unproven(why));
+        return Err(InvalidStatement::Unproven(why));
     }
-    if let Some(awaited) = record.not_waited_for(&computed) {
+    if let Some(awaited) = record.unawaited_collector(&computed) {
         let why = format!("it was issued before {awaited} had reported up to its end");
-        return Err(NotValid::Unproven(why));
+        return Err(InvalidStatement::Unproven(why));
     }
     if Some(issued) != computed.issued().as_ref() {
         let why = "its issuer has put a different statement on the ledger";
-        return Err(NotValid::Unproven(why.to_owned()));
+        return Err(InvalidStatement::Unproven(why.to_owned()));
     }
     Ok(Some(said))
 }

@@ -26,7 +26,7 @@ impl<'a> LastReports<'a> {
         };
         let counting = all.filter(|(recorder, _)| counts(recorder));
         let last: BTreeMap<_, _> = counting
-            .map(|(recorder, watch)| (recorder, watch.last_word()))
+            .map(|(recorder, watch)| (recorder, watch.last_report()))
             .collect();
         let newest = last.values().flatten().max().copied().unwrap_or_default();
         Self { last, newest }

@@ -1,12 +1,12 @@
 //! Collects the reasons why the lowest and the highest amount of a line differ.
 
-use e2l_usage::{Interval, Life, Recorder, Watch, Why, merged};
+use e2l_usage::{Interval, Life, Recorder, Uncertainty, Watch, merged};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The reasons why a line's usage is uncertain, collected container by container.
 pub struct Reasons<'a> {
     time: Interval,
-    of_containers: BTreeSet<&'a Why>,
+    of_containers: BTreeSet<&'a Uncertainty>,
     /// For each collector, the runs that its gaps overlap. This way its gaps are scanned once, not once per
     /// container.
     runs: BTreeMap<&'a Recorder, (&'a Watch, Vec<Interval>)>,
@@ -30,7 +30,7 @@ impl<'a> Reasons<'a> {
         let unknown = unknown.filter(|unknown| unknown.time.common(self.time).is_some());
         self.of_containers.extend(unknown.map(|unknown| &unknown.why));
         if life.has_unread_limits() && life.runs.iter().any(|run| run.is_within(self.time)) {
-            self.of_containers.insert(&Why::LimitsNotRead);
+            self.of_containers.insert(&Uncertainty::LimitsNotRead);
         }
         let (_, runs) = self.runs.entry(recorder).or_insert((watch, Vec::new()));
         runs.extend(&life.runs_with_gaps);
@@ -38,15 +38,15 @@ impl<'a> Reasons<'a> {
 
     /// Returns the code of each distinct reason, as statements write it.
     pub fn codes(self) -> Vec<String> {
-        let mut all: BTreeSet<Why> = self.of_containers.into_iter().cloned().collect();
+        let mut all: BTreeSet<Uncertainty> = self.of_containers.into_iter().cloned().collect();
         for (watch, runs) in self.runs.into_values() {
             let runs = merged(runs);
             let counts =
                 |gap: Interval| gap.common(self.time).is_some() && gap.common_with(&runs).next().is_some();
             let gaps = watch.gaps().iter().filter(|gap| counts(gap.time));
-            all.extend(gaps.map(|gap| Why::Gap(gap.kind)));
+            all.extend(gaps.map(|gap| Uncertainty::Gap(gap.kind)));
         }
-        all.iter().map(Why::code).collect()
+        all.iter().map(Uncertainty::code).collect()
     }
 }
 

@@ -35,7 +35,7 @@ pub struct Comparison {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Difference {
     /// The kind of difference.
-    pub what: What,
+    pub what: DifferenceKind,
     /// The numbers of the bill's rows that are concerned, from 1. Empty if the difference is a missing row.
     pub rows: Vec<u64>,
     /// The container's id or name; empty if the difference is not about a single container.
@@ -52,7 +52,7 @@ pub struct Difference {
 
 /// The kind of a [`Difference`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum What {
+pub enum DifferenceKind {
     /// Usage that is not billed, or a credit that is not given.
     Missing,
     /// A container or line that the statement does not have.
@@ -75,7 +75,7 @@ pub enum What {
     Extra,
 }
 
-impl What {
+impl DifferenceKind {
     /// Returns the kind's name in machine-readable output.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -95,7 +95,7 @@ impl What {
 
 impl Difference {
     /// Creates a difference whose amount is the sum of `rows`.
-    fn of_rows(what: What, rows: &[&BilledRow], explained: &str) -> Self {
+    fn of_rows(what: DifferenceKind, rows: &[&BilledRow], explained: &str) -> Self {
         let common = |text: fn(&BilledRow) -> &str| {
             let first = rows.first().map_or("", |row| text(row));
             if rows.iter().all(|row| text(row) == first) {
@@ -148,7 +148,7 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> 
     let mut differences = Vec::new();
     differences.extend((!outside.is_empty()).then(|| {
         Difference::of_rows(
-            What::Outside,
+            DifferenceKind::Outside,
             &outside,
             "it is for another time than the statement",
         )
@@ -156,7 +156,7 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> 
     differences.extend(
         invented
             .iter()
-            .map(|(why, rows)| Difference::of_rows(What::Invented, rows, why)),
+            .map(|(why, rows)| Difference::of_rows(DifferenceKind::Invented, rows, why)),
     );
     let mut rounding = whole(0);
     for charge in &charges {
@@ -230,7 +230,7 @@ fn compare_taxes(
             None => missing.push(tax.name.clone()),
             Some(place) => {
                 let mut found = Difference::of_rows(
-                    What::Amount,
+                    DifferenceKind::Amount,
                     &[rows.remove(place)],
                     &format!("the statement has {}", tax.amount),
                 );
@@ -285,7 +285,7 @@ fn compare(
             allowed += tolerance;
         } else {
             let explained = format!("the ledger gives {}", shown(&account.due));
-            check.note(What::Amount, &account.rows, explained, rest);
+            check.note(DifferenceKind::Amount, &account.rows, explained, rest);
         }
     }
     // A line with tiers can only be checked as a whole. A row without a container may credit the free units.
@@ -298,7 +298,11 @@ fn compare(
         );
         differences.push(Difference {
             amount: rounded,
-            ..Difference::of_rows(What::Amount, &Vec::from_iter(rows().copied()), &explained)
+            ..Difference::of_rows(
+                DifferenceKind::Amount,
+                &Vec::from_iter(rows().copied()),
+                &explained,
+            )
         });
         return whole(0);
     }
@@ -327,7 +331,7 @@ impl Check<'_> {
         }
         if account.rows.is_empty() {
             if !is_paid {
-                self.note(What::Missing, &[], "it is not billed".to_owned(), rest);
+                self.note(DifferenceKind::Missing, &[], "it is not billed".to_owned(), rest);
             }
             return (whole(0), digit);
         }
@@ -336,7 +340,7 @@ impl Check<'_> {
         let rows = if self.charge.unit.is_some() && !again.is_empty() && self.is_too_much() {
             let amount: Exact = again.iter().map(|row| &row.amount).sum();
             rest -= self.note(
-                What::Doubled,
+                DifferenceKind::Doubled,
                 &again,
                 "this time is billed in another row too".to_owned(),
                 amount,
@@ -359,9 +363,9 @@ impl Check<'_> {
         );
         if more != whole(0) && distance(&more) >= tolerance {
             let what = if more > whole(0) {
-                What::Longer
+                DifferenceKind::Longer
             } else {
-                What::Shorter
+                DifferenceKind::Shorter
             };
             let explained = format!(
                 "its quantity is {}, and the ledger gives {}",
@@ -476,7 +480,7 @@ impl Check<'_> {
         let amounts = wrong
             .iter()
             .filter_map(|row| Some(row.quantity.as_ref()? * (row.price.as_ref()? - &usual)));
-        self.note(What::Price, &wrong, explained, amounts.sum())
+        self.note(DifferenceKind::Price, &wrong, explained, amounts.sum())
     }
 
     /// Records the rows whose amount is not their quantity times their price. Returns the resulting
@@ -498,7 +502,7 @@ impl Check<'_> {
             return whole(0);
         }
         self.note(
-            What::Amount,
+            DifferenceKind::Amount,
             &wrong,
             "the amount is not quantity times price".to_owned(),
             amounts.into_iter().sum(),
@@ -506,7 +510,7 @@ impl Check<'_> {
     }
 
     /// Records a difference, and returns its amount.
-    fn note(&mut self, what: What, rows: &[&BilledRow], explained: String, amount: Exact) -> Exact {
+    fn note(&mut self, what: DifferenceKind, rows: &[&BilledRow], explained: String, amount: Exact) -> Exact {
         let events = self.account.runs.iter().flat_map(|part| &part.events);
         self.differences.push(Difference {
             what,
@@ -551,7 +555,7 @@ fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>) -> Vec<Diffe
                 one.statement, one.line
             );
             found.push(lacking(
-                What::Correction,
+                DifferenceKind::Correction,
                 &one.name,
                 number(&one.amount),
                 &explained,
@@ -562,7 +566,7 @@ fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>) -> Vec<Diffe
     for extra in &statement.extras {
         if !take(&mut rows, &number(&extra.amount), &whole(0)) && number(&extra.amount) < whole(0) {
             found.push(lacking(
-                What::Missing,
+                DifferenceKind::Missing,
                 &extra.text,
                 number(&extra.amount),
                 "the statement's credit is missing",
@@ -571,7 +575,7 @@ fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>) -> Vec<Diffe
     }
     let extra = |row| {
         Difference::of_rows(
-            What::Extra,
+            DifferenceKind::Extra,
             &[row],
             "it belongs to no container, and the statement does not have it",
         )

@@ -4,9 +4,9 @@
 
 use super::{CostGroup, Line, Statement};
 use crate::money::{Exact, exact, fixed, number, parse, shortened, whole};
-use billing_terms::{Basis, Calendar, Deed, Unit};
+use billing_terms::{Basis, Calendar, TariffAction, Unit};
 use e2l_reader::nano_of;
-use e2l_usage::Why;
+use e2l_usage::Uncertainty;
 use serde::Serialize;
 use std::fmt;
 
@@ -64,29 +64,31 @@ impl fmt::Display for CostGroup {
 }
 
 /// Describes a message as the rest of a sentence that begins with its sender: `accepted statement 2`.
-pub fn deed_in_words(deed: &Deed) -> String {
+pub fn deed_in_words(deed: &TariffAction) -> String {
     match deed {
-        Deed::Propose(tariff) => format!("proposed version {}", tariff.version),
-        Deed::Agree { version, .. } => format!("agreed to version {version}"),
-        Deed::Decline { version } => format!("declined version {version}"),
-        Deed::Retract { version } => format!("retracted version {version}"),
-        Deed::End { until_nano } => format!("ended it from {} UTC on", Calendar::default().show(*until_nano)),
-        Deed::Exclude(exclusion) => format!("asked to exclude the events of {exclusion}"),
-        Deed::Include(exclusion) => format!("took back the exclusion of the events of {exclusion}"),
-        Deed::Issue(issued) => format!("issued statement {}", issued.number),
-        Deed::Cancel { statement } => format!("cancelled statement {statement}"),
-        Deed::Accept { statement, .. } => format!("accepted statement {statement}"),
-        Deed::Dispute {
+        TariffAction::Propose(tariff) => format!("proposed version {}", tariff.version),
+        TariffAction::Agree { version, .. } => format!("agreed to version {version}"),
+        TariffAction::Decline { version } => format!("declined version {version}"),
+        TariffAction::Retract { version } => format!("retracted version {version}"),
+        TariffAction::End { until_nano } => {
+            format!("ended it from {} UTC on", Calendar::default().show(*until_nano))
+        }
+        TariffAction::Exclude(exclusion) => format!("asked to exclude the events of {exclusion}"),
+        TariffAction::Include(exclusion) => format!("took back the exclusion of the events of {exclusion}"),
+        TariffAction::Issue(issued) => format!("issued statement {}", issued.number),
+        TariffAction::Cancel { statement } => format!("cancelled statement {statement}"),
+        TariffAction::Accept { statement, .. } => format!("accepted statement {statement}"),
+        TariffAction::Dispute {
             statement,
             line,
             reason,
         } => format!("disputed line {line} of statement {statement}: {reason}"),
-        Deed::Answer {
+        TariffAction::Answer {
             statement,
             line,
             text,
         } => format!("answered on line {line} of statement {statement}: {text}"),
-        Deed::Withdraw { statement, line } => {
+        TariffAction::Withdraw { statement, line } => {
             format!("withdrew the dispute of line {line} of statement {statement}")
         }
     }
@@ -241,7 +243,7 @@ impl Statement {
         if self
             .lines
             .iter()
-            .any(|line| line.reasons.contains(&Why::Unconfirmed.code()))
+            .any(|line| line.reasons.contains(&Uncertainty::Unconfirmed.code()))
         {
             remarks.push(
                 "A later statement corrects runs that are confirmed in time. `e2l status collectors` shows the trouble.".to_owned(),
@@ -304,7 +306,7 @@ impl Statement {
             let (codes, is_lowest) = kind(lines[0]);
             let reasons = codes
                 .into_iter()
-                .map(|code| Why::of_code(&code).map_or(code, |why| why.to_string()));
+                .map(|code| Uncertainty::of_code(&code).map_or(code, |why| why.to_string()));
             let numbers = Vec::from_iter(lines.iter().map(|line| line.number.to_string())).join(", ");
             let spread: Exact = lines
                 .iter()

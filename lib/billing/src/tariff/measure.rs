@@ -258,7 +258,7 @@ fn cut(time: Interval, pauses: &[Interval]) -> impl Iterator<Item = (Interval, S
 #[cfg(test)]
 mod tests {
     use super::*;
-    use e2l_usage::{Unknown, Why};
+    use e2l_usage::{Uncertainty, Unknown};
 
     /// Code that looks at every uncertain interval for every run needs hours.
     #[test]
@@ -274,7 +274,7 @@ mod tests {
         };
         let uncertain = |time| Unknown {
             time,
-            why: Why::NotRecorded,
+            why: Uncertainty::NotRecorded,
         };
         let life = Life {
             runs: moments().map(run).collect(),

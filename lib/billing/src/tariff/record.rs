@@ -2,7 +2,9 @@
 
 use super::terms::Terms;
 use crate::statement::Statement;
-use billing_terms::{Deed, Exchange, Exclusion, Issued, Message, Place, ROLES, StatementState};
+use billing_terms::{
+    Exchange, Exclusion, Issued, Message, MessageOrigin, ROLES, StatementState, TariffAction,
+};
 use e2l_ledger::{Digest, Domain, LogEntry, Member};
 use e2l_reader::actor_of;
 use e2l_usage::DAY;
@@ -42,9 +44,9 @@ impl FromStr for TariffName {
 
 /// A valid message about a tariff, with its sender and its position on the ledger.
 #[derive(Debug, Clone)]
-pub struct Said {
+pub struct TariffMessage {
     /// The content of the message, such as an agreement or a dispute.
-    pub deed: Deed,
+    pub deed: TariffAction,
     /// The member who sent the message.
     pub by: Member,
     /// Id of the transaction that carried the message.
@@ -61,7 +63,7 @@ pub struct Record {
     /// The tariff's name.
     pub name: TariffName,
     /// The valid messages, in ledger order.
-    pub said: Vec<Said>,
+    pub said: Vec<TariffMessage>,
     /// The state of the tariff's versions, statements and exclusions after these messages.
     pub exchange: Exchange,
     /// The height up to which the record is complete.
@@ -71,14 +73,14 @@ pub struct Record {
 }
 
 /// Returns the number of the statement that a message is about; `None` if it is about the tariff itself.
-pub fn statement_of(deed: &Deed) -> Option<u32> {
+pub fn statement_of(deed: &TariffAction) -> Option<u32> {
     match deed {
-        Deed::Issue(issued) => Some(issued.number),
-        Deed::Accept { statement, .. }
-        | Deed::Cancel { statement }
-        | Deed::Dispute { statement, .. }
-        | Deed::Answer { statement, .. }
-        | Deed::Withdraw { statement, .. } => Some(*statement),
+        TariffAction::Issue(issued) => Some(issued.number),
+        TariffAction::Accept { statement, .. }
+        | TariffAction::Cancel { statement }
+        | TariffAction::Dispute { statement, .. }
+        | TariffAction::Answer { statement, .. }
+        | TariffAction::Withdraw { statement, .. } => Some(*statement),
         _ => None,
     }
 }
@@ -109,7 +111,7 @@ impl Record {
         let Ok(message) = serde_json::from_slice::<Message>(&entry.value) else {
             return;
         };
-        let block = Place {
+        let block = MessageOrigin {
             digest: Domain::Value.hash(&entry.value).0,
             height: place.height,
             time_nano: place.block_time_nano,
@@ -118,12 +120,12 @@ impl Record {
         let may_speak = ROLES.contains(&place.sender.role.as_str());
         let in_force = self.exchange.exclusions.in_force().count();
         if is_here && may_speak && self.exchange.apply(&place.sender.actor, &message, block).is_ok() {
-            if let Deed::Exclude(exclusion) | Deed::Include(exclusion) = &message.deed
+            if let TariffAction::Exclude(exclusion) | TariffAction::Include(exclusion) = &message.deed
                 && self.exchange.exclusions.in_force().count() != in_force
             {
                 self.exclusion_changes.push((place.height, exclusion.clone()));
             }
-            self.said.push(Said {
+            self.said.push(TariffMessage {
                 deed: message.deed,
                 by: Member::clone(&place.sender),
                 transaction: place.transaction,
@@ -134,7 +136,7 @@ impl Record {
     }
 
     /// Returns the messages about statement `number`, in ledger order.
-    pub fn said_about(&self, number: u32) -> impl DoubleEndedIterator<Item = &Said> {
+    pub fn messages_about(&self, number: u32) -> impl DoubleEndedIterator<Item = &TariffMessage> {
         self.said
             .iter()
             .filter(move |said| statement_of(&said.deed) == Some(number))
@@ -184,7 +186,7 @@ impl Record {
 
     /// Returns a collector that the issuer should have waited for before issuing a statement. `None` if there
     /// is none, or if the statement is a draft or is accepted.
-    pub fn not_waited_for<'s>(&self, statement: &'s Statement) -> Option<&'s str> {
+    pub fn unawaited_collector<'s>(&self, statement: &'s Statement) -> Option<&'s str> {
         let (_, said) = self
             .issued(statement.number)
             .filter(|_| !self.is_accepted(statement.number))?;
@@ -203,8 +205,8 @@ impl Record {
         let (mut proposed, mut agreed) = (Vec::new(), Vec::new());
         for said in self.messages_before(number) {
             match &said.deed {
-                Deed::Propose(tariff) => proposed.push(tariff),
-                Deed::Agree { version, .. } => {
+                TariffAction::Propose(tariff) => proposed.push(tariff),
+                TariffAction::Agree { version, .. } => {
                     let tariff = proposed.iter().find(|tariff| tariff.version == *version);
                     agreed.extend(tariff.map(|tariff| Terms::of(tariff.as_ref().clone())));
                 }
@@ -226,8 +228,8 @@ impl Record {
         let mut valid = BTreeSet::new();
         for said in self.messages_before(number) {
             match &said.deed {
-                Deed::Issue(issued) => drop(valid.insert(issued.number)),
-                Deed::Cancel { statement } => drop(valid.remove(statement)),
+                TariffAction::Issue(issued) => drop(valid.insert(issued.number)),
+                TariffAction::Cancel { statement } => drop(valid.remove(statement)),
                 _ => {}
             }
         }
@@ -245,15 +247,14 @@ impl Record {
     }
 
     /// Returns the customer's agreements to the versions that statement `number` is based on.
-    pub fn agreements(&self, number: u32) -> impl Iterator<Item = &Said> {
+    pub fn agreements(&self, number: u32) -> impl Iterator<Item = &TariffMessage> {
         self.messages_before(number)
-            .filter(|said| matches!(said.deed, Deed::Agree { .. }))
+            .filter(|said| matches!(said.deed, TariffAction::Agree { .. }))
     }
 
     /// Returns the messages before statement `number` was issued, or all messages if it is not issued.
-    fn messages_before(&self, number: u32) -> impl Iterator<Item = &Said> {
-        let is_issue =
-            move |said: &&Said| matches!(&said.deed, Deed::Issue(issued) if issued.number == number);
+    fn messages_before(&self, number: u32) -> impl Iterator<Item = &TariffMessage> {
+        let is_issue = move |said: &&TariffMessage| matches!(&said.deed, TariffAction::Issue(issued) if issued.number == number);
         self.said.iter().take_while(move |said| !is_issue(said))
     }
 
@@ -270,16 +271,16 @@ impl Record {
     }
 
     /// Returns the message that cancelled a statement; `None` if it is not cancelled.
-    pub fn cancelled(&self, number: u32) -> Option<&Said> {
-        let is_cancel = |said: &&Said| matches!(said.deed, Deed::Cancel { statement } if statement == number);
+    pub fn cancelled(&self, number: u32) -> Option<&TariffMessage> {
+        let is_cancel = |said: &&TariffMessage| matches!(said.deed, TariffAction::Cancel { statement } if statement == number);
         self.said.iter().find(is_cancel)
     }
 
     /// Returns what the issuer put on the ledger for a statement, and the message that carried it. `None` if
     /// it was not issued.
-    pub fn issued(&self, number: u32) -> Option<(&Issued, &Said)> {
+    pub fn issued(&self, number: u32) -> Option<(&Issued, &TariffMessage)> {
         self.said.iter().find_map(|said| match &said.deed {
-            Deed::Issue(issued) if issued.number == number => Some((issued, said)),
+            TariffAction::Issue(issued) if issued.number == number => Some((issued, said)),
             _ => None,
         })
     }
@@ -335,8 +336,12 @@ impl Record {
     /// Returns whether the issuer has answered the last dispute of line `wanted` of statement `number`.
     pub fn is_answered(&self, number: u32, wanted: u32) -> bool {
         let last = self.said.iter().rev().find_map(|said| match said.deed {
-            Deed::Dispute { statement, line, .. } if (statement, line) == (number, wanted) => Some(false),
-            Deed::Answer { statement, line, .. } if (statement, line) == (number, wanted) => Some(true),
+            TariffAction::Dispute { statement, line, .. } if (statement, line) == (number, wanted) => {
+                Some(false)
+            }
+            TariffAction::Answer { statement, line, .. } if (statement, line) == (number, wanted) => {
+                Some(true)
+            }
             _ => None,
         });
         last == Some(true)

@@ -4,7 +4,7 @@ use super::filter::{passes, says_gap};
 use e2l_ledger::event::Event;
 use e2l_ledger::proof::Anchor;
 use e2l_ledger::{Block, Call, Limits, LogEntry, Member, TransactionResult, ValidationCode};
-use e2l_reader::{Endorsers, Place, lateness};
+use e2l_reader::{Endorsers, EventOrigin, lateness};
 use e2l_transport::wire::{EventFilter, LedgerEvent};
 use e2l_usage::EVENTS_CONTRACT;
 
@@ -28,7 +28,7 @@ impl FoundEvents {
     fn offer(
         &mut self,
         bytes: &[u8],
-        place: &Place<'_>,
+        place: &EventOrigin<'_>,
         (filter, limits, endorsers): (&EventFilter, &Limits, &Endorsers),
     ) {
         let (Ok(event), sender) = (Event::decode(bytes), place.sender) else {
@@ -72,7 +72,7 @@ pub fn log_events(
         let limits = &anchor.config_at(entry.provenance.height).limits;
         found.offer(
             &entry.value,
-            &Place::from(&entry.provenance),
+            &EventOrigin::from(&entry.provenance),
             (filter, limits, endorsers),
         );
     }
@@ -93,7 +93,7 @@ pub fn block_events(
         if !wanted || call.chaincode != EVENTS_CONTRACT || call.function != "createEvent" {
             continue;
         }
-        let place = Place {
+        let place = EventOrigin {
             transaction: result.id,
             code: result.code,
             height: block.header.height,

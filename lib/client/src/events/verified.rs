@@ -38,7 +38,7 @@ pub async fn verified_events(
     request: wire::EventsRequest,
 ) -> Result<VerifiedEvents, VerifyError> {
     let tip = verifier.source().status().await?.final_height;
-    verifier.may_be_newest(tip)?;
+    verifier.check_not_behind(tip)?;
     let reader = Reader {
         verifier: verifier.clone(),
         chained: Arc::default(),

@@ -29,7 +29,7 @@ pub struct Agreed {
 
 /// One peer's answer to a query.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Said {
+pub struct PeerAnswer {
     /// The actor that runs the peer.
     pub actor: String,
     /// The result, or the message with which the peer rejected the query.
@@ -41,7 +41,7 @@ pub struct Said {
 pub enum AgreementError {
     /// The peers gave different answers at the same height, so at least one is wrong.
     #[error("the peers of {} do not agree", names(.0))]
-    Differ(Vec<Said>),
+    Differ(Vec<PeerAnswer>),
     /// Too few peers answered.
     #[error("{} of {required} peers that must agree answer: {why}", .answered.len())]
     TooFew {
@@ -54,18 +54,18 @@ pub enum AgreementError {
     },
     /// The peers kept answering at different heights.
     #[error("the peers answer as of different heights: {}", heights(.0))]
-    Apart(Vec<Said>),
+    Apart(Vec<PeerAnswer>),
     /// All peers rejected the query with the same message.
     #[error(transparent)]
     Refused(ClientError),
 }
 
-fn names(said: &[Said]) -> String {
+fn names(said: &[PeerAnswer]) -> String {
     let names: Vec<&str> = said.iter().map(|said| said.actor.as_str()).collect();
     names.join(" and ")
 }
 
-fn heights(said: &[Said]) -> String {
+fn heights(said: &[PeerAnswer]) -> String {
     let heights = said.iter().map(|said| match &said.answer {
         Ok(reply) => format!("{} {}", said.actor, reply.height),
         Err(_) => format!("{} none", said.actor),
@@ -77,7 +77,7 @@ fn heights(said: &[Said]) -> String {
 enum Round {
     Settled(Result<Agreed, AgreementError>),
     /// The answers are at different heights. All peers can answer at this one, the lowest.
-    Apart(u64, Vec<Said>),
+    Apart(u64, Vec<PeerAnswer>),
 }
 
 impl LedgerClient {
@@ -137,14 +137,14 @@ impl LedgerClient {
             let answers = join_all(asked.iter().map(|actor| self.ask(actor, request))).await;
             for (actor, answer) in asked.into_iter().zip(answers) {
                 match answer {
-                    Ok(reply) => said.push(Said {
+                    Ok(reply) => said.push(PeerAnswer {
                         actor,
                         answer: Ok(reply),
                     }),
                     Err(error) => match refusal(&error) {
                         Some(words) => {
                             let answer = Err(words.to_owned());
-                            said.push(Said { actor, answer });
+                            said.push(PeerAnswer { actor, answer });
                             refused = Some(error);
                         }
                         None => silent.push(format!("{actor}: {error}")),
@@ -183,7 +183,7 @@ fn refusal(error: &ClientError) -> Option<&str> {
     }
 }
 
-fn compare(said: Vec<Said>, refused: Option<ClientError>) -> Round {
+fn compare(said: Vec<PeerAnswer>, refused: Option<ClientError>) -> Round {
     let heights: Vec<u64> = said
         .iter()
         .filter_map(|said| said.answer.as_ref().ok().map(|reply| reply.height))
@@ -212,14 +212,14 @@ fn compare(said: Vec<Said>, refused: Option<ClientError>) -> Round {
 mod tests {
     use super::*;
 
-    fn said(actor: &str, height: u64, output: &'static str) -> Said {
+    fn said(actor: &str, height: u64, output: &'static str) -> PeerAnswer {
         let reply = wire::QueryReply {
             output: output.as_bytes().into(),
             height,
             time_nano: 1,
             header: vec![height as u8; 32].into(),
         };
-        Said {
+        PeerAnswer {
             actor: actor.to_owned(),
             answer: Ok(reply),
         }
@@ -250,7 +250,7 @@ mod tests {
 
     #[test]
     fn a_refusal_counts_when_all_refuse_alike() {
-        let refuse = |actor: &str, words: &str| Said {
+        let refuse = |actor: &str, words: &str| PeerAnswer {
             actor: actor.to_owned(),
             answer: Err(words.to_owned()),
         };

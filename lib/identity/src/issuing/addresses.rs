@@ -35,11 +35,11 @@ mod tests {
     use super::*;
     use crate::issuing::{Authority, Validity};
     use e2l_ledger::{Member, Role};
-    use time::OffsetDateTime;
+    use jiff::Timestamp;
 
     #[test]
     fn what_a_certificate_was_issued_for_is_found_in_it() {
-        let validity = Validity::days(OffsetDateTime::now_utc(), 1);
+        let validity = Validity::days(Timestamp::now(), 1);
         let member = Member {
             actor: "user".to_owned(),
             role: Role::Peer,

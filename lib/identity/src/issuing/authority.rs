@@ -4,34 +4,46 @@
 use crate::error::IdentityError;
 use crate::keys::{read_certificate, read_key, replace_file, write_public, write_secret};
 use e2l_ledger::{Member, is_enrolment_authority, validate_name};
+use jiff::{SignedDuration, Timestamp};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose, PKCS_ED25519, PublicKeyData, SanType, SignatureAlgorithm, string::Ia5String,
 };
 use std::net::IpAddr;
 use std::path::Path;
-use time::{Duration, OffsetDateTime};
 use zeroize::Zeroizing;
 
 /// How long before its issue a certificate becomes valid, to allow for clock skew between members.
-const BACKDATE: Duration = Duration::minutes(10);
+const BACKDATE: SignedDuration = SignedDuration::from_mins(10);
 
 /// A certificate's validity period.
 #[derive(Debug, Clone, Copy)]
 pub struct Validity {
     /// Start of the period (inclusive).
-    pub not_before: OffsetDateTime,
+    pub not_before: Timestamp,
     /// End of the period (inclusive).
-    pub not_after: OffsetDateTime,
+    pub not_after: Timestamp,
 }
 
 impl Validity {
     /// Returns a period from ten minutes before `now` until `days` days after `now`.
-    pub fn days(now: OffsetDateTime, days: i64) -> Self {
+    pub fn days(now: Timestamp, days: i64) -> Self {
         Self {
             not_before: now - BACKDATE,
-            not_after: now + Duration::days(days),
+            not_after: now + SignedDuration::from_hours(24 * days),
         }
+    }
+
+    /// Sets this period in the parameters of a certificate.
+    pub fn apply_to(self, params: &mut CertificateParams) {
+        // rcgen has its own type for times.
+        let epoch = rcgen::date_time_ymd(1970, 1, 1);
+        let convert = |moment: Timestamp| match moment.as_duration() {
+            before if before.is_negative() => epoch - before.unsigned_abs(),
+            after => epoch + after.unsigned_abs(),
+        };
+        params.not_before = convert(self.not_before);
+        params.not_after = convert(self.not_after);
     }
 }
 
@@ -106,8 +118,7 @@ impl Authority {
     fn certified(actor: &str, key: KeyPair, validity: Validity, enrols: bool) -> Result<Self, IdentityError> {
         validate_name(actor)?;
         let mut params = authority_params(actor, enrols);
-        params.not_before = validity.not_before;
-        params.not_after = validity.not_after;
+        validity.apply_to(&mut params);
         let certificate = params
             .self_signed(&key)
             .map_err(|error| issue_error(actor, &error))?;
@@ -245,8 +256,7 @@ impl Authority {
         }
         let mut params = CertificateParams::default();
         params.distinguished_name = distinguished_name(&member.name, &member.actor);
-        params.not_before = validity.not_before;
-        params.not_after = validity.not_after;
+        validity.apply_to(&mut params);
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![
             ExtendedKeyUsagePurpose::ClientAuth,

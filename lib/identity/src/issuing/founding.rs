@@ -7,12 +7,12 @@ use crate::keys::{Identity, SIGNING_KEY_FILE, create_signing_key, replace_file};
 use e2l_ledger::governance::NewActor;
 use e2l_ledger::{
     ActorConfig, Approval, ChaincodeDefinition, Domain, EngineProfile, Genesis, GenesisFile, Limits, Member,
-    NetworkConfig, PeerConfig, PeerPlace, Policy, Role, Suffrage, validate_name,
+    NetworkConfig, NewPeer, PeerConfig, Policy, Role, Suffrage, validate_name,
 };
+use jiff::Timestamp;
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use time::OffsetDateTime;
 
 /// File name of the enrolment authority's key in a peer's directory.
 pub const ENROLMENT_KEY_FILE: &str = "enrolment.key";
@@ -134,7 +134,7 @@ pub fn create_network(
     directory: &Path,
     terms: &Terms,
     actors: &[ActorPlan],
-    now: OffsetDateTime,
+    now: Timestamp,
 ) -> Result<GenesisFile, IdentityError> {
     make_whole(directory, |directory| {
         let founders = actors
@@ -142,7 +142,7 @@ pub fn create_network(
             .enumerate()
             .map(|actor| create_keys(directory, &terms.network, now, actor));
         let founders = founders.collect::<Result<Vec<_>, _>>()?;
-        let created_nano = i64::try_from(now.unix_timestamp_nanos()).unwrap_or(i64::MAX);
+        let created_nano = i64::try_from(now.as_nanosecond()).unwrap_or(i64::MAX);
         let genesis = terms.genesis(&founders, created_nano)?;
         let mut approvals = Vec::new();
         for actor in &genesis.config.actors {
@@ -175,7 +175,7 @@ pub fn prepare_actor(
     directory: &Path,
     network: &str,
     actor: &ActorPlan,
-    now: OffsetDateTime,
+    now: Timestamp,
 ) -> Result<NewActor, IdentityError> {
     // The other actors are unknown here, so the expiry slot is derived from this actor's name.
     let place = actor.name.bytes().map(usize::from).sum();
@@ -286,7 +286,7 @@ fn member_days(place: usize, number: usize) -> i64 {
 fn create_keys(
     directory: &Path,
     network: &str,
-    now: OffsetDateTime,
+    now: Timestamp,
     (place, actor): (usize, &ActorPlan),
 ) -> Result<NewActor, IdentityError> {
     validate_name(&actor.name)?;
@@ -315,7 +315,7 @@ fn create_keys(
             &home.join(PEER).join(ENROLMENT_KEY_FILE),
         )?;
         new.authorities.push(enrolment.certificate_der().to_vec());
-        new.peer = Some(PeerPlace {
+        new.peer = Some(NewPeer {
             name: PEER.to_owned(),
             address: address.clone(),
             signing_key: create_signing_key(&home.join(PEER).join(SIGNING_KEY_FILE))?,

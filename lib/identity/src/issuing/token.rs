@@ -13,9 +13,9 @@ use super::authority::{Authority, Validity};
 use crate::error::IdentityError;
 use crate::keys::Identity;
 use e2l_ledger::{Certificate, Digest, Domain, Member, Role, Signer, check_address, validate_name};
+use jiff::Timestamp;
 use std::fmt;
 use std::str::FromStr;
-use time::OffsetDateTime;
 use zeroize::Zeroizing;
 
 /// DER prefix of the seed in an Ed25519 key of PKCS #8 (RFC 8410, section 7).
@@ -67,7 +67,7 @@ impl Token {
             role: Role::Collector,
             name: name.to_owned(),
         };
-        let validity = Validity::days(OffsetDateTime::now_utc(), 1);
+        let validity = Validity::days(Timestamp::now(), 1);
         let public = ed25519_dalek::SigningKey::from_bytes(&self.secret).verifying_key();
         let der = Authority::create(&self.actor, validity)?.certify(
             public.to_bytes(),

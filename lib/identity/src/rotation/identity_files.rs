@@ -72,10 +72,10 @@ mod tests {
     use super::*;
     use crate::issuing::{Authority, Issued, Validity};
     use e2l_ledger::{Member, Role, Signer};
-    use time::OffsetDateTime;
+    use jiff::Timestamp;
 
     fn issued() -> Issued {
-        let validity = Validity::days(OffsetDateTime::now_utc(), 1);
+        let validity = Validity::days(Timestamp::now(), 1);
         let member = Member {
             actor: "provider".to_owned(),
             role: Role::Collector,

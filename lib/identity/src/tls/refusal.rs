@@ -1,11 +1,10 @@
 //! Why the other side's certificate is refused.
 
 use e2l_ledger::{Certificate, CertificateError};
+use jiff::Timestamp;
 use rustls::{CertificateError as TlsCertificateError, OtherError};
 use std::fmt;
 use std::sync::Arc;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 /// Maximum length, in characters, of error text that may quote an untrusted certificate.
 const MAX_QUOTED: usize = 300;
@@ -128,8 +127,6 @@ impl CertificateRefused {
 }
 
 fn moment(seconds: i64) -> String {
-    OffsetDateTime::from_unix_timestamp(seconds)
-        .ok()
-        .and_then(|moment| moment.format(&Rfc3339).ok())
-        .unwrap_or_else(|| format!("{seconds} s after 1970"))
+    Timestamp::from_second(seconds)
+        .map_or_else(|_| format!("{seconds} s after 1970"), |moment| moment.to_string())
 }

@@ -8,19 +8,19 @@ use e2l_ledger::{
     ActorConfig, Digest, EngineProfile, InForce, Limits, Member, NetworkConfig, PeerConfig, Policy,
     PublicKey, Role, Suffrage,
 };
+use jiff::{SignedDuration, Timestamp};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PKCS_ED25519, SanType,
 };
 use std::path::Path;
 use std::sync::Arc;
-use time::{Duration, OffsetDateTime};
 
 /// The network's name.
 pub const NETWORK: &str = "testnet";
 
-pub fn now() -> OffsetDateTime {
-    OffsetDateTime::now_utc()
+pub fn now() -> Timestamp {
+    Timestamp::now()
 }
 
 /// From yesterday until tomorrow.
@@ -31,16 +31,16 @@ pub fn valid() -> Validity {
 /// Over since a day.
 pub fn expired() -> Validity {
     Validity {
-        not_before: now() - Duration::days(9),
-        not_after: now() - Duration::days(1),
+        not_before: now() - SignedDuration::from_hours(24 * 9),
+        not_after: now() - SignedDuration::from_hours(24),
     }
 }
 
 /// Holds from tomorrow on.
 pub fn not_yet_valid() -> Validity {
     Validity {
-        not_before: now() + Duration::days(1),
-        not_after: now() + Duration::days(9),
+        not_before: now() + SignedDuration::from_hours(24),
+        not_after: now() + SignedDuration::from_hours(24 * 9),
     }
 }
 

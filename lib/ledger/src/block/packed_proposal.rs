@@ -103,7 +103,7 @@ impl PackedProposal {
     }
 
     /// Drops the envelopes without unpacking them. The rest is enough to check the leader's signature.
-    pub fn into_statement(self) -> SignedProposal {
+    pub fn without_envelopes(self) -> SignedProposal {
         SignedProposal {
             header: self.header,
             certificates: self.certificates,

@@ -23,7 +23,7 @@ pub use limits::{
 };
 pub(crate) use network::hex_list;
 pub use network::{
-    ActorConfig, ChaincodeDefinition, EngineProfile, NetworkConfig, PeerConfig, PeerPlace, ReplacedCollector,
+    ActorConfig, ChaincodeDefinition, EngineProfile, NetworkConfig, NewPeer, PeerConfig, ReplacedCollector,
     Revocations, Suffrage,
 };
 pub use policy::Policy;

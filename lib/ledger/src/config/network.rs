@@ -49,7 +49,7 @@ pub struct PeerConfig {
 /// A new peer: a [`PeerConfig`] without the Raft id, which is assigned on admission.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct PeerPlace {
+pub struct NewPeer {
     /// The member name in the peer's certificate.
     pub name: String,
     /// `host:port` at which other peers and clients reach the peer.
@@ -232,7 +232,7 @@ impl NetworkConfig {
     }
 
     /// Gives the next Raft id to a new peer.
-    pub(crate) fn admit_peer(&mut self, place: &PeerPlace) -> PeerConfig {
+    pub(crate) fn admit_peer(&mut self, place: &NewPeer) -> PeerConfig {
         let raft_id = self.next_raft_id;
         self.next_raft_id = raft_id.saturating_add(1);
         PeerConfig {

@@ -133,14 +133,14 @@ pub(crate) fn envelope_digest(statement: &Digest, signature: &Signature) -> Dige
 
 /// The signed header of an envelope, without its calls.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
-pub enum StatementHeader {
+pub enum SignedHeader {
     /// The header of a collector's batch.
     Batch(BatchHeader),
     /// The header of a request.
     Request(RequestHeader),
 }
 
-impl StatementHeader {
+impl SignedHeader {
     /// Copies the header of an envelope.
     pub fn of(envelope: &Envelope) -> Self {
         match envelope {

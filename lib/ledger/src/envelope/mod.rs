@@ -18,7 +18,7 @@ pub use admission::{SenderHead, check_code, check_envelope, check_signature};
 pub use batch::{BatchHeader, Call, SignedBatch, TransactionIds};
 pub use inspection::Inspection;
 pub(crate) use kinds::envelope_digest;
-pub use kinds::{Envelope, EnvelopeSource, StatementHeader};
+pub use kinds::{Envelope, EnvelopeSource, SignedHeader};
 pub(crate) use packed::at_most;
 pub use packed::{GROUP_BYTES, PackError, PackedCalls, PackedEnvelope, pack_calls, request_fits};
 pub use quota::{QuotaUse, over_quota, refused_certificate, refused_envelope};

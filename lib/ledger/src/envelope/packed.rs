@@ -7,7 +7,7 @@
 //! in a third of zstd's time, and `lz4_flex` compiles for browsers.
 
 use super::batch::{Call, SignedBatch};
-use super::kinds::{Envelope, EnvelopeSource, StatementHeader};
+use super::kinds::{Envelope, EnvelopeSource, SignedHeader};
 use super::request::SignedRequest;
 use crate::config::{BATCH_MAX_BYTES, BATCH_MAX_TRANSACTIONS, REQUEST_MAX_BYTES};
 use crate::encoding::Canonical;
@@ -180,7 +180,7 @@ fn unpack_calls(packed: &[PackedCalls]) -> Result<Vec<Call>, PackError> {
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PackedEnvelope {
     /// The signed header.
-    pub statement: StatementHeader,
+    pub statement: SignedHeader,
     /// The sender's signature.
     pub signature: Signature,
     /// The calls, in compressed groups.
@@ -204,7 +204,7 @@ impl PackedEnvelope {
     /// Like [`pack`](Self::pack), but reuses `groups`, which must be the envelope's packed calls.
     pub fn with_groups(envelope: &Envelope, groups: Arc<Vec<PackedCalls>>) -> Self {
         Self {
-            statement: StatementHeader::of(envelope),
+            statement: SignedHeader::of(envelope),
             signature: envelope.signature().clone(),
             groups,
         }
@@ -232,8 +232,8 @@ impl PackedEnvelope {
     /// Checks the declared size and number of calls against the limits for an envelope.
     pub(crate) fn check_claims(&self) -> Result<(), PackError> {
         let bytes = match self.statement {
-            StatementHeader::Batch(_) => BATCH_MAX_BYTES,
-            StatementHeader::Request(_) => REQUEST_MAX_BYTES,
+            SignedHeader::Batch(_) => BATCH_MAX_BYTES,
+            SignedHeader::Request(_) => REQUEST_MAX_BYTES,
         };
         at_most("bytes", length_of(&self.groups), bytes.saturating_add(SLACK))?;
         at_most("calls", count_of(&self.groups), BATCH_MAX_TRANSACTIONS)
@@ -248,7 +248,7 @@ impl PackedEnvelope {
     pub fn is_of(&self, envelope: &Envelope, groups: &[PackedCalls]) -> bool {
         self.signature == *envelope.signature()
             && *self.groups == groups
-            && self.statement == StatementHeader::of(envelope)
+            && self.statement == SignedHeader::of(envelope)
     }
 
     /// Unpacks the envelope. It checks only sizes and packing: the caller must still validate the envelope.
@@ -260,12 +260,12 @@ impl PackedEnvelope {
         let mut calls = unpack_calls(&self.groups)?;
         let signature = self.signature.clone();
         match &self.statement {
-            StatementHeader::Batch(header) => Ok(Envelope::Batch(SignedBatch {
+            SignedHeader::Batch(header) => Ok(Envelope::Batch(SignedBatch {
                 header: header.clone(),
                 calls,
                 signature,
             })),
-            StatementHeader::Request(header) => match (calls.pop(), calls.len()) {
+            SignedHeader::Request(header) => match (calls.pop(), calls.len()) {
                 (Some(call), 0) => Ok(Envelope::Request(SignedRequest {
                     header: header.clone(),
                     call,

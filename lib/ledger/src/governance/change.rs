@@ -2,7 +2,7 @@
 
 use crate::config::{
     ActorConfig, ChaincodeDefinition, ConfigError, EngineProfile, GOVERNANCE, InForce, Limits, NetworkConfig,
-    PeerConfig, PeerPlace, Policy, Suffrage, check_address,
+    NewPeer, PeerConfig, Policy, Suffrage, check_address,
 };
 use crate::encoding::{Digest, Domain};
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -39,7 +39,7 @@ pub enum Change {
         /// The actor.
         actor: String,
         /// The new peer.
-        peer: PeerPlace,
+        peer: NewPeer,
     },
     /// Changes the address of an actor's peer.
     MovePeer {
@@ -80,7 +80,7 @@ pub struct NewActor {
     #[serde(with = "crate::config::hex_list")]
     pub authorities: Vec<Vec<u8>>,
     /// The actor's peer, if it runs one.
-    pub peer: Option<PeerPlace>,
+    pub peer: Option<NewPeer>,
     /// Whether the actor gets a vote once its peer is ready.
     pub votes: bool,
 }

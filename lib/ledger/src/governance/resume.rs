@@ -6,7 +6,7 @@
 
 use super::change::Change;
 use crate::block::{Header, ProposalHeader, SignedProposal};
-use crate::config::{ConfigError, GOVERNANCE, InForce, PeerPlace, Policy, check_address, function};
+use crate::config::{ConfigError, GOVERNANCE, InForce, NewPeer, Policy, check_address, function};
 use crate::encoding::{Canonical, DecodeError, Digest};
 use crate::envelope::{Call, Envelope, Inspection, SignedRequest, check_envelope, check_signature};
 use crate::pki::{Certificate, Signer};
@@ -41,7 +41,7 @@ pub struct ResumeSigner {
     /// has lost its ledger.
     pub newest: Option<(u64, Digest)>,
     /// The signer's peer after the resume, with a new signing key.
-    pub peer: PeerPlace,
+    pub peer: NewPeer,
 }
 
 /// A resume with all its approvals: everything that a peer needs to apply it.

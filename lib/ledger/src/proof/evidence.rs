@@ -78,7 +78,7 @@ impl Canonical for Evidence {
 
 /// The result of verifying [`Evidence`]: who has equivocated, and how.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Guilt {
+pub struct Equivocation {
     /// The member that signed both messages.
     pub member: Member,
     /// A description, such as "endorsed two headers at height 7".
@@ -94,7 +94,7 @@ impl Evidence {
     ///
     /// # Errors
     /// The first check that fails.
-    pub fn verify(&self, anchor: &Anchor) -> Result<Guilt, ProofError> {
+    pub fn verify(&self, anchor: &Anchor) -> Result<Equivocation, ProofError> {
         match self {
             Self::Votes {
                 lower,
@@ -219,7 +219,7 @@ fn check_votes(
     lower: &SignedVote,
     upper: &SignedVote,
     headers: &[Header],
-) -> Result<Guilt, ProofError> {
+) -> Result<Equivocation, ProofError> {
     if lower.key != upper.key {
         return Err(innocent("two keys have signed them"));
     }
@@ -254,7 +254,7 @@ fn check_votes(
             return Err(ProofError::signature(&member, SignatureError::Mismatch));
         }
     }
-    Ok(Guilt {
+    Ok(Equivocation {
         member,
         what: format!("endorsed two headers at height {height}"),
         statements: (lower.vote.digest(), upper.vote.digest()),
@@ -265,7 +265,7 @@ fn check_proposals(
     anchor: &Anchor,
     first: &Signed<ProposalHeader>,
     second: &Signed<ProposalHeader>,
-) -> Result<Guilt, ProofError> {
+) -> Result<Equivocation, ProofError> {
     let (a, b) = (&first.statement, &second.statement);
     if (a.term, a.height) != (b.term, b.height) {
         return Err(innocent(format!(
@@ -283,7 +283,7 @@ fn check_proposals(
     if a.leader != member || b.leader != member {
         return Err(innocent(format!("{member} signed what names another leader")));
     }
-    Ok(Guilt {
+    Ok(Equivocation {
         member,
         what: format!("proposed two blocks at height {} in term {}", a.height, a.term),
         statements: digests,
@@ -294,7 +294,7 @@ fn check_batches(
     anchor: &Anchor,
     first: &Signed<BatchHeader>,
     second: &Signed<BatchHeader>,
-) -> Result<Guilt, ProofError> {
+) -> Result<Equivocation, ProofError> {
     let (a, b) = (&first.statement, &second.statement);
     if (a.incarnation, a.sequence) != (b.incarnation, b.sequence) {
         return Err(innocent(format!(
@@ -308,7 +308,7 @@ fn check_batches(
     if a.sender != member || b.sender != member {
         return Err(innocent(format!("{member} signed what names another sender")));
     }
-    Ok(Guilt {
+    Ok(Equivocation {
         member,
         what: format!(
             "signed two batches with number {} in incarnation {}",

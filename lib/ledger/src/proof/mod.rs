@@ -38,7 +38,7 @@ pub use collector_approval::{CollectorApproval, last_collector_change};
 pub use config_change::{ConfigChange, KnownChange};
 pub use config_version::ConfigVersion;
 pub use error::ProofError;
-pub use evidence::{Evidence, Guilt, Signed};
+pub use evidence::{Equivocation, Evidence, Signed};
 pub use final_header::{FinalHeader, FinalHeaderProof, WINDOW};
 pub use log_page::{LogPage, LogPageProof, PageEntry};
 pub use outcome::OutcomeProof;

@@ -5,7 +5,7 @@ use super::error::ProofError;
 use super::final_header::{FinalHeader, FinalHeaderProof};
 use crate::block::{Block, Header, TransactionResult};
 use crate::encoding::{Canonical, Digest, Domain, InclusionProof};
-use crate::envelope::{Call, Envelope, StatementHeader, ValidationCode, envelope_digest};
+use crate::envelope::{Call, Envelope, SignedHeader, ValidationCode, envelope_digest};
 use crate::pki::{Certificate, Member, Signature};
 use borsh::{BorshDeserialize, BorshSerialize};
 
@@ -28,7 +28,7 @@ pub enum Subject {
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Receipt {
     /// The envelope's signed header.
-    pub statement: StatementHeader,
+    pub statement: SignedHeader,
     /// The sender's signature.
     pub signature: Signature,
     /// The sender's DER certificate. It may be empty if the envelope was refused.
@@ -82,7 +82,7 @@ impl Receipt {
             subject(envelope, index - outcome.first)?
         };
         Some(Self {
-            statement: StatementHeader::of(envelope),
+            statement: SignedHeader::of(envelope),
             signature: envelope.signature().clone(),
             certificate,
             subject,
@@ -137,8 +137,8 @@ impl Receipt {
     /// Returns the call's index in its envelope, or 0 for an envelope that was refused as a whole.
     fn number(&self) -> Result<u32, ProofError> {
         match (&self.subject, &self.statement) {
-            (Subject::Call { path: Some(path), .. }, StatementHeader::Batch(_)) => Ok(path.index),
-            (Subject::Call { path: None, .. }, StatementHeader::Request(_)) | (Subject::Refused, _) => Ok(0),
+            (Subject::Call { path: Some(path), .. }, SignedHeader::Batch(_)) => Ok(path.index),
+            (Subject::Call { path: None, .. }, SignedHeader::Request(_)) | (Subject::Refused, _) => Ok(0),
             _ => Err(ProofError::Inconsistent(
                 "a batch's call comes with its place among the calls, a request's without".to_owned(),
             )),
@@ -152,13 +152,13 @@ impl Receipt {
         height: u64,
     ) -> Result<(), ProofError> {
         let (included, id) = match &self.statement {
-            StatementHeader::Batch(header) => {
+            SignedHeader::Batch(header) => {
                 let leads = |path: &InclusionProof| {
                     path.count == header.count && path.verify(&call.digest(), &header.calls_root)
                 };
                 (path.is_some_and(leads), header.transaction_id(number))
             }
-            StatementHeader::Request(header) => (header.call == call.digest(), header.transaction_id()),
+            SignedHeader::Request(header) => (header.call == call.digest(), header.transaction_id()),
         };
         if !included {
             return Err(ProofError::NotIncluded { what: "call", height });

@@ -80,7 +80,7 @@ pub struct LogEntry {
 
 impl LogEntry {
     /// Returns the entry's digest, which is its leaf in the log's Merkle tree.
-    pub fn own_digest(&self) -> Digest {
+    pub fn leaf_digest(&self) -> Digest {
         Self::digest(&self.provenance, &Domain::Value.hash(&self.value))
     }
 

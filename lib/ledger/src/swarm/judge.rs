@@ -1,7 +1,7 @@
 //! Compares containers' claims with the task lists that Swarm managers have reported.
 
 use super::claim::{Life, SwarmClaim};
-use super::task::{SwarmTask, TaskStatement};
+use super::task::{SwarmTask, TaskList};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -72,7 +72,7 @@ struct Whole {
 impl ServiceTasks {
     /// Indexes the task lists of a service, given in ledger order. Lists from other actors than `actor` are
     /// ignored.
-    pub fn of(actor: &str, mut statements: Vec<TaskStatement>) -> Self {
+    pub fn of(actor: &str, mut statements: Vec<TaskList>) -> Self {
         statements.retain(|said| said.actor == actor);
         let mut tasks = Self {
             whole: whole_ones(&statements),
@@ -174,9 +174,8 @@ fn denial(claim: &SwarmClaim, task: &SwarmTask) -> Option<String> {
 
 /// Finds the complete task lists that have all their parts. Late parts are skipped, because their block time
 /// is not the time that they describe.
-fn whole_ones(statements: &[TaskStatement]) -> Vec<Whole> {
-    let is_punctual =
-        |said: &TaskStatement| said.block_time_nano.abs_diff(said.time_nano) < MARGIN.unsigned_abs();
+fn whole_ones(statements: &[TaskList]) -> Vec<Whole> {
+    let is_punctual = |said: &TaskList| said.block_time_nano.abs_diff(said.time_nano) < MARGIN.unsigned_abs();
     let mut begun: BTreeMap<(&str, i64), (i64, u64)> = BTreeMap::new();
     let mut whole = Vec::new();
     for said in statements
@@ -198,7 +197,7 @@ fn whole_ones(statements: &[TaskStatement]) -> Vec<Whole> {
     whole
 }
 
-fn name(said: &TaskStatement) -> String {
+fn name(said: &TaskList) -> String {
     format!("{}/{}", said.actor, said.collector)
 }
 
@@ -218,8 +217,8 @@ mod tests {
         }
     }
 
-    fn said(actor: &str, second: i64, tasks: &[&str]) -> TaskStatement {
-        TaskStatement {
+    fn said(actor: &str, second: i64, tasks: &[&str]) -> TaskList {
+        TaskList {
             actor: actor.to_owned(),
             collector: "c1".to_owned(),
             time_nano: second * SECOND,
@@ -230,7 +229,7 @@ mod tests {
         }
     }
 
-    fn judge(claim: &SwarmClaim, life: Option<Life>, statements: &[TaskStatement]) -> Judgement {
+    fn judge(claim: &SwarmClaim, life: Option<Life>, statements: &[TaskList]) -> Judgement {
         ServiceTasks::of(&claim.actor, statements.to_vec()).judge(claim, life)
     }
 
@@ -254,7 +253,7 @@ mod tests {
         assert_eq!(SwarmTask::parse(&format!("t1@n1@1@{}", "c".repeat(1000))), None);
     }
 
-    fn verdict(claim: &SwarmClaim, life: Option<Life>, statements: &[TaskStatement]) -> SwarmVerdict {
+    fn verdict(claim: &SwarmClaim, life: Option<Life>, statements: &[TaskList]) -> SwarmVerdict {
         judge(claim, life, statements).verdict
     }
 

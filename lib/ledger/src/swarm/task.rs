@@ -65,7 +65,7 @@ fn is_id(text: &str) -> bool {
 
 /// One part of a manager's list of a service's tasks, read from one event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TaskStatement {
+pub struct TaskList {
     /// The actor of the reporting collector.
     pub actor: String,
     /// The name of the reporting collector.
@@ -83,7 +83,7 @@ pub struct TaskStatement {
     pub tasks: Vec<SwarmTask>,
 }
 
-impl TaskStatement {
+impl TaskList {
     /// Reads a part from the attributes of a [`TASKS_ACTION`] event, given its sender, its time and its block
     /// time. Malformed tasks are skipped.
     pub fn read<'a>(
@@ -165,23 +165,23 @@ mod tests {
     #[test]
     fn what_is_written_is_read_again() {
         let all: Vec<SwarmTask> = (0..=TASKS_PER_PART).map(task).collect();
-        let parts = TaskStatement::attributes(&all, true, 10);
+        let parts = TaskList::attributes(&all, true, 10);
         assert_eq!(parts.len(), 2);
-        let read: Vec<TaskStatement> = parts
+        let read: Vec<TaskList> = parts
             .iter()
             .map(|part| {
                 let attribute = |name: &str| {
                     let found = part.iter().find(|(key, _)| *key == name);
                     found.map(|(_, value)| value.as_str())
                 };
-                TaskStatement::read(("provider", "c1"), (5, 6), attribute)
+                TaskList::read(("provider", "c1"), (5, 6), attribute)
             })
             .collect();
         assert!(read.iter().all(|part| part.is_whole && part.parts == 2));
         let tasks: Vec<SwarmTask> = read.into_iter().flat_map(|part| part.tasks).collect();
         assert_eq!(tasks, all);
         assert_eq!(
-            TaskStatement::attributes(&[], true, 10).len(),
+            TaskList::attributes(&[], true, 10).len(),
             1,
             "that there is none is said"
         );

@@ -350,7 +350,7 @@ impl Ledger {
         let base = newest.unwrap_or_else(|| self.members.genesis.genesis.header());
         let epoch = self.config.epoch + 1;
         let signer = |actor: &&str| {
-            let peer = PeerPlace {
+            let peer = NewPeer {
                 name: "peer".to_owned(),
                 address: format!("{actor}:7051"),
                 signing_key: self

@@ -50,8 +50,8 @@ pub fn signing_key(peer: &Member) -> SigningKey {
 }
 
 /// A peer that is to be admitted, with its signing key.
-pub fn place(actor: &str, name: &str, address: &str) -> PeerPlace {
-    PeerPlace {
+pub fn place(actor: &str, name: &str, address: &str) -> NewPeer {
+    NewPeer {
         name: name.to_owned(),
         address: address.to_owned(),
         signing_key: signing_key(&Member::peer(actor, name)).public_key(),

@@ -216,7 +216,7 @@ fn refused(config: &InForce) -> Value {
             "a peer with the signing key of another",
             vec![Change::ReplacePeer {
                 actor: "provider".into(),
-                peer: PeerPlace {
+                peer: NewPeer {
                     name: "peer-two".into(),
                     ..place("user", "peer", "127.0.0.1:7061")
                 },

@@ -751,7 +751,7 @@ impl Vectors {
                 path: InclusionProof::new(&[call.digest()], 0),
                 call,
             },
-            statement: e2l_ledger::StatementHeader::Batch(refused.header),
+            statement: e2l_ledger::SignedHeader::Batch(refused.header),
             signature: refused.signature,
             ..valid
         }

@@ -54,12 +54,12 @@ impl Source for Answers {
 }
 
 /// A [`Source`] that forwards to another source and records the log pages. Each page is fetched only once.
-pub struct Keeping<S> {
+pub struct RecordingSource<S> {
     source: S,
     kept: Mutex<Answers>,
 }
 
-impl<S> Keeping<S> {
+impl<S> RecordingSource<S> {
     /// Wraps a source, with no pages recorded yet.
     pub fn new(source: S) -> Self {
         Self {
@@ -93,7 +93,7 @@ impl<S> Keeping<S> {
     }
 }
 
-impl<S: Source> Source for Keeping<S> {
+impl<S: Source> Source for RecordingSource<S> {
     type Error = S::Error;
 
     async fn log_page(&self, chaincode: &str, log: &[u8], from: u64, limit: u32) -> Result<Bytes, S::Error> {

@@ -77,7 +77,7 @@ impl<'a, S: Source> LogPages<'a, S> {
                 let other = "pages that do not form one log".to_owned();
                 return Err(Unproven::OtherSubject(other).into());
             }
-            self.verifier.may_be_newest(page.block.header.height)?;
+            self.verifier.check_not_behind(page.block.header.height)?;
             self.verifier.is_of_chain(&page.block).await?;
             self.is_whole = true;
         }

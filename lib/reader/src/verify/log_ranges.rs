@@ -26,7 +26,7 @@ impl<S: Source> Verifier<S> {
     pub async fn first_of_log(&self, chaincode: &str, log: &[u8], wanted: u64) -> Result<Page, S::Error> {
         let (proof, page) = self.log_page(chaincode, log, 0, wanted).await?;
         let block = page.block;
-        self.may_be_newest(block.header.height)?;
+        self.check_not_behind(block.header.height)?;
         self.is_of_chain(&block).await?;
         Ok(Page { proof, block })
     }
@@ -149,7 +149,7 @@ impl<S: Source> Verifier<S> {
         if page.digests.len() as u64 != page.length {
             return Ok(None);
         }
-        self.may_be_newest(page.block.header.height)?;
+        self.check_not_behind(page.block.header.height)?;
         self.is_of_chain(&page.block).await?;
         Ok(Some(LogRead {
             entries: proof.log_entries().collect(),

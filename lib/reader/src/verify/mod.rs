@@ -14,12 +14,12 @@ mod source;
 mod summary;
 mod verifier;
 
-pub use answers::{Answers, Keeping};
+pub use answers::{Answers, RecordingSource};
 pub use chained::Chained;
 pub use checkpoint::Checkpoint;
 pub use configurations::{actors_of, learn_changes, learn_changes_from};
 pub use log_pages::{LogPages, Page};
 pub use log_ranges::SHORT_LOGS_AT_ONCE;
 pub use source::{Heights, SentBlock, SentCode, SentHead, Source};
-pub use summary::{Shelf, Summary};
+pub use summary::{Summary, VerifiedCache};
 pub use verifier::{LogRead, SenderPlace, Verifier};

@@ -13,7 +13,7 @@ const LARGE: u64 = 128 << 10;
 
 /// A cache of verified data, by name. Its content is trusted without verification. It may drop any entry at
 /// any time.
-pub trait Shelf: Sync {
+pub trait VerifiedCache: Sync {
     /// Returns exactly the bytes that were stored under `name`, if they are still cached.
     fn get(&self, name: &str) -> Option<Vec<u8>>;
     /// Stores `content` under `name`, replacing earlier content.
@@ -53,7 +53,7 @@ impl<S: Source> Verifier<S> {
         &self,
         chaincode: &str,
         log: &[u8],
-        shelf: Option<&dyn Shelf>,
+        shelf: Option<&dyn VerifiedCache>,
     ) -> Result<LogRead, S::Error> {
         let (Entries(entries), _, block) = self.summary(chaincode, log, shelf).await?;
         let entries = entries.into_iter().zip(0..);
@@ -75,7 +75,7 @@ impl<S: Source> Verifier<S> {
         &self,
         chaincode: &str,
         log: &[u8],
-        shelf: Option<&dyn Shelf>,
+        shelf: Option<&dyn VerifiedCache>,
     ) -> Result<(T, LogHead, FinalHeader), S::Error> {
         let name = format!("{}-{}", T::NAME, Domain::Value.hash(log));
         let kept = shelf.and_then(|shelf| borsh::from_slice::<Partial<T>>(&shelf.get(&name)?).ok());

@@ -8,7 +8,7 @@ use crate::read_limit::MemoryUse;
 use crate::unproven::Unproven;
 use e2l_ledger::event::EventError;
 use e2l_ledger::proof::{
-    Anchor, CollectorApproval, Evidence, FinalHeader, FinalHeaderProof, Guilt, LogPage, LogPageProof,
+    Anchor, CollectorApproval, Equivocation, Evidence, FinalHeader, FinalHeaderProof, LogPage, LogPageProof,
     ProofError, Receipt, SenderHeadProof, Signed, StateValueProof, VerifiedTransaction,
     last_collector_change,
 };
@@ -130,7 +130,7 @@ impl<S: Source> Verifier<S> {
     ///
     /// # Errors
     /// [`Unproven::Behind`]: the checkpoint is newer.
-    pub fn may_be_newest(&self, height: u64) -> Result<(), Unproven> {
+    pub fn check_not_behind(&self, height: u64) -> Result<(), Unproven> {
         self.chain
             .as_ref()
             .map_or(Ok(()), |chain| chain.check_newest(height))
@@ -293,7 +293,7 @@ impl<S: Source> Verifier<S> {
     ///
     /// # Errors
     /// The source does not answer, or a piece convicts nobody: a peer must not accuse the innocent.
-    pub async fn evidence(&self) -> Result<Vec<(Evidence, Guilt)>, S::Error> {
+    pub async fn evidence(&self) -> Result<Vec<(Evidence, Equivocation)>, S::Error> {
         let sent = self.source.evidence().await?;
         // The signer may belong to an actor or an authority that was added after the genesis.
         if !sent.is_empty() {
@@ -366,7 +366,7 @@ impl<S: Source> Verifier<S> {
         if proof.key != key.as_bytes() {
             return Err(Unproven::OtherSubject("another key of the state".to_owned()).into());
         }
-        self.may_be_newest(block.header.height)?;
+        self.check_not_behind(block.header.height)?;
         self.is_of_chain(&block).await?;
         self.note_age(&proof.finality);
         Ok((proof.value, block))

@@ -3,7 +3,7 @@
 use crate::wire;
 use e2l_ledger::event::Event;
 use e2l_ledger::{Digest, Member, Role, ValidationCode};
-use e2l_reader::{Endorsers, EventRecord, Place};
+use e2l_reader::{Endorsers, EventOrigin, EventRecord};
 
 /// The error for an event from a peer that cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -41,7 +41,7 @@ impl TryFrom<wire::LedgerEvent> for EventRecord {
             role,
             name: sent.sender,
         };
-        let place = Place {
+        let place = EventOrigin {
             transaction: Digest(id),
             code: validation_code,
             height,

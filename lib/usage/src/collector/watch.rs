@@ -260,12 +260,12 @@ impl Watch {
 
     /// Returns the time of the collector's first report; `None` if it has never reported. It cannot know of
     /// runs that ended earlier.
-    pub fn first_word(&self) -> Option<i64> {
+    pub fn first_report(&self) -> Option<i64> {
         self.first
     }
 
     /// Returns the time of the collector's last report; `None` if it has never reported.
-    pub fn last_word(&self) -> Option<i64> {
+    pub fn last_report(&self) -> Option<i64> {
         self.last
     }
 
@@ -333,12 +333,12 @@ pub struct Loss {
 }
 
 impl Loss {
-    /// Returns the loss that a gap event at `now_nano` reports; `None` for other kinds of gaps. `last_word`
+    /// Returns the loss that a gap event at `now_nano` reports; `None` for other kinds of gaps. `last_report`
     /// is the time of the collector's previous report.
-    pub fn of(gap: &Gap, now_nano: i64, place: LedgerPlace, last_word: Option<i64>) -> Option<Self> {
+    pub fn of(gap: &Gap, now_nano: i64, place: LedgerPlace, last_report: Option<i64>) -> Option<Self> {
         // A spool restored from a backup dates the gap from the backup, but the ledger is complete up to the
         // last report.
-        let time = Interval::new(gap.from.max(last_word).unwrap_or(now_nano), now_nano);
+        let time = Interval::new(gap.from.max(last_report).unwrap_or(now_nano), now_nano);
         (gap.kind() == GapKind::Reset).then_some(Self { place, time })
     }
 }

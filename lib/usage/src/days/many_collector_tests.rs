@@ -10,7 +10,7 @@ use crate::recording::combine;
 use crate::recording::combine::compared_life;
 use crate::recording::container::Container;
 use crate::recording::key::Key;
-use crate::runs::life::Why;
+use crate::runs::life::Uncertainty;
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use e2l_ledger::proof::PageEntry;
 use e2l_ledger::{Digest, Member, Provenance, Role};
@@ -113,7 +113,7 @@ fn many_collectors_take_each_others_place() {
     );
     let last = life.unknown.last().unwrap();
     assert_eq!(last.time, Interval::new(170 * SECOND, 175 * SECOND));
-    assert_eq!(last.why, Why::Contradicted("a/17".to_owned()));
+    assert_eq!(last.why, Uncertainty::Contradicted("a/17".to_owned()));
 }
 
 #[test]

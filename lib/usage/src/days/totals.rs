@@ -49,7 +49,7 @@ fn basis(watch: &Watch, day: Interval) -> Digest {
         &watch.host().name,
         watch.host_at(day.from),
         hosts,
-        watch.first_word(),
+        watch.first_report(),
         gaps,
     );
     // Writing to memory cannot fail.

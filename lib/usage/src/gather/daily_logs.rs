@@ -83,7 +83,7 @@ impl<S: Source> Gatherer<'_, S> {
         collectors.retain(|one| question.counts(one));
         let watches = self.cached_watches(&collectors).await?;
         for (collector, watch) in collectors.into_iter().zip(watches) {
-            match (watch.first_word(), watch.opening_inventory()) {
+            match (watch.first_report(), watch.opening_inventory()) {
                 // A replay takes no inventories, so any earlier day may have the start of a container that
                 // still runs.
                 (None, _) => days.range(..first).for_each(&mut read),
@@ -95,7 +95,7 @@ impl<S: Source> Gatherer<'_, S> {
                     plan.further
                         .extend(began.map(|one| (collector.clone(), one.id.clone())));
                 }
-                (Some(first_word), _) => {
+                (Some(first_report), _) => {
                     // The collector's last inventory before the period is on the last day on which it
                     // reported, or on the day before.
                     let reported = watch.last_day(first).into_iter();
@@ -103,7 +103,7 @@ impl<S: Source> Gatherer<'_, S> {
                         .flat_map(|reported| days.range(..=reported).rev().take(2))
                         .for_each(&mut read);
                     plan.inventory_needed
-                        .extend((first_word < period.to).then_some(collector));
+                        .extend((first_report < period.to).then_some(collector));
                 }
             }
         }

@@ -13,7 +13,7 @@ use crate::recording::key::{Filter, Key, label_days};
 use crate::runs::life::Life;
 use e2l_ledger::LogEntry;
 use e2l_ledger::proof::FinalHeader;
-use e2l_reader::{MemoryUse, Shelf, Source, Unproven, Verifier, actor_of, actors_of};
+use e2l_reader::{MemoryUse, Source, Unproven, VerifiedCache, Verifier, actor_of, actors_of};
 use futures::lock::Mutex;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
@@ -152,7 +152,7 @@ impl Gathered {
 pub struct Gatherer<'a, S> {
     pub(super) verifier: &'a Verifier<S>,
     pub(super) chaincode: &'a str,
-    pub(super) shelf: Option<&'a dyn Shelf>,
+    pub(super) shelf: Option<&'a dyn VerifiedCache>,
     /// Entries above this height are ignored, and answers as of a lower height are refused.
     pub(super) up_to: Option<u64>,
     /// Entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
@@ -177,7 +177,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
     pub fn new(
         verifier: &'a Verifier<S>,
         chaincode: &'a str,
-        shelf: Option<&'a dyn Shelf>,
+        shelf: Option<&'a dyn VerifiedCache>,
         progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
     ) -> Self {
         Self {

@@ -10,7 +10,7 @@ use crate::text::shortened;
 use e2l_ledger::LogEntry;
 use e2l_ledger::event::logs::of_day;
 use e2l_ledger::event::report::Inventory;
-use e2l_ledger::event::{Event, EventKind, Glance};
+use e2l_ledger::event::{Event, EventKind, EventRef};
 use e2l_reader::{ENTRY_BYTES, LogRead, Source, Unproven};
 use futures::future::{try_join, try_join_all};
 use futures::{StreamExt, TryStreamExt};
@@ -169,7 +169,7 @@ impl<S: Source> Gatherer<'_, S> {
 
 /// Returns whether [`Scan::note`] needs the content of an encoded event.
 fn affects_running(encoded: &[u8]) -> bool {
-    let event = Glance::of(encoded).and_then(Result::ok);
+    let event = EventRef::of(encoded).and_then(Result::ok);
     matches!(
         event.map(|event| (event.kind, event.action)),
         Some((EventKind::Container, "start" | "die" | "destroy") | (EventKind::Collector, Inventory::ACTION))
@@ -208,7 +208,7 @@ impl Scan {
         if !self.inventories.contains_key(&recorder) {
             self.overdue.insert(recorder.clone());
         }
-        let Some(Ok(glance)) = Glance::of(&entry.value) else {
+        let Some(Ok(glance)) = EventRef::of(&entry.value) else {
             return Ok(());
         };
         match (glance.kind, glance.action) {

@@ -10,7 +10,7 @@ use crate::text::{brief_gap, shortened};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::event::labels::answers_to;
 use e2l_ledger::event::logs::{of_day, recorded};
-use e2l_ledger::event::{Event, EventKind, Glance, Observation};
+use e2l_ledger::event::{Event, EventKind, EventRef, Observation};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{LogEntry, Member};
 use e2l_reader::{ENTRY_BYTES, LogRead, MemoryUse, SHORT_LOGS_AT_ONCE, Source, Summary, Unproven};
@@ -63,7 +63,7 @@ impl Summary for Objects {
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
         let (sender, mut grown) = (entry.provenance.sender.clone(), 0);
-        let Some(Ok(event)) = Glance::of(&entry.value) else {
+        let Some(Ok(event)) = EventRef::of(&entry.value) else {
             return Ok(Event::decode(&entry.value).map(|_| 0)?);
         };
         let attribute = |wanted: &str| {

@@ -66,7 +66,7 @@ impl<S: Source> Gatherer<'_, S> {
     /// # Errors
     /// The source does not answer, or its proof is invalid.
     pub async fn last_report(&self, recorder: Recorder) -> Result<Option<i64>, S::Error> {
-        Ok(self.watch(recorder, &[], u64::MAX).await?.1.last_word())
+        Ok(self.watch(recorder, &[], u64::MAX).await?.1.last_report())
     }
 
     /// Reads one collector's reports. Inventory entries are kept only for `containers`, whose events are

@@ -3,7 +3,7 @@
 use super::measure::Measured;
 use crate::collector::watch::Watch;
 use crate::interval::Interval;
-use crate::runs::life::{Life, Why};
+use crate::runs::life::{Life, Uncertainty};
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_reader::ENTRY_BYTES;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ struct Group {
     measured: Measured,
     containers: u64,
     recorded_by: BTreeMap<String, u64>,
-    reasons: BTreeSet<Why>,
+    reasons: BTreeSet<Uncertainty>,
     /// The changes in the number of running containers, as pairs of time and difference, unsorted.
     changes: Vec<(i64, i32)>,
 }
@@ -39,7 +39,7 @@ pub struct Line {
     /// The highest number of the group's recorded runs at the same time.
     pub most_at_once: u64,
     /// The reasons why the lowest and the highest quantities differ.
-    pub reasons: Vec<Why>,
+    pub reasons: Vec<Uncertainty>,
 }
 
 impl Usage {
@@ -72,12 +72,12 @@ impl Usage {
         let reasons = unknown.filter(|unknown| concerned(unknown.time));
         group.reasons.extend(reasons.map(|unknown| unknown.why.clone()));
         if life.has_unread_limits() && (measured.cpu.most > 0 || measured.memory.most > 0) {
-            group.reasons.insert(Why::LimitsNotRead);
+            group.reasons.insert(Uncertainty::LimitsNotRead);
         }
         let gaps = watch.index().gaps.kinds(&life.runs_with_gaps, self.period);
-        group.reasons.extend(gaps.map(Why::Gap));
+        group.reasons.extend(gaps.map(Uncertainty::Gap));
         let others = life.other_limits.iter().filter(|other| concerned(other.time));
-        let others = others.map(|other| Why::Contradicted(other.recorder.clone()));
+        let others = others.map(|other| Uncertainty::Contradicted(other.recorder.clone()));
         group.reasons.extend(others);
     }
 

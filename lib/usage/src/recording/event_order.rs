@@ -7,7 +7,7 @@
 use crate::interval::LedgerPlace;
 use e2l_ledger::LogEntry;
 use e2l_ledger::attributes::REFUSED_AT;
-use e2l_ledger::event::Glance;
+use e2l_ledger::event::EventRef;
 use std::collections::BTreeMap;
 
 /// Returns an entry's height and index on the ledger.
@@ -21,7 +21,7 @@ pub(crate) fn first_place(entry: &LogEntry) -> LedgerPlace {
 }
 
 fn refused_at(encoded: &[u8]) -> Option<LedgerPlace> {
-    let event = Glance::of(encoded)?.ok()?;
+    let event = EventRef::of(encoded)?.ok()?;
     let (_, value) = event.attributes().find(|(name, _)| *name == REFUSED_AT)?;
     let (height, index) = value.split_once(':')?;
     Some((height.parse().ok()?, index.parse().ok()?))

@@ -1,6 +1,6 @@
 //! Compares the lives that several collectors have recorded of one container. Recordings are never added up.
 
-use super::life::{End, Life, OtherLimits, Run, Unknown, Why};
+use super::life::{End, Life, OtherLimits, Run, Uncertainty, Unknown};
 use super::life_events::REPORT_DELAY;
 use super::limits::LimitsSince;
 use super::share::Share;
@@ -63,11 +63,11 @@ impl Life {
         let certain = run.time.without(&other.unknown_times());
         let uncertainties = Vec::from_iter(
             self.unknown
-                .extract_if(.., |unknown| unknown.why == Why::Unconfirmed),
+                .extract_if(.., |unknown| unknown.why == Uncertainty::Unconfirmed),
         );
         let unconfirmed = |time| Unknown {
             time,
-            why: Why::Unconfirmed,
+            why: Uncertainty::Unconfirmed,
         };
         for Unknown { time, .. } in uncertainties {
             self.unknown
@@ -92,7 +92,7 @@ impl Life {
             .filter(|(own, others)| own.1 != others.1)
             .map(|(_, (since, _))| Unknown {
                 time: Interval::new(last, *since),
-                why: Why::ReadLate,
+                why: Uncertainty::ReadLate,
             });
         let uncertainties = handover.into_iter().chain(other.unknown_limits.iter().cloned());
         self.unknown_limits.extend(after(last, uncertainties));
@@ -115,7 +115,7 @@ impl Life {
     /// Returns the time after which another collector can continue this life; `None` if the container was
     /// removed, or if nothing was recorded.
     fn handover_time(&self, watch: &Watch) -> Option<i64> {
-        let last = watch.last_word().max(self.runs.last().map(|run| run.time.to));
+        let last = watch.last_report().max(self.runs.last().map(|run| run.time.to));
         last.filter(|_| !self.is_removed)
     }
 
@@ -131,7 +131,7 @@ impl Life {
             let times = differing(own, others).into_iter();
             let times = times.flat_map(|time| time.common_with(&known)).flat_map(seen);
             let times = times.filter(|time| time.length() > REPORT_DELAY.unsigned_abs());
-            let why = Why::Contradicted(recorder.to_owned());
+            let why = Uncertainty::Contradicted(recorder.to_owned());
             times.map(move |time| Unknown {
                 time,
                 why: why.clone(),
@@ -168,8 +168,8 @@ impl Life {
         let Some(witnessed) = witnessed else {
             let watched = Vec::from_iter(
                 witness
-                    .first_word()
-                    .zip(witness.last_word())
+                    .first_report()
+                    .zip(witness.last_report())
                     .map(|(from, to)| Interval::new(from, to)),
             );
             let ran = run_times(&self.runs)
@@ -209,7 +209,7 @@ impl Life {
             self.unknown
                 .extend(lacking.filter(|time| time.length() > least).map(|time| Unknown {
                     time,
-                    why: Why::Contradicted(recorder.to_owned()),
+                    why: Uncertainty::Contradicted(recorder.to_owned()),
                 }));
         }
     }
@@ -223,7 +223,7 @@ impl Life {
     fn contradicted_runs(&self, recorder: &str) -> Vec<Unknown> {
         let uncertain = |time| Unknown {
             time,
-            why: Why::Contradicted(recorder.to_owned()),
+            why: Uncertainty::Contradicted(recorder.to_owned()),
         };
         run_times(&self.runs).into_iter().map(uncertain).collect()
     }
@@ -234,7 +234,7 @@ impl Life {
     /// Times that only other actors than `recorder`'s have contradicted stay included. Otherwise those actors
     /// could hide `recorder`'s contradiction.
     fn both_know(&self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) -> Vec<Interval> {
-        let from = watch.first_word().max(others_watch.first_word());
+        let from = watch.first_report().max(others_watch.first_report());
         let to = self
             .recorded_until(watch, &other.runs)
             .min(other.recorded_until(others_watch, &self.runs));
@@ -257,7 +257,7 @@ impl Life {
         let ended = last.filter(|run| matches!(run.end, End::Ended { .. }));
         let went_on = ended.and_then(|run| others.iter().find(|other| other.time.contains(run.time.to)));
         let reported = [
-            watch.last_word(),
+            watch.last_report(),
             last.map(|run| run.time.to),
             went_on.map(|run| run.time.to),
         ];
@@ -301,8 +301,8 @@ fn parts_outside(
 
 /// Returns whether `why` is a contradiction by a different actor than that of `recorder`. Collectors are
 /// named as `ACTOR/NAME`.
-fn is_from_another_actor(why: &Why, recorder: &str) -> bool {
-    matches!(why, Why::Contradicted(by) if actor_of(by) != actor_of(recorder))
+fn is_from_another_actor(why: &Uncertainty, recorder: &str) -> bool {
+    matches!(why, Uncertainty::Contradicted(by) if actor_of(by) != actor_of(recorder))
 }
 
 /// Returns the parts of `time` in which neither collector had a gap, ascending.

@@ -53,7 +53,7 @@ impl Run {
 
 /// The reason why some usage is uncertain.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
-pub enum Why {
+pub enum Uncertainty {
     /// The exact time of a start or end was not inspected. The event's time is slightly later.
     NotInspected,
     /// No event reports the start of the run, or its end.
@@ -72,7 +72,7 @@ pub enum Why {
     Unconfirmed,
 }
 
-impl Why {
+impl Uncertainty {
     /// Parses the output of [`code`](Self::code); `None` for any other text.
     pub fn of_code(code: &str) -> Option<Self> {
         let gap = code
@@ -112,7 +112,7 @@ impl Why {
     }
 }
 
-impl fmt::Display for Why {
+impl fmt::Display for Uncertainty {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NotInspected => f.write_str("a container was gone before its exact times could be read"),
@@ -139,7 +139,7 @@ pub struct Unknown {
     /// The uncertain interval.
     pub time: Interval,
     /// The reason for the uncertainty.
-    pub why: Why,
+    pub why: Uncertainty,
 }
 
 /// Which of the lowest and the highest quantity are capped at the host's capacity.
@@ -194,7 +194,7 @@ impl Life {
         let uncertain = self
             .unknown
             .iter()
-            .rfind(|uncertain| uncertain.why == Why::Unconfirmed)?;
+            .rfind(|uncertain| uncertain.why == Uncertainty::Unconfirmed)?;
         Some(uncertain.time.from)
     }
 
@@ -204,7 +204,7 @@ impl Life {
         let time = open.and_then(|run| run.time.common(Interval::new(since, i64::MAX)));
         self.unknown.extend(time.map(|time| Unknown {
             time,
-            why: Why::Unconfirmed,
+            why: Uncertainty::Unconfirmed,
         }));
     }
 
@@ -212,11 +212,11 @@ impl Life {
     /// begun and ended unseen there.
     pub(crate) fn mark_uncertain_pauses(&mut self, watch: &Watch) {
         let mut runs = merged(self.runs.iter().map(|run| run.time).collect());
-        let before = watch.first_word().map(|first| Interval::new(i64::MIN, first));
+        let before = watch.first_report().map(|first| Interval::new(i64::MIN, first));
         if let Some(time) = before.filter(|time| time.common_with(&runs).next().is_some()) {
             self.unknown_pauses.push(Unknown {
                 time,
-                why: Why::Before,
+                why: Uncertainty::Before,
             });
         }
         runs.retain(|run| watch.index().gaps.around(*run).is_some());
@@ -255,7 +255,7 @@ impl Life {
         let unknown = unknown.map(|((since, _), until)| Interval::new(*since, until));
         let unknown = unknown.chain(unrecorded).map(|time| Unknown {
             time,
-            why: Why::ReadLate,
+            why: Uncertainty::ReadLate,
         });
         self.unknown_limits.extend(unknown);
     }

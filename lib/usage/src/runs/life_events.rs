@@ -1,7 +1,7 @@
 //! Derives a container's [`Life`] from its events (docs/spec/billing.md, "Runs").
 
 use super::chunked_list::{ChunkPosition, ChunkedList};
-use super::life::{End, Life, Run, Unknown, Why};
+use super::life::{End, Life, Run, Uncertainty, Unknown};
 use super::limits::LimitHistory;
 use crate::collector::watch::{Loss, Watch};
 use crate::interval::{Interval, LedgerPlace, merged};
@@ -77,7 +77,7 @@ enum GapEffect {
 #[derive(Debug, Clone)]
 struct Gap {
     time: Interval,
-    why: Why,
+    why: Uncertainty,
     effect: GapEffect,
 }
 
@@ -194,7 +194,7 @@ impl LifeEvents {
                 gap.from.unwrap_or(event.time_nano),
                 gap.to.unwrap_or(event.time_nano),
             ),
-            why: Why::Gap(gap.kind()),
+            why: Uncertainty::Gap(gap.kind()),
             effect: GapEffect::Run,
         });
         self.after_gap = true;
@@ -333,7 +333,7 @@ impl LifeEvents {
         }
         self.gaps.push(Gap {
             time: Interval::new(since.unwrap_or(ended.nano).min(ended.nano), ended.nano),
-            why: Why::NotRecorded,
+            why: Uncertainty::NotRecorded,
             effect: GapEffect::Run,
         });
         let run = ReportedRun {
@@ -450,7 +450,7 @@ impl LifeEvents {
         watch: &Watch,
         unknown: &mut Vec<Unknown>,
     ) -> Run {
-        let mut uncertain = |from: i64, to: i64, why: Why| {
+        let mut uncertain = |from: i64, to: i64, why: Uncertainty| {
             let time = Interval::new(from, to);
             unknown.extend((time.length() > 0).then_some(Unknown { time, why }));
         };
@@ -459,7 +459,7 @@ impl LifeEvents {
             uncertain(
                 started.saturating_sub(REPORT_DELAY).max(after),
                 started,
-                Why::NotInspected,
+                Uncertainty::NotInspected,
             );
         }
         // The run has ended by the next start, or else by the container's removal.
@@ -476,7 +476,7 @@ impl LifeEvents {
                     uncertain(
                         ended.nano.saturating_sub(REPORT_DELAY).max(started),
                         ended.nano,
-                        Why::NotInspected,
+                        Uncertainty::NotInspected,
                     );
                 }
                 (ended.nano, end)
@@ -505,7 +505,7 @@ impl LifeEvents {
     fn missed_end(&self, (started, before): (i64, Option<i64>), watch: &Watch) -> Option<Unknown> {
         let unrecorded = |from, to| Unknown {
             time: Interval::new(from, to),
-            why: Why::NotRecorded,
+            why: Uncertainty::NotRecorded,
         };
         let of_run = started..=before.unwrap_or(i64::MAX);
         if let Some(ended) = self.lost_end.filter(|ended| of_run.contains(ended)) {
@@ -530,7 +530,7 @@ impl LifeEvents {
     fn open_until(&self, started: i64, watch: &Watch) -> i64 {
         let alive = self.last_alive((started, i64::MAX));
         let alive = alive.min(self.recorded_until.unwrap_or(i64::MAX));
-        watch.last_word().unwrap_or(started).max(alive).max(started)
+        watch.last_report().unwrap_or(started).max(alive).max(started)
     }
 
     /// Returns the last sign of life before `to` of a run that started at `from`, or else `from`.
@@ -624,7 +624,7 @@ impl Loss {
         let certain = self.time.from.max(*bounds.start()).min(*bounds.end());
         Unknown {
             time: Interval::new(certain, self.time.to),
-            why: Why::Gap(GapKind::Reset),
+            why: Uncertainty::Gap(GapKind::Reset),
         }
     }
 }

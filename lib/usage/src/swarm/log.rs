@@ -3,10 +3,10 @@
 use crate::recording::exclusions::Excluded;
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::Role;
-use e2l_ledger::event::{Event, EventKind, Glance};
+use e2l_ledger::event::{Event, EventKind, EventRef};
 use e2l_ledger::proof::PageEntry;
-use e2l_ledger::swarm::{Life, ServiceTasks, SwarmTask, TASKS_ACTION, TaskStatement};
-use e2l_reader::{ENTRY_BYTES, LogRead, Shelf, Source, Summary, Unproven, Verifier};
+use e2l_ledger::swarm::{Life, ServiceTasks, SwarmTask, TASKS_ACTION, TaskList};
+use e2l_reader::{ENTRY_BYTES, LogRead, Source, Summary, Unproven, VerifiedCache, Verifier};
 use std::collections::BTreeSet;
 
 /// Estimated memory of a parsed and indexed task, in bytes, without its strings.
@@ -39,7 +39,7 @@ struct TaskReport {
     tasks: Vec<String>,
 }
 
-impl From<TaskReport> for TaskStatement {
+impl From<TaskReport> for TaskList {
     fn from(kept: TaskReport) -> Self {
         Self {
             tasks: kept
@@ -64,7 +64,7 @@ impl Summary for SwarmLog {
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {
         self.has_events = true;
-        let Some(Ok(event)) = Glance::of(&entry.value) else {
+        let Some(Ok(event)) = EventRef::of(&entry.value) else {
             return Ok(Event::decode(&entry.value).map(|_| 0)?);
         };
         let is_end = matches!(event.action, "die" | "destroy");
@@ -84,7 +84,7 @@ impl Summary for SwarmLog {
             &entry.provenance.sender,
             (event.time_nano, entry.provenance.block_time_nano),
         );
-        let report = TaskStatement::read((&sender.actor, &sender.name), times, |name| {
+        let report = TaskList::read((&sender.actor, &sender.name), times, |name| {
             attribute(&event, name)
         });
         let mut tasks: Vec<String> = report.tasks.iter().map(SwarmTask::to_string).collect();
@@ -138,12 +138,12 @@ impl SwarmLog {
 
     /// Returns the service's tasks, according to the managers of `actor`.
     pub fn tasks(self, actor: &str) -> ServiceTasks {
-        let reports = self.reports.into_iter().map(TaskStatement::from);
+        let reports = self.reports.into_iter().map(TaskList::from);
         ServiceTasks::of(actor, reports.collect())
     }
 }
 
-fn attribute<'a>(event: &Glance<'a>, wanted: &str) -> Option<&'a str> {
+fn attribute<'a>(event: &EventRef<'a>, wanted: &str) -> Option<&'a str> {
     event
         .attributes()
         .find_map(|(name, value)| (name == wanted).then_some(value))
@@ -159,7 +159,7 @@ impl SwarmLog {
         verifier: &Verifier<S>,
         chaincode: &str,
         log: &[u8],
-        shelf: Option<&dyn Shelf>,
+        shelf: Option<&dyn VerifiedCache>,
     ) -> Result<SwarmLog, S::Error> {
         Ok(verifier.summary(chaincode, log, shelf).await?.0)
     }

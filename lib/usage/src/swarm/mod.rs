@@ -254,7 +254,7 @@ mod tests {
     use super::*;
     use e2l_ledger::event::{Event, EventKind, Observation};
     use e2l_ledger::{Digest, Member, ValidationCode};
-    use e2l_reader::{Endorsers, Place};
+    use e2l_reader::{Endorsers, EventOrigin};
     use futures::FutureExt;
     use std::collections::BTreeMap;
 
@@ -273,7 +273,7 @@ mod tests {
             facts: None,
         };
         let sender: Member = "provider/collector/collector-1".parse().unwrap();
-        let place = Place {
+        let place = EventOrigin {
             transaction: Digest::ZERO,
             code: ValidationCode::Valid,
             height: 1,

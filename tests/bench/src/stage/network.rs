@@ -7,7 +7,7 @@ use e2l_cli::error::{CliError, CliResult};
 use e2l_cli::output::Format;
 use e2l_cli::say;
 use e2l_cli::session::Session;
-use e2l_cli::settings::{Place, Settings};
+use e2l_cli::settings::{IdentitySource, Settings};
 use e2l_devnet::{
     ACTORS, CollectorFile, Daemon, DaemonSpec, LocalNetwork, NetworkDir, Paused, StopSignal, SyntheticFile,
     free_addresses, write_toml,
@@ -71,7 +71,7 @@ impl Stage {
             new_network(&directory, count)?
         };
         let settings = Settings {
-            place: Place::Network(network.dir.clone()),
+            place: IdentitySource::Network(network.dir.clone()),
             actor: None,
             format: Format::Table,
             timeout: Duration::from_secs(5),

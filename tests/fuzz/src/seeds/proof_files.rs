@@ -1,10 +1,10 @@
 //! Proof files.
 
 use super::{Seed, file_name};
-use e2l_reader::proof_file::ProofFile;
 use crate::truth::{self, truth};
 use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Evidence, FinalHeaderProof, LogPageProof, Receipt};
+use e2l_reader::proof_file::ProofFile;
 
 /// A proof file of each kind.
 pub fn seeds() -> Vec<Seed> {

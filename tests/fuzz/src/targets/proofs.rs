@@ -1,11 +1,11 @@
 //! Proofs, and what is made of them: what verifies is true.
 
-use e2l_reader::proof_file::{ProofFile, ProofKind};
 use crate::truth::truth;
 use e2l_ledger::proof::{
     AncestryProof, Auditor, ConfigChange, Evidence, FinalHeaderProof, LogPageProof, Receipt, SenderHeadProof,
 };
 use e2l_ledger::{Block, Canonical, Digest, SenderHead, SignedVote};
+use e2l_reader::proof_file::{ProofFile, ProofKind};
 
 /// Proofs that a header is final: what verifies is a header that was final.
 pub fn final_header(bytes: &[u8]) {

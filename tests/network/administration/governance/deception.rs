@@ -39,11 +39,9 @@ fn the_start_of_an_id_shows_a_proposal_and_approves_none() {
     let shown = shown(&network, start);
     let command = shown.split_once("to approve").unwrap().1;
     assert!(command.contains(&id), "{shown}");
-    for subject in ["proposal", "chaincode"] {
-        let output = network.e2l("user", &[subject, "approve", start]);
-        assert_eq!(output.status.code(), Some(2), "{}", said(&output));
-        assert!(said(&output).contains("64 digits"), "{}", said(&output));
-    }
+    let output = network.e2l("user", &["proposal", "approve", start]);
+    assert_eq!(output.status.code(), Some(2), "{}", said(&output));
+    assert!(said(&output).contains("64 digits"), "{}", said(&output));
     assert_eq!(approvers(&network, &id), serde_json::json!(["provider"]));
 }
 
@@ -96,10 +94,8 @@ async fn a_change_that_comes_with_another_one_is_not_approved() {
         lifecycle: Policy::Majority,
     };
     let id = propose_unchecked(&members, &[hidden, harmless]).await;
-    for subject in ["proposal", "chaincode"] {
-        let why = refused(&network, "user", &[subject, "approve", &id]);
-        assert!(why.contains("has 2 changes"), "{why}");
-    }
+    let why = refused(&network, "user", &["proposal", "approve", &id]);
+    assert!(why.contains("has 2 changes"), "{why}");
     assert_eq!(approvers(&network, &id), serde_json::json!(["provider"]));
 }
 
@@ -185,7 +181,7 @@ fn a_removed_actor_returns_only_with_a_new_peer_name() {
         let actor = NewActor {
             name: "developer".to_owned(),
             authorities: config.actor("developer").unwrap().authorities.to_vec(),
-            peer: Some(e2l_ledger::PeerPlace {
+            peer: Some(e2l_ledger::NewPeer {
                 name: name.to_owned(),
                 address: "127.0.0.1:1".to_owned(),
                 signing_key: SigningKey::from_seed(&[7; 32]).public_key(),

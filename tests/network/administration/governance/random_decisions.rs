@@ -10,7 +10,7 @@ use e2l_ledger::governance::{
 };
 use e2l_ledger::limits::request_expiry;
 use e2l_ledger::{
-    Call, Canonical, Digest, Envelope, NetworkConfig, PeerPlace, Role, SignedRequest, SigningKey, StateKey,
+    Call, Canonical, Digest, Envelope, NetworkConfig, NewPeer, Role, SignedRequest, SigningKey, StateKey,
 };
 use e2l_tests::{Members, Network, assert_python_audit};
 use fastrand::Rng;
@@ -110,13 +110,13 @@ fn change(random: &mut Rng, config: &NetworkConfig) -> Change {
     let unique = format!("guest-{}", random.u64(..));
     let guests = config.actors.iter().map(|actor| actor.name.clone());
     let guest = random.choice(Vec::from_iter(guests.filter(|name| name.starts_with("guest"))));
-    let peer = PeerPlace {
+    let peer = NewPeer {
         name: format!("peer-{}", random.u8(..3)),
         address: format!("{unique}.invalid:1"),
         // Some come twice, which the governance refuses.
         signing_key: SigningKey::from_seed(&[random.u8(..8); 32]).public_key(),
     };
-    let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
+    let validity = Validity::days(jiff::Timestamp::now(), 1);
     let authority = Authority::create(&unique, validity)
         .unwrap()
         .certificate_der()

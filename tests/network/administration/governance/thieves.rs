@@ -104,7 +104,7 @@ async fn an_actor_gets_a_new_authority_although_a_thief_keeps_rejecting_it() {
             &id,
             "--authority",
             text(&new),
-            "--override-rejections",
+            "--allow=own-rejections",
         ],
     );
     rejecting.abort();

@@ -3,7 +3,7 @@
 use super::moves::tell_provider_where;
 use super::{approved, other, proposed, status};
 use e2l_ledger::governance::{Change, GOVERNANCE, GovernanceProposal, ProposedChange, Proposing, function};
-use e2l_ledger::{Call, Canonical, Envelope, PeerPlace, Role, SignedRequest};
+use e2l_ledger::{Call, Canonical, Envelope, NewPeer, Role, SignedRequest};
 use e2l_tests::{Members, Network, Newcomer, TIMEOUT, said, wait_until};
 
 fn wait_for_vote(network: &Network) {
@@ -66,7 +66,7 @@ fn the_last_founder_restores_its_ledger_from_an_actor_that_joined_later() {
 }
 
 /// Replaces the provider's peer without the checks of `e2l`.
-async fn replace_unchecked(members: &Members, peer: PeerPlace) {
+async fn replace_unchecked(members: &Members, peer: NewPeer) {
     let change = Change::ReplacePeer {
         actor: "provider".to_owned(),
         peer,
@@ -121,7 +121,7 @@ async fn a_peer_with_blocks_and_an_empty_raft_log_is_elected() {
     e2l_identity::create_signer_file(&key_file.with_file_name("data")).unwrap();
     replace_unchecked(
         &members,
-        PeerPlace {
+        NewPeer {
             name,
             address,
             signing_key,

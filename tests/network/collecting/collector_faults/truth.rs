@@ -1,9 +1,8 @@
 //! What happened to each container, as the engine's inspection has it.
 
+use jiff::Timestamp;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 /// Exit code of what is killed.
 const KILLED: i64 = 137;
@@ -93,7 +92,7 @@ impl Truth {
 }
 
 fn nano(text: &Value) -> Option<i64> {
-    let moment = OffsetDateTime::parse(text.as_str()?, &Rfc3339).ok()?;
-    let nano = i64::try_from(moment.unix_timestamp_nanos()).ok()?;
+    let moment = text.as_str()?.parse::<Timestamp>().ok()?;
+    let nano = i64::try_from(moment.as_nanosecond()).ok()?;
     (nano > 0).then_some(nano)
 }

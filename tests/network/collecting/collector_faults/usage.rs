@@ -3,7 +3,7 @@
 use super::fixture::COLLECTOR;
 use super::truth::{Life as TrueLife, Limits, Truth};
 use e2l_event::{Event, EventKind, Observation};
-use e2l_usage::{Interval, Life, Measured, Range, Watch, Why};
+use e2l_usage::{Interval, Life, Measured, Range, Uncertainty, Watch};
 
 /// An event is so much later than what it tells at most, nanoseconds.
 const TOLD_WITHIN: u128 = 1_000_000_000;
@@ -33,7 +33,7 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
         watch.note(event, |id| truth.lives.contains_key(id));
     }
     let until = watch
-        .last_word()
+        .last_report()
         .expect("the collector speaks of itself when it starts");
     let period = Interval::new(0, until);
     let mut known = Known::default();
@@ -91,7 +91,7 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
             );
         }
         let unknown = life.unknown.iter().map(|unknown| match unknown.why {
-            Why::NotInspected => TOLD_WITHIN,
+            Uncertainty::NotInspected => TOLD_WITHIN,
             _ => u128::from(unknown.time.length()),
         });
         assert!(
@@ -109,7 +109,8 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
         }
         let gaps_of_all = watch.gaps().iter().map(|gap| gap.time);
         let unknown = life.unknown.iter();
-        let own_gaps = unknown.filter(|unknown| matches!(unknown.why, Why::Gap(_) | Why::Before));
+        let own_gaps =
+            unknown.filter(|unknown| matches!(unknown.why, Uncertainty::Gap(_) | Uncertainty::Before));
         let gaps: Vec<Interval> = gaps_of_all.chain(own_gaps.map(|gap| gap.time)).collect();
         for (number, run) in (1..).zip(&life.runs) {
             let is_outside = gaps.iter().all(|gap| gap.common(run.time).is_none());

@@ -3,7 +3,7 @@
 use super::fixture::EngineFixture;
 use e2l_event::Event;
 use e2l_tests::{ContainerdEngine, PodmanEngine, PrivateEngine, TestEngine, now_nano};
-use e2l_usage::{Life, Watch, Why};
+use e2l_usage::{Life, Uncertainty, Watch};
 
 fn recorded(fixture: &EngineFixture<'_>, id: &str, action: &str) -> Event {
     fixture.wait_for(action, |ledger| {
@@ -74,7 +74,7 @@ fn a_run_is_in_doubt_while_its_engine_is_away_and_a_pause_keeps_inventories_rout
         let mut watch = Watch::default();
         ledger.events.iter().for_each(|event| watch.note(event, |_| true));
         let mut unknown = Life::of(&id, ledger.of(&id), &watch).unknown.into_iter();
-        unknown.find(|unknown| unknown.why == Why::Unconfirmed)
+        unknown.find(|unknown| unknown.why == Uncertainty::Unconfirmed)
     };
     engine.kill();
     let killed = now_nano();
@@ -93,7 +93,7 @@ fn a_run_is_in_doubt_while_its_engine_is_away_and_a_pause_keeps_inventories_rout
     });
     fixture.unpause(&id);
     assert!(
-        e2l_event::Glance::of(&inventory.encode())
+        e2l_event::EventRef::of(&inventory.encode())
             .unwrap()
             .unwrap()
             .is_routine()

@@ -3,9 +3,8 @@
 
 use super::fixture::{RecordedSwarm, TIMEOUT};
 use e2l_tests::{now_nano, wait_until};
+use jiff::Timestamp;
 use serde_json::{Value, json};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 /// The manager's collector, as its gaps name it.
 const COLLECTOR: &str = "provider/collector/collector-1";
@@ -36,8 +35,8 @@ fn stored(fixture: &RecordedSwarm, id: &str) -> Stored {
     let told = fixture.swarm.manager().run(&["service", "inspect", id]);
     let told: Value = serde_json::from_str(&told).unwrap();
     let moment = |name: &str| {
-        let moment = OffsetDateTime::parse(told[0][name].as_str().unwrap(), &Rfc3339).unwrap();
-        i64::try_from(moment.unix_timestamp_nanos()).unwrap()
+        let moment = told[0][name].as_str().unwrap().parse::<Timestamp>().unwrap();
+        i64::try_from(moment.as_nanosecond()).unwrap()
     };
     Stored {
         created: moment("CreatedAt"),

@@ -80,7 +80,7 @@ fn padded_collector(members: &Members, actor: &str) -> TestCollector {
         name: "padded".to_owned(),
     };
     let (validity, padding) = (
-        Validity::days(time::OffsetDateTime::now_utc(), 1),
+        Validity::days(jiff::Timestamp::now(), 1),
         vec!["a".repeat(60); 115],
     );
     let issued = authority

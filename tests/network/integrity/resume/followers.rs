@@ -47,7 +47,7 @@ fn a_restored_peer_and_a_new_actor_fetch_the_ledger_across_a_resume() {
 #[ignore = "long"]
 fn an_auditor_follows_a_resume_and_restores_its_ledger_if_it_was_beyond_the_base() {
     let mut network = Network::start(2);
-    let mut auditor = Newcomer::of(&network, "auditor", &["--observer"]);
+    let mut auditor = Newcomer::of(&network, "auditor", &["--auditor"]);
     network.decide(&["peer", "join", &auditor.file()]);
     auditor.start_peer();
     record_everywhere(&network, "first");

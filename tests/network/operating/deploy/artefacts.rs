@@ -29,7 +29,7 @@ fn the_artefacts_are_the_tested_programs_small_and_confined() {
         "tar --strip-components=1 -xf $DIST/*-linux-*.tar.gz; for deb in $DIST/*.deb; do dpkg -x $deb packages; done",
     );
     shell(
-        "test -s share/man/man1/e2l-token-create.1 -a -s share/bash-completion/completions/e2l; grep -q doctor share/man/man8/e2l-peer.8",
+        "test -s share/man/man1/e2l-network-token-create.1 -a -s share/bash-completion/completions/e2l; grep -q doctor share/man/man8/e2l-peer.8",
     );
     fixture.docker.run(&["load", "-i", &fixture.images()]);
     for program in IMAGES {

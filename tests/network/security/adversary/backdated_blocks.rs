@@ -8,18 +8,18 @@ use e2l_tests::{HostClock, TIMEOUT, event};
 const HOUR: i64 = 3_600_000_000_000;
 
 /// Both honest peers have one clock that can be set. The liar has signed a proposal whose batch is 13 hours newer.
-async fn attack() -> (Attack, HostClock, SignedProposal) {
+async fn fixture() -> (Attack, HostClock, SignedProposal) {
     let clock = HostClock::new();
-    let mut attack = Attack::start_on(Some(&clock), &[], &["--finality", "majority"]).await;
-    let collector = &mut attack.collectors[0];
+    let mut fixture = Attack::start_on(Some(&clock), &[], &["--finality", "majority"]).await;
+    let collector = &mut fixture.collectors[0];
     let mut batch = collector.batch(vec![event("web", "start")]);
     batch.header.created_nano += 13 * HOUR;
     let batch = Envelope::Batch(collector.sign(batch.header, batch.calls));
     let certificate = collector.identity.certificate().der().to_vec();
-    let proposal = attack
+    let proposal = fixture
         .liar
-        .sign(&attack.liar.beginning, now_nano(), (batch, certificate));
-    (attack, clock, proposal)
+        .sign(&fixture.liar.beginning, now_nano(), (batch, certificate));
+    (fixture, clock, proposal)
 }
 
 async fn hours_pass(clock: &HostClock, hours: i64) {
@@ -30,28 +30,28 @@ async fn hours_pass(clock: &HostClock, hours: i64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backdated_block_is_refused() {
-    let (mut attack, clock, proposal) = attack().await;
+    let (mut fixture, clock, proposal) = fixture().await;
     hours_pass(&clock, 13).await;
-    attack
+    fixture
         .liar
         .propose(PackedProposal::pack(&proposal).encode().into(), None);
-    attack.both_log("before one of its batches");
+    fixture.both_log("before one of its batches");
 
-    attack.the_honest_go_on(1).await;
-    assert_eq!(attack.outcome().await.finals, [1, 1]);
+    fixture.the_honest_go_on(1).await;
+    assert_eq!(fixture.outcome().await.finals, [1, 1]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_follower_that_lags_takes_an_old_block_with_the_batch_of_a_fast_clock() {
-    let (attack, clock, proposal) = attack().await;
-    attack.liar.sign_no_votes();
+    let (fixture, clock, proposal) = fixture().await;
+    fixture.liar.sign_no_votes();
     let entries = vec![Some(PackedProposal::pack(&proposal).encode().into())];
     for (honest, hours) in [(0, 0), (1, 13)] {
         clock.set(hours * 3600);
         let append = || async {
-            attack.liar.append(HONEST[honest], entries.clone(), true).await;
+            fixture.liar.append(HONEST[honest], entries.clone(), true).await;
             tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-            let status = attack.status(honest).await;
+            let status = fixture.status(honest).await;
             anyhow::ensure!(status.applied_height == 1, "{status:?}");
             Ok(())
         };
@@ -59,19 +59,19 @@ async fn a_follower_that_lags_takes_an_old_block_with_the_batch_of_a_fast_clock(
             .await
             .unwrap();
     }
-    attack
+    fixture
         .until_one(1, "it is final", |status| status.final_height == 1)
         .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
-    let (attack, clock, proposal) = attack().await;
+    let (fixture, clock, proposal) = fixture().await;
     hours_pass(&clock, 1).await;
     // A void proposal must not take the alarm's place.
-    let mut story = attack.liar.beginning.clone();
+    let mut story = fixture.liar.beginning.clone();
     let batch = ((*proposal.envelopes[0]).clone(), proposal.certificates[1].clone());
-    let void = attack.liar.sign(
+    let void = fixture.liar.sign(
         &Story {
             height: 50,
             ..story.clone()
@@ -79,18 +79,18 @@ async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
         now_nano(),
         batch.clone(),
     );
-    attack
+    fixture
         .liar
         .raft
         .propose(PackedProposal::pack(&void).encode().into())
         .await
         .unwrap();
     story.entry += 1;
-    let proposal = attack.liar.sign(&story, now_nano(), batch);
-    attack
+    let proposal = fixture.liar.sign(&story, now_nano(), batch);
+    fixture
         .liar
         .propose(PackedProposal::pack(&proposal).encode().into(), None);
-    attack
+    fixture
         .until("it is final, and its leader is named", TIMEOUT, |all| {
             let mut alarms = all.iter().flat_map(|one| &one.alarms);
             all[0].final_height == 1
@@ -102,16 +102,16 @@ async fn a_block_that_is_dated_back_by_an_hour_raises_an_alarm() {
 /// A liar can sign such a proposal with an honest peer's old key, and that peer passes it on when it leads.
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_is_blamed_for_a_backdated_proposal_that_cannot_become_a_block() {
-    let mut attack = Attack::start("majority").await;
-    let (story, batch) = (attack.liar.beginning.clone(), attack.batch(0));
+    let mut fixture = Attack::start("majority").await;
+    let (story, batch) = (fixture.liar.beginning.clone(), fixture.batch(0));
     let later = Story { height: 50, ..story };
-    let void = attack.liar.sign(&later, now_nano() - 24 * HOUR, batch);
-    attack
+    let void = fixture.liar.sign(&later, now_nano() - 24 * HOUR, batch);
+    fixture
         .liar
         .propose(PackedProposal::pack(&void).encode().into(), None);
-    attack.both_log("it is not valid yet");
-    attack.the_honest_go_on(1).await;
+    fixture.both_log("it is not valid yet");
+    fixture.the_honest_go_on(1).await;
     for actor in HONEST {
-        assert!(!attack.network.peer_log(actor).contains("has dated block"));
+        assert!(!fixture.network.peer_log(actor).contains("has dated block"));
     }
 }

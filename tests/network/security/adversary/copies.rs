@@ -14,34 +14,34 @@ fn packed(proposal: &SignedProposal) -> Bytes {
 }
 
 fn valid() -> Validity {
-    Validity::days(time::OffsetDateTime::now_utc(), 1)
+    Validity::days(jiff::Timestamp::now(), 1)
 }
 
 /// A first block: a forgery of a batch, which peers refuse, and then the batch itself.
-fn forgery_before_batch(attack: &mut Attack) -> SignedProposal {
-    let (batch, certificate) = attack.batch(0);
+fn forgery_before_batch(fixture: &mut Attack) -> SignedProposal {
+    let (batch, certificate) = fixture.batch(0);
     let mut forgery = batch.clone();
     if let Envelope::Batch(forgery) = &mut forgery {
         forgery.header.network = Digest([7; 32]);
     }
-    let alone = attack
+    let alone = fixture
         .liar
-        .sign(&attack.liar.beginning, now_nano(), (batch.clone(), certificate));
+        .sign(&fixture.liar.beginning, now_nano(), (batch.clone(), certificate));
     SignedProposal::sign(
         alone.header,
         alone.certificates,
         [forgery, batch],
-        &*attack.liar.identity,
+        &*fixture.liar.identity,
     )
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_behind_its_forgery_is_final_when_it_is_sent_again() {
-    let mut attack = Attack::start("majority").await;
-    let collector = attack.collectors[0].clone();
-    let proposal = forgery_before_batch(&mut attack);
-    attack.liar.propose(packed(&proposal), None);
-    attack
+    let mut fixture = Attack::start("majority").await;
+    let collector = fixture.collectors[0].clone();
+    let proposal = forgery_before_batch(&mut fixture);
+    fixture.liar.propose(packed(&proposal), None);
+    fixture
         .until("it is final", TIMEOUT, |all| all[0].final_height == 1)
         .await;
     let answer = collector
@@ -54,43 +54,43 @@ async fn a_batch_behind_its_forgery_is_final_when_it_is_sent_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fetched_block_with_other_refused_calls_is_not_executed() {
-    let mut attack = Attack::start("majority").await;
-    attack.network.stop_peer(HONEST[1]);
-    let proposal = forgery_before_batch(&mut attack);
-    attack.liar.propose(packed(&proposal), None);
-    attack
+    let mut fixture = Attack::start("majority").await;
+    fixture.network.stop_peer(HONEST[1]);
+    let proposal = forgery_before_batch(&mut fixture);
+    fixture.liar.propose(packed(&proposal), None);
+    fixture
         .until_one(0, "it is final", |status| status.final_height == 1)
         .await;
-    let mut reply = attack.liar.fetch_block(HONEST[0], 1).await;
+    let mut reply = fixture.liar.fetch_block(HONEST[0], 1).await;
     let mut block = Block::decode(&reply.block).unwrap();
     if let Envelope::Batch(forgery) = Arc::make_mut(&mut block.proposal.envelopes[0]) {
         forgery.calls[0].argument.push(0);
     }
     reply.block = block.encode().into();
-    attack.liar.show_blocks(vec![reply]);
+    fixture.liar.show_blocks(vec![reply]);
     // The second peer hears no leader, and asks the liar for blocks first.
-    attack.liar.be_silent_to(HONEST[1]);
-    attack.network.start_peer(HONEST[1]);
+    fixture.liar.be_silent_to(HONEST[1]);
+    fixture.network.start_peer(HONEST[1]);
     wait_until("it has the true block", TIMEOUT, || {
-        (attack.network.view(HONEST[1])?.final_height == 1).then_some(())
+        (fixture.network.view(HONEST[1])?.final_height == 1).then_some(())
     });
-    attack.liar.stop().await;
-    attack.collectors[1]
+    fixture.liar.stop().await;
+    fixture.collectors[1]
         .submit(vec![event("web", "die")])
         .await
         .unwrap();
-    attack.the_honest_go_on(1).await;
+    fixture.the_honest_go_on(1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_batch_is_answered_whichever_key_has_signed_it() {
-    let mut attack = Attack::start("majority").await;
-    let batch = attack.collectors[0].batch(vec![event("web", "start")]);
-    let keys = [(); 2].map(|()| attack.another_identity(batch.header.sender.clone(), valid()));
+    let mut fixture = Attack::start("majority").await;
+    let batch = fixture.collectors[0].batch(vec![event("web", "start")]);
+    let keys = [(); 2].map(|()| fixture.another_identity(batch.header.sender.clone(), valid()));
     let copies = [0, 1].map(|key| SignedBatch::sign(batch.header.clone(), batch.calls.clone(), &keys[key]));
     let mut callers = Vec::new();
     for (key, copy) in keys.iter().zip(&copies) {
-        let client = attack.members.only(key, HONEST[0]).unwrap();
+        let client = fixture.members.only(key, HONEST[0]).unwrap();
         let mut stream = client.submit_stream(2).await.unwrap();
         stream.send(1, TestCollector::encode(copy.clone())).await.unwrap();
         // A stream is read in order, so the batch waits in the pool when this is refused.
@@ -99,10 +99,10 @@ async fn a_refused_batch_is_answered_whichever_key_has_signed_it() {
         callers.push(stream);
     }
     // The leader orders the first copy without its certificate.
-    let stranger = attack.collectors[1].identity.certificate().der().to_vec();
+    let stranger = fixture.collectors[1].identity.certificate().der().to_vec();
     let ordered = (Envelope::Batch(copies[0].clone()), stranger);
-    let proposal = attack.liar.sign(&attack.liar.beginning, now_nano(), ordered);
-    attack.liar.propose(packed(&proposal), None);
+    let proposal = fixture.liar.sign(&fixture.liar.beginning, now_nano(), ordered);
+    fixture.liar.propose(packed(&proposal), None);
     let answer = tokio::time::timeout(TIMEOUT, callers[1].recv()).await;
     let answer = answer.expect("the second caller is answered").unwrap();
     assert!(matches!(answer, Some((1, Outcome::Refusal(_)))), "{answer:?}");

@@ -61,8 +61,8 @@ impl Attack {
     /// Like [`start_among`](Self::start_among), but the honest peers can have this clock.
     pub async fn start_on(clock: Option<&HostClock>, further: &[&str], arguments: &[&str]) -> Self {
         for _ in 0..3 {
-            if let Some(attack) = Self::try_start(clock, further, arguments).await {
-                return attack;
+            if let Some(fixture) = Self::try_start(clock, further, arguments).await {
+                return fixture;
             }
         }
         panic!("the malicious peer has lost the first election of three networks");

@@ -11,20 +11,23 @@ const ANSWERS_WITHIN: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn forged_and_replayed_messages_change_nothing() {
-    let mut attack = Attack::start("majority").await;
-    let mut story = attack.liar.beginning.clone();
+    let mut fixture = Attack::start("majority").await;
+    let mut story = fixture.liar.beginning.clone();
     for _ in 0..3 {
-        let batch = attack.batch(0);
-        let payload = attack.liar.continue_story(&mut story, batch);
-        attack.liar.propose(payload, None);
+        let batch = fixture.batch(0);
+        let payload = fixture.liar.continue_story(&mut story, batch);
+        fixture.liar.propose(payload, None);
     }
     let stands = |all: &[StatusReply; 2]| all.iter().all(|one| one.sealed_height == 3);
-    attack.until("all have endorsed", TIMEOUT, stands).await;
-    let before = attack.outcome().await;
+    fixture.until("all have endorsed", TIMEOUT, stands).await;
+    let before = fixture.outcome().await;
 
-    let (me, term) = (attack.liar.raft_id, attack.liar.term());
+    let (me, term) = (fixture.liar.raft_id, fixture.liar.term());
     for (actor, other_actor) in [(HONEST[0], HONEST[1]), (HONEST[1], HONEST[0])] {
-        let (target, other) = (attack.liar.raft_id_of(actor), attack.liar.raft_id_of(other_actor));
+        let (target, other) = (
+            fixture.liar.raft_id_of(actor),
+            fixture.liar.raft_id_of(other_actor),
+        );
         let vote = |term, candidate| forge::vote_request(term, candidate).unwrap();
         let pointer = |height, header| forge::pointer((term, me), (height, header)).unwrap();
         use MessageKind::{AppendEntries, Snapshot, Vote};
@@ -68,7 +71,7 @@ async fn forged_and_replayed_messages_change_nothing() {
             (me, Snapshot, pointer(2, [9; 32]), "the pointer names"),
         ];
         for (sender, kind, body, says) in cases {
-            let answer = attack.liar.send(actor, sender, kind, body);
+            let answer = fixture.liar.send(actor, sender, kind, body);
             let answer = tokio::time::timeout(ANSWERS_WITHIN, answer).await.unwrap();
             let status = answer.expect_err(says);
             assert!(
@@ -78,14 +81,14 @@ async fn forged_and_replayed_messages_change_nothing() {
             );
         }
         // Everything once more, in order and the other way round: whatever is answered, nothing comes of it.
-        let sent = attack.liar.sent_to(actor);
+        let sent = fixture.liar.sent_to(actor);
         assert!(sent.len() > 3);
         for (kind, body) in sent.iter().chain(sent.iter().rev()) {
-            let _ = attack.liar.send(actor, me, *kind, body.clone()).await;
+            let _ = fixture.liar.send(actor, me, *kind, body.clone()).await;
         }
     }
-    assert_eq!(attack.outcome().await, before);
-    attack.nobody_is_convicted();
-    attack.the_honest_live();
-    attack.the_honest_go_on(0).await;
+    assert_eq!(fixture.outcome().await, before);
+    fixture.nobody_is_convicted();
+    fixture.the_honest_live();
+    fixture.the_honest_go_on(0).await;
 }

@@ -10,7 +10,7 @@ use e2l_tests::{TIMEOUT, eventually};
 use e2l_transport::wire::GetBlockReply;
 
 /// The block of a proposal as nobody computes it: its transactions are rejected.
-fn rejecting(attack: &Attack, proposal: SignedProposal, genesis: &Header) -> Block {
+fn rejecting(fixture: &Attack, proposal: SignedProposal, genesis: &Header) -> Block {
     let Envelope::Batch(batch) = &*proposal.envelopes[0] else {
         panic!("a batch");
     };
@@ -23,7 +23,7 @@ fn rejecting(attack: &Attack, proposal: SignedProposal, genesis: &Header) -> Blo
         })
         .collect();
     let header = Header {
-        network: attack.members.digest(),
+        network: fixture.members.digest(),
         height: 1,
         previous: genesis.digest(),
         proposal: proposal.header.digest(),
@@ -42,9 +42,9 @@ fn rejecting(attack: &Attack, proposal: SignedProposal, genesis: &Header) -> Blo
     }
 }
 
-async fn victim_executes(attack: &Attack, height: u64) {
+async fn victim_executes(fixture: &Attack, height: u64) {
     eventually("the victim has executed it", TIMEOUT, || async {
-        let status = attack.status(1).await;
+        let status = fixture.status(1).await;
         anyhow::ensure!(status.applied_height == height, "{status:?}");
         Ok(())
     })
@@ -54,39 +54,39 @@ async fn victim_executes(attack: &Attack, height: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_outvoted_peer_names_the_first_transaction_and_halts() {
-    let mut attack = Attack::start("majority").await;
+    let mut fixture = Attack::start("majority").await;
     let (absent, victim) = (HONEST[0], HONEST[1]);
-    attack.network.stop_peer(absent);
-    attack.liar.sign_no_votes();
-    let mut story = attack.liar.beginning.clone();
-    let batch = attack.batch(0);
-    let payload = attack.liar.continue_story(&mut story, batch);
-    attack.liar.propose(payload.clone(), None);
-    victim_executes(&attack, 1).await;
+    fixture.network.stop_peer(absent);
+    fixture.liar.sign_no_votes();
+    let mut story = fixture.liar.beginning.clone();
+    let batch = fixture.batch(0);
+    let payload = fixture.liar.continue_story(&mut story, batch);
+    fixture.liar.propose(payload.clone(), None);
+    victim_executes(&fixture, 1).await;
 
-    let genesis = attack.genesis_header();
+    let genesis = fixture.genesis_header();
     let block = rejecting(
-        &attack,
+        &fixture,
         PackedProposal::inspect(&payload, &Limits::default(), |_| None)
             .unwrap()
             .proposal,
         &genesis,
     );
     let tx_id = block.results[0].id;
-    let finality = attack.members.certify(&block.header, &[ACTOR, absent]).unwrap();
-    attack.liar.show_blocks(vec![GetBlockReply {
+    let finality = fixture.members.certify(&block.header, &[ACTOR, absent]).unwrap();
+    fixture.liar.show_blocks(vec![GetBlockReply {
         block: block.encode().into(),
         finality: finality.encode().into(),
         ..GetBlockReply::default()
     }]);
-    for (actor, vote) in finality.votes(attack.members.config()) {
-        let identity = attack.members.identity(&actor, Role::Peer, "peer").unwrap();
-        attack.liar.announce(victim, &identity, &vote).await;
+    for (actor, vote) in finality.votes(fixture.members.config()) {
+        let identity = fixture.members.identity(&actor, Role::Peer, "peer").unwrap();
+        fixture.liar.announce(victim, &identity, &vote).await;
     }
 
     let expected = format!("the first transaction that differs is {tx_id} at index 0: here VALID");
     eventually("the victim says what differs", TIMEOUT, || async {
-        let alarms = attack.status(1).await.alarms;
+        let alarms = fixture.status(1).await.alarms;
         anyhow::ensure!(
             alarms.iter().any(|alarm| alarm.message.contains(&expected)),
             "{alarms:?}"
@@ -96,24 +96,24 @@ async fn an_outvoted_peer_names_the_first_transaction_and_halts() {
     .await
     .unwrap();
 
-    let batch = attack.batch(0);
-    let payload = attack.liar.continue_story(&mut story, batch);
-    attack.liar.propose(payload, None);
+    let batch = fixture.batch(0);
+    let payload = fixture.liar.continue_story(&mut story, batch);
+    fixture.liar.propose(payload, None);
     // Time to execute that, and to announce an endorsement.
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
-    let heard = attack.liar.heard_from(victim).unwrap().votes;
+    let heard = fixture.liar.heard_from(victim).unwrap().votes;
     assert!(
         heard
             .iter()
             .all(|vote| SignedVote::decode(vote).unwrap().vote.height == 1)
     );
-    let status = attack.status(1).await;
+    let status = fixture.status(1).await;
     assert_eq!((status.applied_height, status.final_height), (1, 0));
 
     // After a fork, a liar can make both honest peers seem outvoted. They must keep their ledgers.
-    attack.network.stop_peer(victim);
-    let started = attack.network.try_start_peer(victim, &[]);
-    assert!(!attack.members.home(victim, "peer").join("data/damaged").exists());
+    fixture.network.stop_peer(victim);
+    let started = fixture.network.try_start_peer(victim, &[]);
+    assert!(!fixture.members.home(victim, "peer").join("data/damaged").exists());
     started.unwrap();
-    assert!(attack.status(1).await.applied_height >= 1);
+    assert!(fixture.status(1).await.applied_height >= 1);
 }

@@ -10,7 +10,7 @@ use futures::future::join_all;
 
 const QUOTA: usize = 64 << 20;
 
-fn approval(attack: &Attack, admin: &Identity, nonce: u64, argument: Vec<u8>) -> Envelope {
+fn approval(fixture: &Attack, admin: &Identity, nonce: u64, argument: Vec<u8>) -> Envelope {
     let call = Call {
         chaincode: GOVERNANCE.to_owned(),
         function: function::APPROVE.to_owned(),
@@ -18,7 +18,7 @@ fn approval(attack: &Attack, admin: &Identity, nonce: u64, argument: Vec<u8>) ->
     };
     let nonce = u128::from(nonce).to_be_bytes();
     Envelope::Request(SignedRequest::sign(
-        attack.members.digest(),
+        fixture.members.digest(),
         0,
         nonce,
         5000,
@@ -28,16 +28,16 @@ fn approval(attack: &Attack, admin: &Identity, nonce: u64, argument: Vec<u8>) ->
 }
 
 /// As the leader, the actor orders padded approvals until its admins have nearly used three quotas. Returns the height.
-async fn use_up_quota(attack: &Attack, admin: &Identity) -> u64 {
-    let (mut story, mut left) = (attack.liar.beginning.clone(), 3 * QUOTA - 20_000);
+async fn use_up_quota(fixture: &Attack, admin: &Identity) -> u64 {
+    let (mut story, mut left) = (fixture.liar.beginning.clone(), 3 * QUOTA - 20_000);
     while left > 1000 {
-        let request = approval(attack, admin, story.height, vec![0; left.min(4_000_000)]);
+        let request = approval(fixture, admin, story.height, vec![0; left.min(4_000_000)]);
         left = left.saturating_sub(request.size() + 256);
-        let payload = attack
+        let payload = fixture
             .liar
             .continue_story(&mut story, (request, admin.certificate().der().to_vec()));
-        attack.liar.propose(payload, None);
-        attack
+        fixture.liar.propose(payload, None);
+        fixture
             .until("it is final", TIMEOUT, |all| {
                 all.iter().all(|one| one.final_height == story.height)
             })
@@ -49,16 +49,16 @@ async fn use_up_quota(attack: &Attack, admin: &Identity) -> u64 {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "long"]
 async fn decisions_with_new_certificates_at_the_end_of_a_quota_cost_the_leader_nothing() {
-    let mut attack = Attack::start_with(&["--limit", &format!("actor_daily_bytes={QUOTA}")]).await;
-    let admin = attack.members.identity(ACTOR, Role::Admin, "admin").unwrap();
-    let filled = use_up_quota(&attack, &admin).await;
-    attack.liar.stop().await;
+    let mut fixture = Attack::start_with(&["--limit", &format!("actor_daily_bytes={QUOTA}")]).await;
+    let admin = fixture.members.identity(ACTOR, Role::Admin, "admin").unwrap();
+    let filled = use_up_quota(&fixture, &admin).await;
+    fixture.liar.stop().await;
 
     let decide = async |nonce: u64| {
-        let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
-        let key = attack.another_identity(admin.certificate().member().clone(), validity);
+        let validity = Validity::days(jiff::Timestamp::now(), 1);
+        let key = fixture.another_identity(admin.certificate().member().clone(), validity);
         let request = approval(
-            &attack,
+            &fixture,
             &key,
             nonce,
             Decision {
@@ -66,7 +66,7 @@ async fn decisions_with_new_certificates_at_the_end_of_a_quota_cost_the_leader_n
             }
             .encode(),
         );
-        let client = attack.members.only(&key, HONEST[0]).unwrap();
+        let client = fixture.members.only(&key, HONEST[0]).unwrap();
         let answer = client.submit(request.encode().into()).await;
         answer.is_err_and(|error| error.to_string().contains("may write in a day"))
     };
@@ -76,10 +76,10 @@ async fn decisions_with_new_certificates_at_the_end_of_a_quota_cost_the_leader_n
         }
         assert!(first < 2000, "the quota does not stop the decisions");
     }
-    let last = attack.status(0).await.final_height;
+    let last = fixture.status(0).await.final_height;
     assert!(last > filled);
     for height in filled + 1..=last {
-        let block = Block::decode(&attack.readers[0].block(height).await.unwrap().block).unwrap();
+        let block = Block::decode(&fixture.readers[0].block(height).await.unwrap().block).unwrap();
         assert!(
             block.outcomes().all(|outcome| !outcome.refused),
             "block {height} has a refused envelope"

@@ -13,55 +13,55 @@ const HOUR: i64 = 3_600 * SECOND;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn blocks_dated_before_their_parent_or_after_the_clock_do_not_come_to_be() {
-    let mut attack = Attack::start("majority").await;
-    let mut story = attack.liar.beginning.clone();
-    let batch = attack.batch(0);
-    let payload = attack.liar.continue_story(&mut story, batch);
-    attack.liar.propose(payload, None);
+    let mut fixture = Attack::start("majority").await;
+    let mut story = fixture.liar.beginning.clone();
+    let batch = fixture.batch(0);
+    let payload = fixture.liar.continue_story(&mut story, batch);
+    fixture.liar.propose(payload, None);
     let first = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 1);
-    attack.until("the first block", TIMEOUT, first).await;
+    fixture.until("the first block", TIMEOUT, first).await;
 
     // Before the block below: it is committed, and void on both. Its batch may come again.
-    let batch = attack.batch(0);
-    let dated_back = attack.liar.sign(&story, story.time_nano - 1, batch.clone());
+    let batch = fixture.batch(0);
+    let dated_back = fixture.liar.sign(&story, story.time_nano - 1, batch.clone());
     let payload = PackedProposal::pack(&dated_back).encode();
-    attack.liar.propose(payload.into(), None);
-    attack.both_log("a committed proposal is void");
-    assert_eq!(attack.outcome().await.finals, [1, 1]);
+    fixture.liar.propose(payload.into(), None);
+    fixture.both_log("a committed proposal is void");
+    assert_eq!(fixture.outcome().await.finals, [1, 1]);
     story.entry += 1;
-    let payload = attack.liar.continue_story(&mut story, batch);
-    attack.liar.propose(payload, None);
+    let payload = fixture.liar.continue_story(&mut story, batch);
+    fixture.liar.propose(payload, None);
     let second = |all: &[StatusReply; 2]| all.iter().all(|one| one.final_height == 2);
-    attack.until("the second block", TIMEOUT, second).await;
+    fixture.until("the second block", TIMEOUT, second).await;
 
     // Further ahead than the clocks may drift: it is not appended, and its leader is heard no more.
-    let drift_ms = i64::try_from(attack.members.config().limits.clock_drift_ms).unwrap();
-    let batch = attack.batch(1);
+    let drift_ms = i64::try_from(fixture.members.config().limits.clock_drift_ms).unwrap();
+    let batch = fixture.batch(1);
     let ahead = now_nano() + drift_ms * 1_000_000 + 60 * SECOND;
-    let early = attack.liar.sign(&story, ahead, batch);
+    let early = fixture.liar.sign(&story, ahead, batch);
     let payload = PackedProposal::pack(&early).encode();
-    attack.liar.propose(payload.into(), None);
-    attack.both_log("ahead of this peer's clock");
-    assert_eq!(attack.outcome().await.finals, [2, 2]);
-    attack.the_honest_go_on(0).await;
-    assert_eq!(attack.outcome().await.finals, [3, 3]);
-    attack.nobody_is_convicted();
+    fixture.liar.propose(payload.into(), None);
+    fixture.both_log("ahead of this peer's clock");
+    assert_eq!(fixture.outcome().await.finals, [2, 2]);
+    fixture.the_honest_go_on(0).await;
+    assert_eq!(fixture.outcome().await.finals, [3, 3]);
+    fixture.nobody_is_convicted();
 }
 
 /// The first honest peer's clock is two hours ahead.
 async fn with_a_fast_clock() -> (Attack, HostClock) {
-    let (mut attack, clock) = (Attack::start("majority").await, HostClock::new());
-    attack.network.stop_peer(HONEST[0]);
+    let (mut fixture, clock) = (Attack::start("majority").await, HostClock::new());
+    fixture.network.stop_peer(HONEST[0]);
     clock.set(2 * HOUR / SECOND);
-    attack.network.start_peer_with_clock(HONEST[0], &clock);
-    attack.liar.others_vote().await;
-    (attack, clock)
+    fixture.network.start_peer_with_clock(HONEST[0], &clock);
+    fixture.liar.others_vote().await;
+    (fixture, clock)
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_with_a_fast_clock_takes_no_term_that_the_other_refuses() {
-    let (mut attack, clock) = with_a_fast_clock().await;
-    let (liar, ahead) = (&attack.liar, now_nano() + HOUR);
+    let (mut fixture, clock) = with_a_fast_clock().await;
+    let (liar, ahead) = (&fixture.liar, now_nano() + HOUR);
     let ask = |actor, term: i64| {
         let body = forge::vote_request(term.unsigned_abs(), liar.raft_id).unwrap();
         liar.send(actor, liar.raft_id, MessageKind::Vote, body)
@@ -83,64 +83,64 @@ async fn a_peer_with_a_fast_clock_takes_no_term_that_the_other_refuses() {
             .iter()
             .any(|alarm| alarm.message.contains("synchronise the clocks"))
     };
-    attack
+    fixture
         .until("both warn", TIMEOUT, |all| all.iter().all(warns))
         .await;
     clock.set(0);
-    attack
+    fixture
         .until("the alarms end", TIMEOUT, |all| !all.iter().any(warns))
         .await;
-    attack.the_honest_go_on(0).await;
+    fixture.the_honest_go_on(0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_accepts_the_time_of_a_block_that_only_a_fast_clock_has_allowed() {
-    let (mut attack, clock) = with_a_fast_clock().await;
-    attack.liar.sign_no_votes();
-    let (batch, ahead) = (attack.batch(0), now_nano() + HOUR);
-    let block = attack.liar.sign(&attack.liar.beginning, ahead, batch);
+    let (mut fixture, clock) = with_a_fast_clock().await;
+    fixture.liar.sign_no_votes();
+    let (batch, ahead) = (fixture.batch(0), now_nano() + HOUR);
+    let block = fixture.liar.sign(&fixture.liar.beginning, ahead, batch);
     let entries = vec![Some(PackedProposal::pack(&block).encode().into())];
-    attack.liar.append(HONEST[0], entries, true).await;
-    attack
+    fixture.liar.append(HONEST[0], entries, true).await;
+    fixture
         .until_one(0, "it is executed", |status| status.applied_height == 1)
         .await;
-    attack.liar.stop().await;
+    fixture.liar.stop().await;
     clock.set(0);
     let named = format!("its time {} is", rfc3339(ahead));
     wait_until("the other refuses it", TIMEOUT, || {
-        attack.network.peer_log(HONEST[1]).contains(&named).then_some(())
+        fixture.network.peer_log(HONEST[1]).contains(&named).then_some(())
     });
 
-    attack.network.stop_peer(HONEST[1]);
+    fixture.network.stop_peer(HONEST[1]);
     let accepting = ["--accept-time", &rfc3339(ahead)];
-    attack.network.try_start_peer(HONEST[1], &accepting).unwrap();
-    attack.the_honest_go_on(1).await;
+    fixture.network.try_start_peer(HONEST[1], &accepting).unwrap();
+    fixture.the_honest_go_on(1).await;
     let warns = |one: &StatusReply| {
         one.alarms
             .iter()
             .any(|alarm| alarm.message.contains("quotas do not refill"))
     };
-    attack
+    fixture
         .until("both warn", TIMEOUT, |all| all.iter().all(warns))
         .await;
     // The ledger has reached that time, so the option is not needed again.
-    attack.network.stop_peer(HONEST[1]);
-    attack.network.start_peer(HONEST[1]);
-    attack.the_honest_go_on(1).await;
+    fixture.network.stop_peer(HONEST[1]);
+    fixture.network.start_peer(HONEST[1]);
+    fixture.the_honest_go_on(1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fast_clock_takes_no_early_block_when_one_of_five_is_away() {
-    let (mut attack, clock) = (
+    let (mut fixture, clock) = (
         Attack::start_among(&["fourth", "fifth"], &[]).await,
         HostClock::new(),
     );
-    attack.network.stop_peer("fifth");
-    attack.network.stop_peer(HONEST[0]);
+    fixture.network.stop_peer("fifth");
+    fixture.network.stop_peer(HONEST[0]);
     clock.set(2 * HOUR / SECOND);
-    attack.network.start_peer_with_clock(HONEST[0], &clock);
-    let batch = attack.batch(0);
-    let (liar, term, me) = (&attack.liar, attack.liar.term(), attack.liar.raft_id);
+    fixture.network.start_peer_with_clock(HONEST[0], &clock);
+    let batch = fixture.batch(0);
+    let (liar, term, me) = (&fixture.liar, fixture.liar.term(), fixture.liar.raft_id);
     let block = liar.sign(&liar.beginning, now_nano() + HOUR, batch);
     let entries = vec![Some(PackedProposal::pack(&block).encode().into())];
     let append = forge::append((term, me), (term, me, liar.beginning.entry), entries, true).unwrap();
@@ -148,7 +148,7 @@ async fn a_fast_clock_takes_no_early_block_when_one_of_five_is_away() {
         let answer = liar
             .send(HONEST[0], me, MessageKind::AppendEntries, append.clone())
             .await;
-        assert_eq!(attack.status(0).await.applied_height, 0);
+        assert_eq!(fixture.status(0).await.applied_height, 0);
         anyhow::ensure!(answer.is_err_and(|status| status.message().contains("no majority")));
         Ok(())
     })

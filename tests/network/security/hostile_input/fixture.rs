@@ -5,7 +5,7 @@ use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::{Member, Role};
 use e2l_tests::{Members, Network, TIMEOUT, TestCollector, event, eventually};
 use e2l_transport::wire;
-use time::OffsetDateTime;
+use jiff::Timestamp;
 
 /// What must not change.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -132,7 +132,7 @@ pub fn member(actor: &str, role: Role, name: &str) -> Member {
 
 /// From now on.
 pub fn valid() -> Validity {
-    Validity::days(OffsetDateTime::now_utc(), 1)
+    Validity::days(Timestamp::now(), 1)
 }
 
 /// A certificate with its key, through the files that a process reads.

@@ -237,7 +237,7 @@ async fn a_batch_whose_certificate_expires_in_the_pool_is_not_ordered() {
         .find(|actor| *actor != leader)
         .unwrap();
     let mut validity = valid();
-    validity.not_after = time::OffsetDateTime::now_utc() + time::Duration::seconds(8);
+    validity.not_after = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(8);
     let identity = fixture.issue(follower, Role::Collector, "brief", validity);
     let client = members.only(&identity, follower).unwrap();
     let mut collector = TestCollector::new(identity.into(), client, members.digest());

@@ -5,8 +5,8 @@ use e2l_identity::{Authority, Identity, Validity};
 use e2l_ledger::Role;
 use e2l_tests::{Network, TestCollector, event};
 use e2l_transport::ClientError;
+use jiff::{SignedDuration, Timestamp};
 use std::sync::Arc;
-use time::{Duration, OffsetDateTime};
 
 /// Whoever calls with it learns why it is refused.
 async fn is_refused(fixture: &Target, what: &str, identity: &Identity, says: &str) {
@@ -60,10 +60,10 @@ async fn a_network_of_the_same_names_is_another_network() {
 #[tokio::test(flavor = "multi_thread")]
 async fn certificates_of_this_network_that_do_not_hold_now_are_refused() {
     let mut fixture = Target::start().await;
-    let now = OffsetDateTime::now_utc();
+    let now = Timestamp::now();
     let time = |from: i64, to: i64| Validity {
-        not_before: now + Duration::hours(from),
-        not_after: now + Duration::hours(to),
+        not_before: now + SignedDuration::from_hours(from),
+        not_after: now + SignedDuration::from_hours(to),
     };
     let out_of_time = "expired or not valid yet: get a new one";
     let unknown = "the authority of our certificate is not known";

@@ -14,7 +14,7 @@ use crate::commands::demo::{DemoSource, own_name};
 use crate::error::{CliError, CliResult};
 use crate::output::{Style, Terminal};
 use crate::say;
-use crate::settings::{Global, Surroundings, network_flag};
+use crate::settings::{Environment, Global, network_flag};
 use e2l_chaincode_builder::SourceTree;
 use e2l_devnet::StopSignal;
 use network::DevNetwork;
@@ -44,7 +44,7 @@ pub struct DevArgs {
 /// # Errors
 /// The directory holds no crate, or the network is not a local development network or does not start. With
 /// `--once` also: the contract does not compile, fails its tests, or cannot be deployed.
-pub async fn dev(args: &DevArgs, global: &Global, around: &Surroundings<'_>) -> CliResult<()> {
+pub async fn dev(args: &DevArgs, global: &Global, around: &Environment<'_>) -> CliResult<()> {
     let directory = args.source.directory();
     let source = SourceTree::read(&directory).map_err(|error| {
         CliError::usage(

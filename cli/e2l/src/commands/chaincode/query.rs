@@ -4,7 +4,7 @@ use super::{QueryArgs, prepare, shown};
 use crate::error::{CliError, CliResult};
 use crate::output::{Format, sanitise_json, stamp};
 use crate::session::Session;
-use e2l_client::{AgreementError, Said};
+use e2l_client::{AgreementError, PeerAnswer};
 
 pub(super) async fn query(session: &Session, args: &QueryArgs) -> CliResult<()> {
     let (chaincode, argument) = prepare(session, &args.call, "query").await?;
@@ -67,7 +67,7 @@ fn disagreement(error: AgreementError) -> CliError {
 const EXCERPT: usize = 160;
 
 /// Describes one peer's answer or refusal in one line.
-fn statement(said: &Said) -> String {
+fn statement(said: &PeerAnswer) -> String {
     let words = match &said.answer {
         Ok(reply) => {
             let text = shown(&reply.output);

@@ -1,6 +1,6 @@
 //! Answers the console's queries with the commands' own functions.
 
-use crate::commands::history::receipt::TransactionStart;
+use crate::commands::history::receipt::TransactionPrefix;
 use crate::commands::statement::bill_html;
 use crate::commands::status::{collectors, incidents, peers};
 use crate::commands::usage;
@@ -97,7 +97,7 @@ impl Backend for SessionBackend {
 
     fn transaction_id<'a>(&'a self, prefix: &'a str) -> Reply<'a, Option<Digest>> {
         reply(async move {
-            let Ok(start) = TransactionStart::parse(prefix) else {
+            let Ok(start) = TransactionPrefix::parse(prefix) else {
                 return Ok(None);
             };
             match start.whole(&self.0).await {

@@ -8,7 +8,7 @@ use crate::contracts::genesis::TermsOptions;
 use crate::error::CliResult;
 use crate::output::Style;
 use crate::session::{Session, say_wrapped};
-use crate::settings::{Global, Place, Settings, Surroundings};
+use crate::settings::{Environment, Global, IdentitySource, Settings};
 use e2l_devnet::{ACTORS, DaemonSpec, LocalNetwork, NetworkDir, StopSignal};
 use e2l_ledger::Role;
 use e2l_transport::wire::StatusReply;
@@ -65,12 +65,12 @@ pub async fn start(args: &DemoArgs, global: &Global, stop: &StopSignal) -> CliRe
 
 pub(super) fn settings(network: &NetworkDir, global: &Global) -> CliResult<Settings> {
     let variable = |name: &str| std::env::var(name).ok().filter(|_| name == "E2L_OUTPUT");
-    let around = Surroundings {
+    let around = Environment {
         variable: &variable,
         directory: Path::new("."),
     };
     Ok(Settings {
-        place: Place::Network(network.clone()),
+        place: IdentitySource::Network(network.clone()),
         actor: global.actor.clone(),
         format: global.format(&around)?,
         timeout: Duration::from_secs(5),

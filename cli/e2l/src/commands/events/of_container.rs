@@ -64,7 +64,7 @@ pub async fn events(
 /// Reads the container's events up to `height` from its histories.
 async fn past(session: &Session, filter: &wire::EventFilter, height: u64) -> CliResult<wire::EventsReply> {
     let verifier = session.verifier()?;
-    verifier.may_be_newest(height)?;
+    verifier.check_not_behind(height)?;
     let (_, block) = verifier.block(height).await?;
     let reader = Reader::new(session, EVENTS_CONTRACT, true);
     let (wanted, mut ids) = (filter.collector.as_str(), filter.container_ids.clone());

@@ -15,12 +15,12 @@ use std::path::Path;
 
 /// A transaction id or a prefix of one, in hexadecimal.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TransactionStart(String);
+pub struct TransactionPrefix(String);
 
 /// Shortest accepted prefix, in hexadecimal digits.
 const LEAST_DIGITS: usize = 8;
 
-impl TransactionStart {
+impl TransactionPrefix {
     /// Parses an id or prefix. It may end in `…`, as tables print it.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let digits = text.trim_end_matches('…').to_ascii_lowercase();
@@ -66,13 +66,14 @@ impl TransactionStart {
 /// The peer knows no such final transaction, which does not prove its absence, or the receipt is not valid.
 pub(super) async fn run(
     session: &Session,
-    transaction: &TransactionStart,
+    transaction: &TransactionPrefix,
     file_path: Option<&Path>,
 ) -> CliResult<()> {
     let id = transaction.whole(session).await?;
     let received = session.verifier()?.receipt(&id).await;
     let (receipt, proven) = received.map_err(|error| not_received(&id.to_string(), error))?;
-    let file = ProofFile::of_receipt(session.network(), &receipt, &proven).resting_on(session.anchor());
+    let file =
+        ProofFile::of_receipt(session.network(), &receipt, &proven).with_config_changes(session.anchor());
     if let Some(path) = file_path {
         file.check_complete(session.anchor())?;
         file.write(path)?;
@@ -157,11 +158,11 @@ mod tests {
 
     #[test]
     fn what_a_narrow_table_shows_of_an_id_is_enough() {
-        let start = TransactionStart::parse("3FA9C0DE12…").unwrap();
-        assert_eq!(start, TransactionStart("3fa9c0de12".to_owned()));
+        let start = TransactionPrefix::parse("3FA9C0DE12…").unwrap();
+        assert_eq!(start, TransactionPrefix("3fa9c0de12".to_owned()));
         let long = "a".repeat(65);
         for wrong in ["", "3fa9c0d", "3fa9c0dg", "web", &long] {
-            assert!(TransactionStart::parse(wrong).is_err(), "{wrong}");
+            assert!(TransactionPrefix::parse(wrong).is_err(), "{wrong}");
         }
     }
 

@@ -7,16 +7,16 @@ pub use renew::RenewArgs;
 
 use crate::error::{CliError, CliResult};
 use crate::output::{Cell, Column, Format, Listing, Style, Table};
-use crate::settings::{Place, Settings};
+use crate::settings::{IdentitySource, Settings};
 use e2l_client::PeerAddress;
 use e2l_devnet::CollectorFile;
 use e2l_devnet::{NetworkDir, read_genesis};
 use e2l_devnet::{write_collector_file, write_profile};
 use e2l_identity::{Authority, IdentityError, Validity};
 use e2l_ledger::{Member, Role};
+use jiff::Timestamp;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
-use time::OffsetDateTime;
 
 /// Subcommands of `e2l network cert`.
 #[derive(Debug, Clone, clap::Subcommand)]
@@ -166,8 +166,8 @@ pub fn run(command: &CertCommand, settings: &Settings) -> CliResult<()> {
 
 fn network(settings: &Settings) -> CliResult<&NetworkDir> {
     match &settings.place {
-        Place::Network(network) => Ok(network),
-        Place::Profile(_) => Err(CliError::usage(
+        IdentitySource::Network(network) => Ok(network),
+        IdentitySource::Profile(_) => Err(CliError::usage(
             "a profile holds no certificate authority",
             "use --network DIR, the directory that holds actors/NAME/ca, or name the authority's directory",
         )),
@@ -176,7 +176,7 @@ fn network(settings: &Settings) -> CliResult<&NetworkDir> {
 
 fn make_authority(args: &AuthorityArgs, settings: &Settings) -> CliResult<()> {
     let actor = network(settings)?.actor(settings.actor.as_deref())?;
-    let validity = Validity::days(OffsetDateTime::now_utc(), args.days);
+    let validity = Validity::days(Timestamp::now(), args.days);
     let refused = |error| refuse(error, &args.out);
     let (authority, stem) = match args.enrolment {
         true => (Authority::create_for_enrolment(actor, validity), "enrolment"),
@@ -196,8 +196,10 @@ fn make_authority(args: &AuthorityArgs, settings: &Settings) -> CliResult<()> {
 fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
     let home = Membership::of(settings)?;
     let admin = match &settings.place {
-        Place::Network(network) => renew::read(&network.identity_files(&home.actor, Role::Admin).0).ok(),
-        Place::Profile(_) => None,
+        IdentitySource::Network(network) => {
+            renew::read(&network.identity_files(&home.actor, Role::Admin).0).ok()
+        }
+        IdentitySource::Profile(_) => None,
     };
     let authority = issuer::authority(settings, &home.actor, args.authority.as_deref(), admin.as_ref())?;
     let role = args.role.role();
@@ -206,7 +208,7 @@ fn issue(args: &IssueArgs, settings: &Settings) -> CliResult<()> {
         role,
         name: args.name.clone(),
     };
-    let validity = Validity::days(OffsetDateTime::now_utc(), args.days);
+    let validity = Validity::days(Timestamp::now(), args.days);
     let stem = role.as_str();
     let refused = |error| refuse(error, &args.out);
     let issued = authority.issue(&home.network, &member, validity, &[]);
@@ -235,7 +237,7 @@ impl Membership {
     /// Reads actor and network from the network directory, or from the profile's certificate.
     fn of(settings: &Settings) -> CliResult<Self> {
         match &settings.place {
-            Place::Network(network) => {
+            IdentitySource::Network(network) => {
                 let actor = network.actor(settings.actor.as_deref())?;
                 Ok(Self {
                     actor: actor.to_owned(),
@@ -244,7 +246,7 @@ impl Membership {
                     joined: network.joined_peer(actor, Role::Admin)?,
                 })
             }
-            Place::Profile(profile) => {
+            IdentitySource::Profile(profile) => {
                 let own = renew::read(&profile.certificate)?;
                 Ok(Self {
                     actor: own.member().actor.clone(),

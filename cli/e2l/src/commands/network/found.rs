@@ -43,7 +43,7 @@ pub struct PrepareArgs {
     pub address: Option<String>,
     /// Take part as an auditor: your peer verifies everything, but has no vote
     #[arg(long, requires = "address")]
-    pub observer: bool,
+    pub auditor: bool,
     /// Join the network of this genesis; compare its hash with several actors
     #[arg(long, value_name = "FILE")]
     pub genesis: Option<PathBuf>,
@@ -107,7 +107,7 @@ pub fn prepare(args: &PrepareArgs, actor: Option<String>) -> CliResult<()> {
     let plan = ActorPlan {
         name,
         peer_address: args.address.clone(),
-        votes: !args.observer,
+        votes: !args.auditor,
         collectors: 0,
     };
     let file = e2l_devnet::prepare(&args.dir, &network, &plan, genesis.is_some())?;

@@ -18,7 +18,7 @@ mod tests;
 use crate::error::{CliError, CliResult};
 use crate::output::shell_quote;
 use crate::session::Session;
-use crate::settings::{Place, Settings};
+use crate::settings::{IdentitySource, Settings};
 use crate::values::peer_address::peer_address;
 use crate::{say, unix_now_nano};
 use draft::Draft;
@@ -85,7 +85,7 @@ impl ResumeArgs {
     /// The options do not identify one peer.
     pub fn peer_config(&self, settings: &Settings) -> CliResult<PathBuf> {
         match (&settings.place, &self.peer_config) {
-            (Place::Network(network), _)
+            (IdentitySource::Network(network), _)
                 if matches!(self.step, Step::Sign { .. })
                     && settings.actor.is_none()
                     && network.actors().len() > 1 =>
@@ -96,11 +96,11 @@ impl ResumeArgs {
                 ))
             }
             (_, Some(file)) => Ok(file.clone()),
-            (Place::Network(network), None) => {
+            (IdentitySource::Network(network), None) => {
                 let actor = network.actor(settings.actor.as_deref())?;
                 Ok(network.actor_dir(actor).join("peer/peer.toml"))
             }
-            (Place::Profile(_), None) => Err(CliError::usage(
+            (IdentitySource::Profile(_), None) => Err(CliError::usage(
                 "a profile does not say where your peer's files are",
                 "add --peer-config FILE",
             )),

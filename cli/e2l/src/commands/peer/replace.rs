@@ -8,7 +8,7 @@ use e2l_client::{LedgerClient, PeerAddress};
 use e2l_devnet::write_signer_file;
 use e2l_identity::{create_signing_key, read_signing_key};
 use e2l_ledger::governance::Change;
-use e2l_ledger::{Member, PeerPlace, PublicKey};
+use e2l_ledger::{Member, NewPeer, PublicKey};
 use futures::future::join_all;
 use std::io::Write;
 use std::path::Path;
@@ -42,7 +42,7 @@ pub(super) async fn run(
     let mut peers = Vec::from_iter(client.peers());
     peers.sort_by_key(|peer| peer.actor == actor);
     let session = &session.with_client(client.with_peers(peers)?);
-    let peer = PeerPlace {
+    let peer = NewPeer {
         name: name.to_owned(),
         address: address.to_owned(),
         signing_key: new_signing_key(session, key_file)?,

@@ -87,9 +87,6 @@ pub struct ApproveArgs {
     /// Build this contract source first, and approve only if it gives the proposed component
     #[arg(long, value_name = "SOURCE_DIR")]
     rebuild: Option<PathBuf>,
-    /// Approve even if a thief keeps rejecting in your actor's name. Let all other actors approve first
-    #[arg(long)]
-    override_rejections: bool,
 }
 
 /// Parses a full proposal id. A prefix is not enough for a decision: a proposer can make two proposals whose
@@ -131,7 +128,7 @@ pub async fn run(session: &Session, command: &ProposalCommand) -> CliResult<()> 
             if let Some(source) = &args.rebuild {
                 rebuild::check(session, id, source).await?;
             }
-            let stance = match args.override_rejections {
+            let stance = match session.allows(crate::Override::OwnRejections) {
                 true => Stance::Override,
                 false => Stance::Approve,
             };

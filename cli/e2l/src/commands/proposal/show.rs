@@ -7,7 +7,7 @@ use crate::error::CliResult;
 use crate::output::{Format, display_width, sanitise, sanitise_json, stamp};
 use crate::session::Session;
 use e2l_ledger::governance::{Change, ProposalRecord, ProposalStatus};
-use e2l_ledger::{Digest, InForce, Limits, PeerPlace};
+use e2l_ledger::{Digest, InForce, Limits, NewPeer};
 use futures::{StreamExt, TryStreamExt};
 use serde_json::{Value, json};
 use std::io::Write;
@@ -248,7 +248,7 @@ fn details(change: &Change, before: Option<&InForce>) -> Vec<String> {
     }
 }
 
-fn signing_key(peer: &PeerPlace) -> String {
+fn signing_key(peer: &NewPeer) -> String {
     format!("signing key {}", peer.signing_key)
 }
 

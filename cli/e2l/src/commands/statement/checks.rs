@@ -48,7 +48,7 @@ pub(super) fn check_as_issued(
     name: &StatementName,
     (record, statement): &(Record, Statement),
 ) -> CliResult<()> {
-    if let Some(awaited) = record.not_waited_for(statement) {
+    if let Some(awaited) = record.unawaited_collector(statement) {
         return Err(CliError::refused(
             format!("{name} was issued before {awaited} had reported up to its end"),
             "do not pay it: object with `e2l statement dispute`",

@@ -7,17 +7,20 @@ use crate::output::{csv_header, csv_row};
 use crate::session::Session;
 use e2l_billing::focus::{self, Status};
 use e2l_billing::{Record, Statement, StatementFile};
-use e2l_reader::{Keeping, Verifier};
+use e2l_reader::{RecordingSource, Verifier};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 /// A client that keeps every proof that it receives, for the statement's file.
-pub(super) type Source = Keeping<e2l_client::LedgerClient>;
+pub(super) type Source = RecordingSource<e2l_client::LedgerClient>;
 
 /// Creates a verifier that keeps its proofs. It starts from the genesis alone, as the file's receiver will.
 pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
     let anchor = session.fresh_anchor();
-    session.since_checkpoint(Verifier::new(Keeping::new(session.client().clone()), anchor))
+    session.since_checkpoint(Verifier::new(
+        RecordingSource::new(session.client().clone()),
+        anchor,
+    ))
 }
 
 /// The file that `--out` names for a statement. Its extension selects the format.

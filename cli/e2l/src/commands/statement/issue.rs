@@ -8,7 +8,7 @@ use crate::commands::tariff::check_statement;
 use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use crate::unix_now_nano;
-use e2l_billing::contract::{Deed, Extra, logs};
+use e2l_billing::contract::{Extra, TariffAction, logs};
 use e2l_billing::{Biller, BillingError, Draft, Record, Statement};
 use e2l_reader::Verifier;
 use e2l_usage::EVENTS_CONTRACT;
@@ -125,7 +125,7 @@ async fn issue(
     let issued = statement
         .issued()
         .ok_or_else(|| CliError::usage("the statement bills no time", "name a later end with --until"))?;
-    let block = send_message(session, &name.tariff, Deed::Issue(issued))
+    let block = send_message(session, &name.tariff, TariffAction::Issue(issued))
         .await?
         .block;
     // Drop the kept proofs that are out of date: the file must prove the issuing, and the blocks since the

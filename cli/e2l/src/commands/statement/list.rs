@@ -26,7 +26,7 @@ pub(super) async fn list(session: &Session, scope: ScopeArgs) -> CliResult<()> {
                 continue;
             };
             let since = record
-                .said_about(number)
+                .messages_about(number)
                 .next_back()
                 .map_or(0, |said| said.time_nano);
             let mut said = record

@@ -134,7 +134,7 @@ fn check_comparable(
     file: &BillFile,
     (record, statement): (&Record, &Statement),
 ) -> CliResult<()> {
-    let awaited = record.not_waited_for(statement);
+    let awaited = record.unawaited_collector(statement);
     if let Some(awaited) = awaited.or_else(|| statement.awaited_at(unix_now_nano()).next()) {
         return Err(CliError::refused(
             format!(

@@ -23,7 +23,7 @@ pub fn statement(session: &Session, shown: &Statement, record: Option<&Record>) 
     let mut out = std::io::stdout().lock();
     let said = record
         .into_iter()
-        .flat_map(|record| record.said_about(shown.number));
+        .flat_map(|record| record.messages_about(shown.number));
     let state = record.and_then(|record| record.state_of(shown.number));
     let state = state.map_or_else(|| "draft".to_owned(), |state| state.to_string());
     if session.format() != Format::Table {

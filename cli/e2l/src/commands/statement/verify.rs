@@ -7,7 +7,7 @@ use crate::error::{CliError, CliResult};
 use crate::files::checkpoint;
 use crate::output::{Format, Terminal, quoted, sanitise, sanitise_json, short_stamp};
 use crate::session::Session;
-use e2l_billing::{NotValid, StatementFile, Verified};
+use e2l_billing::{InvalidStatement, StatementFile, Verified};
 use e2l_ledger::proof::Anchor;
 use e2l_reader::Checkpoint;
 use e2l_reader::proof_file::difference;
@@ -46,7 +46,7 @@ pub fn verify_statement(
     {
         return Err(not_valid(
             file,
-            &NotValid::Unproven("it is from a different chain than your checkpoint".to_owned()),
+            &InvalidStatement::Unproven("it is from a different chain than your checkpoint".to_owned()),
         ));
     }
     customer
@@ -74,7 +74,8 @@ pub fn verify_statement(
     }
     let mut out = std::io::stdout().lock();
     if format != Format::Table {
-        let said = |said: &e2l_billing::Said| json!({ "by": said.by.to_string(), "height": said.height });
+        let said =
+            |said: &e2l_billing::TariffMessage| json!({ "by": said.by.to_string(), "height": said.height });
         let verdict = json!({
             "valid": true, "reservations": reservations, "kind": "statement", "statement": statement, "issued": verified.issued.as_ref().map(said),
             "height": verified.block.height, "signed_by": verified.signed_by, "is_own_agreement": customer.is_some(),
@@ -116,7 +117,8 @@ fn facts(
     verified: &Verified,
     (checkpoint, is_own): (Option<Checkpoint>, bool),
 ) -> Vec<(&'static str, String)> {
-    let said = |said: &e2l_billing::Said| format!("by {}, {} UTC", said.by, short_stamp(said.time_nano));
+    let said =
+        |said: &e2l_billing::TariffMessage| format!("by {}, {} UTC", said.by, short_stamp(said.time_nano));
     let mut facts = vec![(
         "issued",
         verified
@@ -193,15 +195,15 @@ fn check_agreements(verified: &Verified, anchor: &Anchor, customer: &Session) ->
     Ok(())
 }
 
-fn not_valid(file: &StatementFile, error: &NotValid) -> CliError {
+fn not_valid(file: &StatementFile, error: &InvalidStatement) -> CliError {
     let why = match error {
-        NotValid::Version(_) => {
+        InvalidStatement::Version(_) => {
             return CliError::usage(
                 error.to_string(),
                 "use the release of e2l that has written it, or a later one",
             );
         }
-        NotValid::Other(recomputed) => match difference(&json!(file.statement), &json!(recomputed)) {
+        InvalidStatement::Other(recomputed) => match difference(&json!(file.statement), &json!(recomputed)) {
             Some((field, claimed, proven)) => format!(
                 "it says that `{field}` is {}, but its proofs give {}",
                 quoted(claimed),
@@ -209,7 +211,7 @@ fn not_valid(file: &StatementFile, error: &NotValid) -> CliError {
             ),
             None => error.to_string(),
         },
-        NotValid::Page { .. } | NotValid::Unproven(_) => quoted(error),
+        InvalidStatement::Page { .. } | InvalidStatement::Unproven(_) => quoted(error),
     };
     CliError::refused(
         format!("the statement is NOT valid: {why}"),

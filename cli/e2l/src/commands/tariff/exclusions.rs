@@ -6,7 +6,7 @@ use crate::output::{Cell, Column, Listing, Style, Table, short_id};
 use crate::session::Session;
 use crate::unix_now_nano;
 use crate::values::collector_name::collector_name;
-use e2l_billing::contract::{Deed, Exclusion};
+use e2l_billing::contract::{Exclusion, TariffAction};
 use e2l_billing::{Biller, Preview, Record, TariffName, exact, shortened};
 use e2l_client::LedgerClient;
 use serde_json::json;
@@ -73,7 +73,7 @@ pub async fn exclude(
         session.note("dry run: nothing was sent");
         record
     } else {
-        send_message(session, &args.tariff, Deed::Exclude(exclusion.clone())).await?;
+        send_message(session, &args.tariff, TariffAction::Exclude(exclusion.clone())).await?;
         biller.record().await?
     };
     if record
@@ -111,7 +111,7 @@ async fn preview(
 
 /// Takes back the caller's `exclude`.
 pub async fn include(session: &Session, args: &ExclusionArgs) -> CliResult<()> {
-    send_message(session, &args.tariff, Deed::Include(args.exclusion())).await?;
+    send_message(session, &args.tariff, TariffAction::Include(args.exclusion())).await?;
     session.note(&format!("the exclusion of {} is taken back", args.exclusion()));
     session.note("the next statement may count these events again: see `e2l statement draft`");
     Ok(())

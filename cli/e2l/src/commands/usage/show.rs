@@ -7,7 +7,7 @@ use crate::reading::event_view::{EventView, Lines};
 use crate::reading::history::Reader;
 use crate::session::Session;
 use e2l_usage::{
-    COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Run, Why,
+    COUNT_FIELDS, Container, End, Gathered, Interval, Key, Line, QUANTITY_FIELDS, Range, Run, Uncertainty,
     line_object, paused, run_fields, run_object,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -164,7 +164,11 @@ fn explain(session: &Session, lines: &[Line]) {
             groups.entry(reasons(line)).or_default().push(&line.group);
         }
     }
-    let contradicts = |line: &Line| line.reasons.iter().any(|why| matches!(why, Why::Contradicted(_)));
+    let contradicts = |line: &Line| {
+        line.reasons
+            .iter()
+            .any(|why| matches!(why, Uncertainty::Contradicted(_)))
+    };
     if lines.iter().any(contradicts) {
         session.note(
             "collectors contradict each other: choose whose recordings count with `--recorded-by ACTOR`",

@@ -5,7 +5,7 @@
 //! the depth of labels are dropped, except those that the collector needs. The result is valid JSON of the
 //! same shape, with a count of the dropped members.
 
-use crate::labels::is_wanted;
+use crate::events::labels::is_wanted;
 use bytes::BytesMut;
 
 /// JSON up to this many bytes is kept unchanged.

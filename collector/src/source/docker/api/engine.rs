@@ -4,11 +4,10 @@ use super::dialect::Dialect;
 use super::endpoint::Endpoint;
 use super::error::{EngineError, Fault};
 use super::http;
-use crate::clock::{Ahead, now_nano};
+use crate::base::clock::{Ahead, now_nano};
 use crate::source::common::identity::{EngineHost, EngineIdentity};
 use bollard::models::{SystemInfo, SystemVersion};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
+use jiff::Timestamp;
 
 /// A container engine's description, from `/version` and `/info`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -123,8 +122,8 @@ impl Engine {
 /// Parses an RFC 3339 time into nanoseconds since the Unix epoch. Returns `None` for an invalid time, and for
 /// the year 1 that Docker writes for "never".
 pub fn nano(text: Option<&str>) -> Option<i64> {
-    let moment = OffsetDateTime::parse(text?, &Rfc3339).ok()?;
-    i64::try_from(moment.unix_timestamp_nanos())
+    let moment = text?.parse::<Timestamp>().ok()?;
+    i64::try_from(moment.as_nanosecond())
         .ok()
         .filter(|nano| *nano > 0)
 }

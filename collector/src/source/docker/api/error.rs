@@ -1,7 +1,7 @@
 //! Errors of requests to Docker or Podman.
 
 use super::endpoint::TIMEOUT;
-use crate::causes::{of_the_system, whole};
+use crate::base::causes::{of_the_system, whole};
 use crate::source::engine_event::LineError;
 use bollard::errors::Error;
 use hyper::StatusCode;

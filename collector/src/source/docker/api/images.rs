@@ -2,7 +2,7 @@
 
 use super::endpoint::Endpoint;
 use super::http;
-use crate::labels::{Labels, bound};
+use crate::events::labels::{Labels, bound};
 use crate::source::common::health::{EngineHealth, RequestKind};
 use crate::source::common::image_labels::{Image, Images};
 use serde::Deserialize;

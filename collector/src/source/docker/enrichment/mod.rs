@@ -10,11 +10,11 @@ pub(super) mod probes;
 
 use super::api::endpoint::Endpoint;
 use super::api::inspection;
-use crate::clock::now_nano;
+use crate::base::clock::now_nano;
 use crate::reconcile::Inspected;
 use crate::source::common::health::{EngineHealth, RequestKind};
 use crate::source::common::intake::{Outlet, Waiting};
-use crate::source::interface::{Given, Sourced};
+use crate::source::interface::{SourceItem, Sourced};
 use conflict::conflict;
 use e2l_ledger::attributes::CONFLICT;
 use futures::StreamExt;
@@ -34,7 +34,7 @@ pub async fn run(
     health: EngineHealth,
     mut probes: Option<Probes>,
     mut outlet: Outlet,
-    events: mpsc::Sender<Given>,
+    events: mpsc::Sender<SourceItem>,
 ) {
     let mut queue: InspectionQueue<Waiting> = InspectionQueue::default();
     let mut inspections = FuturesUnordered::new();
@@ -55,7 +55,7 @@ pub async fn run(
             Some((id, seen)) = inspections.next() => {
                 probes.iter_mut().for_each(|probes| probes.learn(&id, seen.as_ref()));
                 queue.finish(&id, |waiting| match (&mut waiting.given, &seen) {
-                    (Given::Event(sourced), Some(seen)) if inspection::needs_facts(&sourced.event) => add_facts(sourced, seen),
+                    (SourceItem::Event(sourced), Some(seen)) if inspection::needs_facts(&sourced.event) => add_facts(sourced, seen),
                     _ => {}
                 });
             }
@@ -75,8 +75,8 @@ pub async fn run(
 }
 
 /// Returns the id of the container that must be inspected before this item is passed on, if any.
-fn to_inspect(given: &Given, probes: Option<&Probes>) -> Option<String> {
-    let Given::Event(Sourced { event, .. }) = given else {
+fn to_inspect(given: &SourceItem, probes: Option<&Probes>) -> Option<String> {
+    let SourceItem::Event(Sourced { event, .. }) = given else {
         return None;
     };
     let is_needed =

@@ -4,9 +4,9 @@
 //! Docker reports a probe as an `exec` of the health check's command line. Podman reports the container's
 //! health after each probe.
 
+use crate::base::stats::SharedStats;
 use crate::reconcile::Inspected;
-use crate::source::interface::{Given, LeftOut};
-use crate::stats::SharedStats;
+use crate::source::interface::{LeftOut, SourceItem};
 use e2l_ledger::attributes::PROBES;
 use e2l_ledger::event::{Event, EventKind, is_probe};
 use std::collections::HashMap;
@@ -92,9 +92,9 @@ impl Probes {
 
     /// Replaces a probe's event by its fingerprint. The container's next recorded event says how many probes
     /// there were.
-    pub fn filter(&mut self, mut given: Given) -> Given {
+    pub fn filter(&mut self, mut given: SourceItem) -> SourceItem {
         match &mut given {
-            Given::Event(sourced) if sourced.event.kind == EventKind::Container => {
+            SourceItem::Event(sourced) if sourced.event.kind == EventKind::Container => {
                 let event = &mut sourced.event;
                 let Some(check) = self.checks.get_mut(&event.actor_id) else {
                     return given;
@@ -102,7 +102,7 @@ impl Probes {
                 if let Some(probes) = check.probes(event) {
                     check.count += probes;
                     self.stats.change(|stats| stats.probes += probes);
-                    return Given::LeftOut(LeftOut::of(sourced.print));
+                    return SourceItem::LeftOut(LeftOut::of(sourced.print));
                 }
                 if let count @ 1.. = std::mem::take(&mut check.count) {
                     event.attributes.insert(PROBES.to_owned(), count.to_string());
@@ -111,7 +111,7 @@ impl Probes {
                     self.checks.remove(&event.actor_id);
                 }
             }
-            Given::Inventory(asked) => {
+            SourceItem::Inventory(asked) => {
                 for seen in asked
                     .inventory
                     .containers

@@ -1,7 +1,7 @@
 //! Reads a container engine's backlog: Docker's last 256 events of all kinds, or Podman's log.
 
-use crate::clock::now_nano;
-use crate::recent::{Fingerprint, fingerprint};
+use crate::base::clock::now_nano;
+use crate::events::recent::{Fingerprint, fingerprint};
 use crate::source::docker::api::dialect::Dialect;
 use crate::source::docker::api::endpoint::Endpoint;
 use crate::source::docker::api::engine::Engine;

@@ -7,8 +7,8 @@ use super::batch::{LineBatch, ReadLine};
 use super::history::History;
 use super::lag::LagDetector;
 use super::overlap::{Continuation, Overlap};
-use crate::clock::now_nano;
-use crate::gap;
+use crate::base::clock::now_nano;
+use crate::events::gap;
 use crate::source::common::intake::{Intake, Origin};
 use crate::source::docker::api::blocking_stream::{BlockingStream, Next};
 use crate::source::docker::api::dialect::Dialect;
@@ -149,11 +149,11 @@ pub fn record_gap(intake: &Intake, address: &Endpoint, reason: &str, (from_nano,
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clock::Ahead;
+    use crate::base::clock::Ahead;
     use crate::source::common::identity::{EngineHost, EngineIdentity};
     use crate::source::common::intake::Outlet;
     use crate::source::docker::api::endpoint::{Address, BlockingConnection};
-    use crate::source::{Given, Resume};
+    use crate::source::{Resume, SourceItem};
     use futures::future::poll_fn;
     use std::io::{Read, Write};
     use std::os::unix::net::UnixStream;
@@ -208,7 +208,7 @@ mod tests {
         let mut taken = Vec::new();
         while taken.len() < count {
             match poll_fn(|context| outlet.poll_next(context)).await {
-                Some((Given::Event(sourced), _)) => taken.push((sourced.number, sourced.event.action)),
+                Some((SourceItem::Event(sourced), _)) => taken.push((sourced.number, sourced.event.action)),
                 other => panic!("{other:?}"),
             }
         }

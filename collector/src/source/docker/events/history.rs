@@ -1,7 +1,7 @@
 //! Decides how far back a container engine's backlog of events is requested.
 
 use super::backlog::BacklogRange;
-use crate::clock::now_nano;
+use crate::base::clock::now_nano;
 use crate::source::common::intake::{Intake, PUBLISHED_WITHIN};
 use crate::source::docker::api::engine::Engine;
 

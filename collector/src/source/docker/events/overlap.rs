@@ -1,7 +1,7 @@
 //! Checks that a new subscription continues the backlog that was read just before.
 
 use super::backlog::fingerprint_of;
-use crate::recent::Fingerprint;
+use crate::events::recent::Fingerprint;
 use crate::source::docker::api::dialect::Dialect;
 use crate::source::engine_event::EngineEvent;
 use std::collections::HashSet;

@@ -9,7 +9,8 @@ use super::follower::{Follower, Stopped, record_gap};
 use super::history::History;
 use super::lag::LagDetector;
 use super::overlap::Overlap;
-use crate::clock::now_nano;
+use crate::base::clock::now_nano;
+use crate::base::stats::SharedStats;
 use crate::source::common::identity::EngineIdentity;
 use crate::source::common::intake::{Intake, Origin, PUBLISHED_WITHIN};
 use crate::source::docker::api::blocking_stream::BlockingStream;
@@ -20,7 +21,6 @@ use crate::source::docker::api::error::{EngineError, Fault};
 use crate::source::docker::api::http;
 use crate::source::engine_event::EngineEvent;
 use crate::source::interface::NOT_READ;
-use crate::stats::SharedStats;
 use e2l_transport::Backoff;
 use futures::FutureExt;
 use std::io;
@@ -86,7 +86,7 @@ impl Reader {
     pub async fn run(mut self) {
         let mut pauses = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
         let intake = Arc::clone(&self.intake);
-        self.stats.trouble(NOT_READ, true);
+        self.stats.set_alarm(NOT_READ, true);
         loop {
             let ended = tokio::select! {
                 ended = self.subscribe(&mut pauses) => ended,
@@ -110,7 +110,7 @@ impl Reader {
                 Ok(Ended::ByEngine) => "the engine ended the stream".to_owned(),
                 Err(error) => error.to_string(),
             };
-            self.stats.trouble_because(NOT_READ, Some(why.clone()));
+            self.stats.set_alarm_because(NOT_READ, Some(why.clone()));
             let pause = pauses.fail();
             tracing::warn!(
                 address = %self.address, %why, retry_ms = pause.as_millis(),
@@ -155,7 +155,7 @@ impl Reader {
             heard: false,
         };
         self.epoch.send_modify(|epoch| *epoch += 1);
-        self.stats.trouble(NOT_READ, false);
+        self.stats.set_alarm(NOT_READ, false);
         let begun = Instant::now();
         let ended = self.follow(follower, since_nano, pauses).await;
         match (&ended, engine.dialect) {

@@ -5,8 +5,8 @@
 //! events from the backlog are queued first, which also recovers events that the stream dropped. The snapshot
 //! follows, so its consumer has already seen every event that it reflects.
 
-use crate::clock::now_nano;
-use crate::recent::Fingerprint;
+use crate::base::clock::now_nano;
+use crate::events::recent::Fingerprint;
 use crate::reconcile::{Inspected, InspectedService, Inventory};
 use crate::source::common::health::{EngineHealth, Failures, RequestKind};
 use crate::source::common::intake::{Intake, Offered, Origin, PUBLISHED_WITHIN};
@@ -18,7 +18,7 @@ use crate::source::docker::api::{http, inspection};
 use crate::source::docker::events::backlog::{self, BACKLOG_EVENTS, fingerprint_of};
 use crate::source::docker::events::history::History;
 use crate::source::engine_event::EngineEvent;
-use crate::source::interface::Asked;
+use crate::source::interface::EngineState;
 use e2l_transport::Backoff;
 use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
@@ -281,7 +281,7 @@ impl Inspector {
                     listed_at: round.begun_at,
                     services,
                 };
-                self.intake.push_snapshot(Asked {
+                self.intake.push_snapshot(EngineState {
                     inventory,
                     inspected_nano,
                     ahead: round.engine.ahead,

@@ -5,7 +5,8 @@
 //! list is recorded at the start and at long intervals, because a full spool may have dropped an earlier
 //! report.
 
-use crate::clock::now_nano;
+use crate::base::clock::now_nano;
+use crate::events::own_event;
 use crate::source::common::health::{EngineHealth, RequestKind};
 use crate::source::common::intake::Intake;
 use crate::source::docker::api::endpoint::Endpoint;
@@ -13,8 +14,7 @@ use crate::source::docker::api::engine::manages as engine_manages;
 use crate::source::docker::api::error::EngineError;
 use crate::source::docker::api::http;
 use crate::source::options::TaskOptions;
-use crate::statement::statement;
-use e2l_ledger::swarm::{SwarmTask, TASKS_ACTION, TaskStatement};
+use e2l_ledger::swarm::{SwarmTask, TASKS_ACTION, TaskList};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -128,9 +128,9 @@ impl TaskWatch {
 
     fn record(&self, service: &str, report: &Report) {
         let now = now_nano();
-        for attributes in TaskStatement::attributes(&report.tasks, report.whole, report.every_s) {
+        for attributes in TaskList::attributes(&report.tasks, report.whole, report.every_s) {
             self.intake
-                .push(statement(service, TASKS_ACTION, attributes, now));
+                .push(own_event(service, TASKS_ACTION, attributes, now));
         }
     }
 }

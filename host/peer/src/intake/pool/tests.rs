@@ -25,7 +25,7 @@ impl Collector {
 
     fn of(actor: &str, name: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let validity = Validity::days(time::OffsetDateTime::now_utc(), 1);
+        let validity = Validity::days(jiff::Timestamp::now(), 1);
         let authority = Authority::create(actor, validity).unwrap();
         let member = Member {
             actor: actor.into(),

@@ -6,7 +6,7 @@ use crate::error::{CliError, CliResult};
 use crate::output::Terminal;
 use crate::say;
 use crate::session::Session;
-use crate::settings::{self, Global, Surroundings};
+use crate::settings::{self, Environment, Global};
 use e2l_devnet::NetworkDir;
 use e2l_devnet::{StopSignal, Supervisor};
 use e2l_ledger::{NetworkConfig, Role};
@@ -44,7 +44,7 @@ impl DevNetwork {
     pub async fn enter(
         args: &DevArgs,
         global: &Global,
-        around: &Surroundings<'_>,
+        around: &Environment<'_>,
         directory: &Path,
         stop: &StopSignal,
     ) -> CliResult<Option<Self>> {
@@ -75,9 +75,9 @@ impl DevNetwork {
         }))
     }
 
-    async fn take(global: &Global, around: &Surroundings<'_>) -> CliResult<Self> {
+    async fn take(global: &Global, around: &Environment<'_>) -> CliResult<Self> {
         let resolved = global.resolve(around)?;
-        let settings::Place::Network(network) = resolved.place.clone() else {
+        let settings::IdentitySource::Network(network) = resolved.place.clone() else {
             return Err(CliError::usage(
                 "a profile is one actor's identity, and all actors must approve what is deployed",
                 "name a network on this machine with --network DIR, or none to have one started; elsewhere use `e2l chaincode propose`",

@@ -9,7 +9,7 @@ use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
 use crate::output::{Terminal, sanitise};
 use crate::say;
-use e2l_chaincode_builder::{BuildError, Onlooker, SourceTree, build_watched};
+use e2l_chaincode_builder::{BuildError, BuildObserver, SourceTree, build_watched};
 use e2l_devnet::StopSignal;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -97,7 +97,7 @@ impl Pipeline<'_> {
         let origin = format!("what is built from {}", self.directory.display());
         let component = blocking(move || {
             let colour = Terminal::stderr().colour;
-            let mut onlooker = Onlooker {
+            let mut onlooker = BuildObserver {
                 colour,
                 quiet,
                 line: &mut |line: &str| say!("{line}"),

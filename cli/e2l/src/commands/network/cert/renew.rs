@@ -7,8 +7,8 @@ use crate::session::say_wrapped;
 use crate::settings::Settings;
 use e2l_identity::{Issued, Validity, addresses_in, read_certificate};
 use e2l_ledger::{Certificate, Digest, Member};
+use jiff::Timestamp;
 use std::path::{Path, PathBuf};
-use time::OffsetDateTime;
 
 /// Arguments of `e2l network cert renew`.
 #[derive(Debug, Clone, clap::Args)]
@@ -88,7 +88,7 @@ fn issue<'a>(path: &'a Path, args: &RenewArgs, settings: &Settings) -> CliResult
     let member = old.member().clone();
     let authority = issuer::authority(settings, &member.actor, args.authority.as_deref(), Some(&old))?;
     let days = args.days.unwrap_or_else(|| days_of(&old));
-    let validity = Validity::days(OffsetDateTime::now_utc(), days);
+    let validity = Validity::days(Timestamp::now(), days);
     let issued = authority
         .issue(old.network(), &member, validity, &addresses_in(old.der()))
         .map_err(|error| super::refuse(error, path))?;

@@ -10,7 +10,7 @@ use crate::output::{quoted, stamp};
 use e2l_core::{BlockId, Configuration, Group, Key, choose_base};
 use e2l_ledger::governance::{Resume, ResumeSigner};
 use e2l_ledger::proof::{Anchor, Report};
-use e2l_ledger::{Digest, Genesis, Header, InForce, Member, PeerPlace};
+use e2l_ledger::{Digest, Genesis, Header, InForce, Member, NewPeer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::sync::Arc;
@@ -107,7 +107,7 @@ impl<'a> Verified<'a> {
         let name = self.report.peer.as_ref().map_or(&old.name, |peer| &peer.name);
         Ok(ResumeSigner {
             newest: self.newest().map(|block| (block.height, block.digest)),
-            peer: PeerPlace {
+            peer: NewPeer {
                 name: name.clone(),
                 address: self.file.address.as_ref().unwrap_or(&old.address).clone(),
                 signing_key: self.report.signing_key,

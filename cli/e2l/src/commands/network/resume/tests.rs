@@ -48,7 +48,7 @@ impl Network {
             &directory.path().join("net"),
             &terms,
             &Vec::from_iter(actors),
-            time::OffsetDateTime::now_utc(),
+            jiff::Timestamp::now(),
         )
         .unwrap();
         Self {

@@ -1,7 +1,7 @@
 //! A glance accepts just what decoding and checking accept.
 #![allow(clippy::unwrap_used)]
 
-use e2l_event::{Event, EventError, EventKind, Facts, Glance, Observation, Resources, made_up_id};
+use e2l_event::{Event, EventError, EventKind, EventRef, Facts, Observation, Resources, made_up_id};
 
 fn events() -> Vec<Event> {
     let event = Event {
@@ -68,7 +68,7 @@ fn decoded(bytes: &[u8]) -> Option<Result<String, EventError>> {
 }
 
 fn glanced(bytes: &[u8]) -> Option<Result<String, EventError>> {
-    let glance = Glance::of(bytes)?;
+    let glance = EventRef::of(bytes)?;
     Some(glance.map(|glance| glance.actor_id.to_owned()))
 }
 
@@ -102,7 +102,7 @@ fn the_id_is_found_in_the_encoding() {
     let mut found = 0;
     for event in events() {
         let bytes = event.encode();
-        if let Some(Ok(glance)) = Glance::of(&bytes) {
+        if let Some(Ok(glance)) = EventRef::of(&bytes) {
             let (from, length) = glance.id_span();
             let (from, length) = (from as usize, length as usize);
             assert_eq!(&bytes[from..from + length], event.actor_id.as_bytes());

@@ -6,7 +6,7 @@ use crate::subject::Subject;
 
 /// A validated, borrowed view of an encoded event, with the fields that `createEvent` needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Glance<'a> {
+pub struct EventRef<'a> {
     /// The kind of the event's subject.
     pub kind: EventKind,
     /// The event's action, such as `start` or `die`.
@@ -38,7 +38,7 @@ impl<'a> Iterator for Attributes<'a> {
     }
 }
 
-impl<'a> Glance<'a> {
+impl<'a> EventRef<'a> {
     /// Validates an encoded event. Accepts exactly the bytes that [`Event::decode`](crate::Event::decode) and
     /// [`Event::check`](crate::Event::check) accept.
     ///
