@@ -153,14 +153,16 @@ pub struct BatchOptions {
     pub gather_ms: Option<u64>,
 }
 
-/// Default of `gather_ms`. The leader gathers for as long again, so an event waits for a second at most.
+/// Default of `gather_ms`. The leader may wait just as long to fill a block, so an event waits at most a
+/// second in total.
 const GATHER_MS: u64 = 500;
 /// Longest time for which a source buffers events before it passes them to the pipeline.
 const GATHER_READ: Duration = Duration::from_millis(50);
 /// Largest `gather_ms`.
 const MAX_GATHER_MS: u64 = 10_000;
-/// Largest `window`. A leader can withhold about 17 windows of batches, and order them after the collector has given them up.
-/// Each such batch forces a new incarnation. The ledger accepts a jump of at most 1,024 incarnations.
+/// Largest `window`. A leader can hold back about 17 windows of batches, and order them after the collector
+/// has given them up. Each such batch forces a new incarnation. Their number must stay below 1,024, the
+/// largest jump in incarnation numbers that the ledger accepts.
 const MAX_WINDOW: usize = 32;
 
 impl BatchOptions {
@@ -171,8 +173,8 @@ impl BatchOptions {
         Duration::from_millis(self.gather_ms.unwrap_or(usual))
     }
 
-    /// Returns how long a source buffers events before it passes them to the pipeline. At 100 events a second
-    /// that groups about five; larger groups save little.
+    /// Returns how long a source buffers events before it passes them to the pipeline. At 100 events a
+    /// second, about five are passed at once. Buffering more would save little.
     pub fn gather_read(&self) -> Duration {
         self.gather(true).min(GATHER_READ)
     }
@@ -219,8 +221,8 @@ impl CollectorOptions {
         IdentityOrigin::of(&self.certificate, &self.key, self.identity.as_ref())
     }
 
-    /// Returns the interval between two comparisons of the record with the container engine's state. It is at
-    /// most a day, because billing statements rely on a daily comparison.
+    /// Returns the interval between two comparisons of the recorded events with the container engine's state.
+    /// It is at most a day, because billing statements rely on a daily comparison.
     pub fn reconcile_every(&self) -> Duration {
         Duration::from_secs(
             Some(self.testing.reconcile_every_s)

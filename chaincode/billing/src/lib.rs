@@ -15,7 +15,8 @@ wit_bindgen::generate!({ path: "../../wit", world: "contract" });
 
 /// Name of the only function that writes state.
 const SAY: &str = "say";
-/// Size limit, in bytes, of an undoing message from an actor that has used up [`MAX_SAID`].
+/// An actor that has used up [`MAX_SAID`] may still undo earlier messages, with messages of at most this many
+/// bytes.
 const MAX_UNDOING: u32 = 512;
 
 struct Billing;
@@ -40,7 +41,7 @@ fn say(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     }
     let message: Message =
         serde_json::from_slice(argument).map_err(|error| reject(format!("this is no message: {error}")))?;
-    // The cast is safe: the host limits arguments to far less than 4 GiB.
+    // The cast is safe: the peer limits arguments to far less than 4 GiB.
     let length = argument.len() as u32;
     let log = names::exchange(&message.issuer, &message.tariff);
     let (mut exchange, is_new) = match state::get(&log) {
@@ -98,8 +99,9 @@ fn count_unanswered(issuer: &str, customer: &str, change: impl Fn(u32) -> u32) -
 fn count_said(actor: &str, message: &Message, length: u32) -> Result<(), Rejection> {
     let key = format!("said/{}/{}/{actor}", message.issuer, message.tariff);
     let said = counter(&key).saturating_add(length).saturating_add(EACH_MESSAGE);
-    // A stolen key can use up the limit, so its owner must still be able to undo the thief's messages. Each
-    // of these kinds undoes one earlier message, which bounds their number.
+    // A thief with a stolen key can use up the limit, and the key's owner must still be able to undo the
+    // thief's messages. So these kinds may exceed the limit. Each undoes one earlier message, so they cannot
+    // be sent endlessly.
     let undoes = matches!(
         message.deed,
         TariffAction::Retract { .. }

@@ -1,5 +1,5 @@
-//! Redacts secrets, which must not reach an immutable ledger. Collectors also compile this file in, and use
-//! it while no collector component is active.
+//! Redacts secrets, which must not reach an immutable ledger. This file is also compiled into the collector
+//! program, which applies these rules while no collector component is active.
 
 /// The placeholder for a removed command line.
 const REDACTED: &str = "[redacted]";

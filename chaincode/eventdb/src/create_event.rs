@@ -10,13 +10,14 @@ use e2l_event::{Day, Event, EventError, EventKind, EventRef, Subject};
 /// Maximum length of a service event's action, in bytes. The action becomes part of a state key.
 const MAX_SERVICE_ACTION: usize = 256;
 
-/// Validates an event, appends it to its subject's history and to its actor's log of the day, and indexes it.
+/// Validates an event, and indexes it. Appends it to two logs: the history of its container, service or
+/// collector, and the actor's events of that day.
 ///
-/// The logs only refer to the bytes. The host stores them once, in the transaction, with the transaction's id
-/// and the sender's CommonName.
+/// Log entries only refer to the event's bytes. The peer stores the bytes once, in the transaction, with the
+/// transaction's id and the sender's CommonName.
 ///
-/// Every manager of a Swarm reports the same service event. An actor's first report is recorded, and the
-/// others are rejected as witnesses.
+/// Every manager of a Swarm reports the same service event. An actor's first report is recorded, and its
+/// later ones are rejected with [`RejectionKind::Witness`].
 pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     if context.role != "collector" {
         return Err(reject(format!(
@@ -33,7 +34,7 @@ pub fn create_event(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, R
         }
         _ => {}
     }
-    // The cast is safe: the host limits arguments to far less than 4 GiB.
+    // The cast is safe: the peer limits arguments to far less than 4 GiB.
     let length = argument.len() as u32;
     let history = Recording::by(&context.actor, &context.sender, event.subject).log();
     let position = logs::append_argument(&history, 0, length);
@@ -69,8 +70,8 @@ fn keep_heartbeat(context: &CallContext, argument: &[u8]) {
     }
 }
 
-/// Deduplicates service events: stores the id of the transaction that reported one first, and rejects later
-/// reports by the same actor.
+/// Deduplicates service events. Stores the id of the first transaction that reports an event, and rejects the
+/// same actor's later reports of that event.
 fn occurs_once(context: &CallContext, event: &EventRef) -> Result<(), Rejection> {
     if event.action.len() > MAX_SERVICE_ACTION {
         return Err(reject(format!(
@@ -92,8 +93,9 @@ fn occurs_once(context: &CallContext, event: &EventRef) -> Result<(), Rejection>
 
 /// Returns the state key by which a service event is deduplicated.
 ///
-/// Managers agree on an event's time, which comes from the Swarm's store. The exception is `remove`, which
-/// each manager dates by its own clock; its key has time 0, since a service is removed only once.
+/// The key includes the event's time. All Swarm managers report the same time, because it comes from the
+/// Swarm's store. The exception is `remove`, which each manager dates by its own clock. A service is removed
+/// only once, so the key of `remove` uses time 0.
 ///
 /// The key includes the actor, so that no actor can block another's reports. Keys are unambiguous: an actor's
 /// name has no slash, and ids and times have fixed lengths.

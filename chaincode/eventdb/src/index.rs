@@ -1,7 +1,7 @@
 //! Index logs, which list containers by name, image, project, service and label.
 //!
-//! A container is appended again on each day on which its collector describes it. The tail of an index
-//! therefore has all containers of a recent period.
+//! A container is appended again on each day on which an event carries its attributes. So a reader finds all
+//! containers of a recent period at the end of an index.
 
 use crate::CallContext;
 use crate::event2ledger::ledger::{logs, network, state};
@@ -18,7 +18,8 @@ const IMAGE: &str = "image";
 pub fn note(context: &CallContext, event: &EventRef, position: u64) {
     let is_first = position == 0;
     let (from, length) = event.id_span();
-    // An entry only refers to the id's bytes in the argument. The host records the sender with each entry.
+    // An index entry does not copy the id: it refers to the id's bytes in the argument. The peer records the
+    // sender with each entry.
     let file = |log: &[u8]| logs::append_argument(log, from, length);
     let file_under = |index: Index| file(&index.log(&context.actor));
     if is_first && let Some(id) = event.subject.local_id() {
@@ -27,7 +28,8 @@ pub fn note(context: &CallContext, event: &EventRef, position: u64) {
     }
     let (actor, collector) = (context.actor.as_str(), context.sender.as_str());
     let own = Recording::Collector { actor, collector };
-    // A collector is listed with its first container or its first report, whichever comes first.
+    // A collector is added to its actor's list of collectors when it first records a container or reports on
+    // itself.
     let is_new_collector = is_first
         && match event.subject {
             Subject::Container(_) => file_under(Index::Host(collector)) == 0 && logs::length(&own.log()) == 0,
@@ -49,7 +51,8 @@ pub fn note(context: &CallContext, event: &EventRef, position: u64) {
 
 /// Returns the indexes to which this event adds its container's id.
 fn of_container<'a>(context: &CallContext, event: &EventRef<'a>, position: u64) -> Vec<Index<'a>> {
-    // Every container engine names the image, so an event without one does not describe the container.
+    // An event that carries the container's attributes always includes the image, with every container
+    // engine.
     let describes = !is_probe(event.action) && event.attributes().any(|(name, _)| name == IMAGE);
     let mut is_due = position == 0 || is_described_anew(event);
     if describes {
@@ -76,7 +79,8 @@ fn of_container<'a>(context: &CallContext, event: &EventRef<'a>, position: u64) 
 /// Whether the event's attributes may differ from those under which the container was last indexed.
 fn is_described_anew(event: &EventRef) -> bool {
     match event.action {
-        // The id may be reused, or a `rename` or an event from a stolen key may have arrived first.
+        // The container may have a history already: its id may be reused, or a `rename` or an event signed
+        // with a stolen key may have arrived first.
         "create" => true,
         // An inferred start may follow a gap in which the container changed.
         "start" => event.observation == Observation::Inferred,
@@ -86,8 +90,9 @@ fn is_described_anew(event: &EventRef) -> bool {
     }
 }
 
-/// Returns the name index for a service, once for each actor: at the first event that has the service's name.
-/// Managers' reports on its tasks may arrive earlier, and have no name.
+/// Returns the name index to which this event adds its service, if any. Each actor indexes a service once, at
+/// the first event that has the service's name. That need not be the service's first event: reports on its
+/// Swarm tasks may arrive earlier, and have no name.
 fn of_service<'a>(context: &CallContext, event: &EventRef<'a>) -> Vec<Index<'a>> {
     let key = format!("named/{}/{}", context.actor, event.actor_id);
     if state::get(key.as_bytes()).is_some() {

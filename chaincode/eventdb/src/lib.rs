@@ -1,10 +1,11 @@
-//! The events contract. It has the three functions of the thesis:
+//! The events contract. It has the three functions of the thesis that event2ledger is based on:
 //!
 //! - `createEvent` appends a life-cycle event to its collector's history of a container or service.
 //! - `getHistory` returns the events of one history.
 //! - `queryAllEvents` returns all events of a day, in ledger order.
 //!
-//! Histories and indexes are append-only logs of the host, so a reader can verify that they are complete.
+//! Histories and indexes are append-only logs that the peer keeps, so a reader can verify that they are
+//! complete.
 
 mod create_event;
 mod index;

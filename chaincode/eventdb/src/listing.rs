@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Maximum number of events in one page.
 const MAX_LIMIT: u32 = 1000;
-/// A page ends when its events have this many bytes. In JSON a byte can become six, and a page must stay
-/// below the 4 MiB that a query may return.
+/// A page ends when its events have this many bytes. JSON escaping can make them six times as long, and the
+/// page must still fit into the 4 MiB that a query may return.
 const MAX_PAGE_BYTES: usize = 512 << 10;
-/// Entries read from the host at once.
+/// Number of log entries that are read in one call to the peer.
 const STRIDE: u32 = 50;
 /// How many collectors an error message lists when several have recorded the same id.
 const NAMED: u32 = 10;
@@ -140,8 +140,8 @@ fn only_recording(id: &str, subject: Subject) -> Result<Option<Vec<u8>>, Rejecti
 
 /// Returns a page of the events of one UTC day, of one actor or of all.
 ///
-/// The default is the newest day with events that is not after the newest block's day. Events from a clock
-/// that runs ahead are reached through the answer's `after`.
+/// The default day is the newest one that has events, up to the day of the newest block. A collector whose
+/// clock runs ahead can have events on a later day; the answer's `after` names that day.
 pub fn query_all_events(context: &CallContext, argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     let argument = if argument.is_empty() { b"{}" } else { argument };
     let argument: AllArgument = parse(argument, ALL_LIKE)?;
@@ -221,8 +221,9 @@ impl<'a> Merge<'a> {
                 only.unread.start = only.unread.start.saturating_add(count);
                 return;
             }
-            // Each log offers an equal share. The share that ends first lies wholly within the entries to
-            // skip.
+            // Divide `count` equally among the logs, and look at the last entry of each log's share. The
+            // share whose last entry comes first in ledger order lies wholly within the first `count`
+            // entries, so skip it.
             let share = (count / self.0.len().max(1) as u64).max(1);
             let end = |cursor: &Cursor| cursor.unread.end.min(cursor.unread.start.saturating_add(share));
             let place = |cursor: &&mut Cursor| logs::read(cursor.log, end(cursor) - 1, 1).first().map(place);

@@ -1,25 +1,30 @@
-//! Lists the stretches of routine events in each history, so that readers can skip them.
+//! Lists each history's [`Stretch`]es: series of consecutive routine events, such as health checks or
+//! heartbeats. Readers can skip these events.
 
 use crate::CallContext;
 use crate::event2ledger::ledger::{logs, state};
 use e2l_event::logs::routine;
 use e2l_event::{Day, EventKind, EventRef, Stretch};
 
-/// Minimum length of a listed stretch. Fewer events are cheaper to read than to skip.
+/// Minimum number of events in a [`Stretch`] that is appended to the log. Fewer events are cheaper to read
+/// than to skip.
 const SHORTEST: u64 = 32;
-/// A stretch that is still growing is listed again after this many events at the latest.
+/// A [`Stretch`] that is still growing is appended to the log again after at most this many events.
 const LISTED_EVERY: u64 = 256;
 
-/// Extends the history's current stretch by the event at `position`, or begins a new stretch. The current
-/// stretch is kept in the state, and appended to the `routine/` log from time to time.
+/// If the event at `position` is routine, such as a health check or a heartbeat, adds it to the history's
+/// current [`Stretch`] or begins a new one. The current stretch is kept in the state, and appended to the
+/// `routine/` log from time to time.
 pub fn note(context: &CallContext, event: &EventRef, history: &[u8], position: u64) {
     if position < SHORTEST || !event.is_routine() {
         return;
     }
     let is_collector = event.kind == EventKind::Collector;
-    // Capped at the block time, as readers cap the time at which a subject was last known to be alive.
+    // Readers take an event as proof that its subject was alive, but only up to the block's time. Apply the
+    // same cap here.
     let nano = event.time_nano.min(context.block_time_nano);
-    // A collector's stretch ends at midnight, so that readers can see on which days it reported.
+    // In a collector's own history, a series of routine events is split at midnight, so that readers can see
+    // on which days the collector reported.
     let goes_on = |open: &Stretch| {
         open.last + 1 == position
             && open.last_nano <= nano
@@ -49,7 +54,7 @@ fn length(stretch: &Stretch) -> u64 {
     stretch.last - stretch.first + 1
 }
 
-/// Whether a growing stretch is appended to the log at its current length.
+/// Whether a growing [`Stretch`] has reached a length at which it is appended to the log.
 fn is_due(stretch: &Stretch) -> bool {
     length(stretch).is_power_of_two() || length(stretch).is_multiple_of(LISTED_EVERY)
 }

@@ -1,4 +1,5 @@
-//! Compiles the console's verifier for browsers. This crate embeds it, so a browser always runs what the source says.
+//! Compiles the console's verifier to WebAssembly. The server embeds the result, so the verifier that a
+//! browser runs always matches the current source.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -15,10 +16,11 @@ fn main() -> Result<(), Box<dyn Error>> {
         .canonicalize()?;
     let source = root.join("cli/console/verifier");
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    // `OUT_DIR` is `target/PROFILE/build/PACKAGE/out`. One directory serves builds, tests and Clippy, which each have another `OUT_DIR`.
+    // `OUT_DIR` is `target/PROFILE/build/PACKAGE/out`, and differs between builds, tests and Clippy. All
+    // three share `target/browser`, so that the verifier is compiled only once.
     let directory = out.ancestors().nth(4).unwrap_or(&out).join("browser");
     let cargo_home = env::var("CARGO_HOME").or_else(|_| env::var("HOME").map(|home| home + "/.cargo"))?;
-    // No path of this machine may be in the module.
+    // Keep this machine's paths out of the compiled module.
     let flags = [
         "-Ctarget-feature=+simd128".to_owned(),
         format!("--remap-path-prefix={}=/event2ledger", root.display()),
@@ -51,7 +53,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let listed = fs::read_to_string(module.with_extension("d"))?.replace("\\ ", "\0");
     let sources = listed.split_whitespace().skip(1);
     let sources = Vec::from_iter(sources.map(|path| PathBuf::from(path.replace('\0', " "))));
-    // It does not list the manifests.
+    // Cargo's list omits the `Cargo.toml` files, so look for them above each source file.
     let directories = sources.iter().flat_map(|path| path.ancestors());
     let manifests = directories.map(|directory| directory.join("Cargo.toml"));
     let mut watched = BTreeSet::from_iter(manifests.filter(|path| path.is_file()));

@@ -61,8 +61,8 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// Returns the parser with its commands grouped in `--help`. It needs a template, because clap has
-    /// headings only for options.
+    /// Returns the parser, with its commands grouped under headings in `--help`. This needs a custom help
+    /// template, because clap supports headings only for options.
     pub(crate) fn grouped() -> clap::Command {
         let parser = Self::command();
         let styles = parser.get_styles();

@@ -1,4 +1,4 @@
-//! Contracts as WebAssembly components: loading, admitting and comparing them.
+//! Loads, checks and compares contracts, which are WebAssembly components.
 
 pub(crate) mod component;
 pub(crate) mod diff;

@@ -143,7 +143,8 @@ impl From<ExportError> for CliError {
                 next_step,
                 cause,
             } => match Self::from(*cause) {
-                // A fault of this machine or of the options says nothing about the export.
+                // A failure of this machine or a wrong option says nothing about the export, so it keeps its
+                // own error.
                 cause if cause.exit == Exit::Usage => cause,
                 cause => Self::refused(format!("{subject} is NOT proven: {}", quoted(cause)), next_step),
             },

@@ -60,9 +60,10 @@ fn start_log(verbose: u8) {
     let logged = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(std::io::stderr)
-        // Otherwise the logger would report an unwritable standard error on standard error, and panic.
+        // If standard error is not writable, the logger would otherwise try to report that on standard error,
+        // and panic.
         .log_internal_errors(false);
-    // Fails only if a test set one before.
+    // This fails only if a test has already installed a logger.
     let _ = logged.with_ansi(Terminal::stderr().colour).try_init();
 }
 
@@ -72,7 +73,8 @@ fn report(error: &CliError) {
 
 /// Formats an error and its next step. Both are sanitised, because they may quote files, peers and contracts.
 fn message(error: &CliError, terminal: Terminal) -> String {
-    // Each label takes the place of the first line's indentation.
+    // Wrap the text with every line indented. The label (`error:` or `next:`) then replaces the first line's
+    // indentation.
     let text = |text: &str| {
         let indented = format!("{INDENT}{}", sanitise_message(text));
         terminal.wrap(&indented, INDENT).split_off(INDENT.len())

@@ -109,8 +109,9 @@ impl Session {
         })
     }
 
-    /// Returns the options with which another command acts for the same actor and network, each after a
-    /// space. They name no profile, because the other command may need another role.
+    /// Returns the command-line options with which another command acts for the same actor and network. Each
+    /// is preceded by a space. `--profile` is never included, because the other command may need another
+    /// role.
     pub fn flags(&self) -> &str {
         &self.flags
     }
@@ -178,7 +179,8 @@ impl Session {
         self.since_checkpoint(Verifier::new(self.client.clone(), Arc::clone(&self.anchor)))
     }
 
-    /// Makes a verifier keep to the read limit, and refuse answers that are older than `--checkpoint`, or of another chain.
+    /// Applies the read limit to a verifier. If `--checkpoint` is set, the verifier also refuses answers that
+    /// are older than the checkpoint or belong to another chain.
     ///
     /// # Errors
     /// As [`last_checkpoint`](Self::last_checkpoint).
@@ -256,8 +258,9 @@ impl Session {
         ))
     }
 
-    /// Returns a client of exactly the current voters. [`client`](Self::client) may not have learned of
-    /// changes yet, and may include a peer that does not vote.
+    /// Returns a client that talks to exactly the current voters' peers. In contrast,
+    /// [`client`](Self::client) may not know of configuration changes yet, and may include a peer that does
+    /// not vote.
     ///
     /// # Errors
     /// As for [`current_config`](Self::current_config).
@@ -277,8 +280,8 @@ impl Session {
             .await;
     }
 
-    /// Polls until `holds` or the timeout. A timeout is not reported: the caller's next request fails with
-    /// the cause.
+    /// Polls until `holds` returns `true`, or until the timeout. A timeout is not reported here, because the
+    /// caller's next request then fails with the real cause.
     async fn wait_until(&self, holds: impl AsyncFn() -> bool) {
         let waiting = async {
             while !holds().await {
@@ -318,8 +321,8 @@ impl Session {
             })
     }
 
-    /// Returns the preferred peer, if the client has failed over from it. An actor without a peer prefers
-    /// none.
+    /// Returns the preferred peer if the client has had to fail over to another one. Returns `None` for an
+    /// actor without a peer, which prefers no peer.
     pub fn passed_over(&self) -> Option<PeerAddress> {
         self.client
             .passed_over()
@@ -396,7 +399,8 @@ impl Material {
         let material = match &settings.place {
             IdentitySource::Network(network) => {
                 let actor = network.actor(settings.actor.as_deref())?;
-                // A network's directory has no finance key, and its admins may do the same.
+                // A network directory has no key for the role `finance`. Use the administrator's key, which
+                // may sign the same calls.
                 let role = if role == Role::Finance { Role::Admin } else { role };
                 let (certificate, key) = network.identity_files(actor, role);
                 Self {
@@ -422,7 +426,7 @@ impl Material {
         };
         let config = &material.genesis.genesis.config;
         let has_joined = |actor: &str| material.joined.as_ref().is_some_and(|peer| peer.actor == actor);
-        // An actor without a peer may have joined, too.
+        // The caller's own actor is accepted too: it may have joined after the genesis without a peer.
         let is_own = |actor: &str| {
             let own = read_certificate(&material.certificate)
                 .ok()
@@ -451,7 +455,7 @@ pub(crate) fn say_wrapped(style: Style, text: &str) {
     say!("{}", terminal.paint(style, &text));
 }
 
-/// Warns if the caller's certificate is due for renewal, because no daemon watches it.
+/// Warns if the caller's certificate is due for renewal. No daemon watches that certificate, so `e2l` must.
 fn remind_of_expiry(certificate: &Certificate) {
     let (expiry, now) = (Expiry::of(certificate), unix_now());
     if expiry.is_due(now) {

@@ -3,7 +3,7 @@
 use std::error;
 use std::io;
 
-/// Formats an error with those of its sources that its own text lacks.
+/// Formats an error, and appends each of its sources that the text does not already contain.
 pub(crate) fn whole(error: &dyn error::Error) -> String {
     let causes = std::iter::successors(error.source(), |cause| cause.source());
     causes

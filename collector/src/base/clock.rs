@@ -1,4 +1,4 @@
-//! The host's clock, its steps, and the offsets of other clocks from it.
+//! Reads the host's clock, detects when it jumps (a *step*), and measures the offsets of other clocks.
 
 use e2l_transport::Backoff;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -31,7 +31,8 @@ impl Ahead {
         }
     }
 
-    /// Returns the lower bound if the clocks surely differ by more than half a second, and otherwise 0.
+    /// Returns the lower bound if every offset within the bounds is more than half a second, in either
+    /// direction. Otherwise returns 0.
     pub fn surely_nano(self) -> i64 {
         let same = self.least_nano <= TOLERANCE && self.most_nano >= -TOLERANCE;
         if same { 0 } else { self.least_nano }
@@ -62,8 +63,9 @@ impl ReportedOffset {
     }
 }
 
-/// The recorded offset of the peers' clock, with a rate limit. The leader chooses block times and could
-/// provoke endless reports, so the pause between two reports doubles, up to an hour.
+/// The recorded offset of the peers' clock, with a rate limit on reports. The offset is measured from block
+/// times, so a leader could provoke endless reports by choosing those times. The pause between two reports
+/// therefore doubles, up to an hour.
 #[derive(Debug)]
 pub struct ReportedPeerOffset {
     reported: ReportedOffset,
@@ -104,8 +106,8 @@ impl StepDetector {
         Self { wall_nano, steady }
     }
 
-    /// Returns the size of the clock's step since the last call, and the wall time of that call, both in
-    /// nanoseconds. Returns `None` for a step of up to half a second.
+    /// If the wall clock has jumped by more than half a second since the previous call, returns the size of
+    /// the jump and the wall time of the previous call, in nanoseconds.
     pub fn step(&mut self, wall_nano: i64, steady: Instant) -> Option<(i64, i64)> {
         let passed = steady.saturating_duration_since(self.steady).as_nanos();
         let expected = self

@@ -5,8 +5,8 @@ use e2l_ledger::Header;
 use e2l_ledger::proof::Anchor;
 use std::time::Duration;
 
-/// How long the remaining peers may take to answer once a majority has. A batch may be waiting at only one of
-/// them.
+/// How long to wait for the remaining peers once a majority has answered. They are worth waiting for, because
+/// only one peer may know of a batch that is not ordered yet.
 pub const STRAGGLER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Cycles endlessly through the peers, yielding each one's actor and a client for that peer only. Rotating
@@ -27,10 +27,11 @@ pub fn voting_actors(client: &LedgerClient, anchor: &Anchor) -> Vec<String> {
         .collect()
 }
 
-/// The epoch of the state that a verified header proves. It is 0 if a resume has dropped the header's
-/// configuration since.
+/// Returns the epoch of the state that a verified header proves, or 0 if a resume has since dropped the
+/// header's configuration.
 pub fn epoch_of(anchor: &Anchor, header: &Header) -> u64 {
-    // A block that begins an epoch belongs to it. Until a collector sends again, there may be no later block.
+    // A block that begins a new epoch counts as part of the new epoch, because there may be no later block
+    // until a collector sends again.
     let next = anchor.config_at(header.height.saturating_add(1));
     match next.root() == header.next_config_root {
         true => next.epoch,

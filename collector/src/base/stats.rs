@@ -37,9 +37,10 @@ pub struct Stats {
     /// How far the leader's clock was ahead at the last final batch, in milliseconds. The error is up to half
     /// that batch's latency.
     pub peers_ahead_ms: i64,
-    /// Events of services that another manager's collector had reported first (`WITNESS`).
+    /// Events of Swarm services that the collector of another Swarm manager had reported first (validation
+    /// code `WITNESS`).
     pub witnessed: u64,
-    /// Events with another validation code than `VALID` or `WITNESS`, by code.
+    /// Events whose validation code is neither `VALID` nor `WITNESS`, by code.
     pub refused_codes: BTreeMap<String, u64>,
     /// Batches that a peer refused, by reason. Most are sent again.
     pub refusals: BTreeMap<String, u64>,
@@ -51,8 +52,8 @@ pub struct Stats {
     pub oldest_unfinal_nano: i64,
     /// When the first batch was sent, nanoseconds since the Unix epoch; 0 before.
     pub first_sent_nano: i64,
-    /// Percentiles of the time from reading an event, or from its scheduled time, until it was known to be
-    /// final.
+    /// Percentiles of the latency: the time from reading an event until it is known to be final. For an event
+    /// that a source has scheduled, the latency begins at the scheduled time.
     pub latency_us: Latency,
     /// The same latencies in buckets, which can be merged with those of other collectors.
     pub histogram: Histogram,
@@ -62,7 +63,7 @@ pub struct Stats {
     pub pauses: VecDeque<(i64, i64)>,
     /// CPU that a `synthetic` source has used to invent events, microseconds.
     pub generator_cpu_us: u64,
-    /// Digest of the component that events are recorded by, or `built in`.
+    /// Digest of the collector component in use, or `built in`.
     pub component: String,
     /// BLAKE3 of the collector's executable.
     pub executable: String,
@@ -72,8 +73,8 @@ pub struct Stats {
     pub skipped: u64,
     /// Health probes that were only counted.
     pub probes: u64,
-    /// How much of their quota the actor's collectors have used, in percent. This collector's backlog is
-    /// included.
+    /// The percentage of the actor's quota that its collectors have used, counting the events that wait in
+    /// this spool.
     pub quota_used_percent: u64,
     /// Events on which the collector component failed.
     pub component_failures: u64,

@@ -79,8 +79,8 @@ impl Collector {
     /// A file is missing or belongs to another network, the spool is damaged or locked, or the peers refuse
     /// this collector.
     pub async fn open(options: CollectorOptions) -> Result<Self, CollectorError> {
-        // Read the clock before any slow step: events since then are fetched from the container engine's
-        // history.
+        // Read the clock before any slow step. Events that happen after this time are later fetched from the
+        // container engine's history.
         let started_nano = now_nano();
         check_writable(&options.spool_dir)?;
         // A new collector fails if the container engine is missing. One that has run before waits for the
@@ -137,7 +137,8 @@ impl Collector {
             }
             _ => {}
         }
-        // Start these tasks early: the steps below can wait for peers that refuse the present certificate.
+        // Start the tasks that replace the certificate early: if the peers refuse the present one, the steps
+        // below wait for a new one.
         let mut followers = JoinSet::new();
         followers.spawn(rotate(
             client.clone(),
@@ -184,7 +185,7 @@ impl Collector {
         let ledger = async {
             let asked = majority_head(&client, &anchor, &owner.sender);
             match resumed {
-                // Errors are ignored here: the submitter meets and reports them again.
+                // Errors are ignored here: the submitter will run into the same errors, and report them.
                 true => tokio::time::timeout(HEAD_TIMEOUT, asked).await.ok()?.ok(),
                 false => None,
             }
@@ -199,7 +200,8 @@ impl Collector {
         spool.set_max_bytes(options.spool_max_bytes);
         spool.record_by(component);
         let mut settled = (!resumed).then_some(0);
-        // The running pipeline deals with a new epoch, and with an unknown batch that waits at a peer.
+        // Two cases are left to the pipeline once it runs: a new epoch, and a batch at a peer that this spool
+        // has not signed.
         if let Some(ledger) = ledger.filter(|ledger| ledger.epoch == spool.epoch()) {
             let action = decide(spool.situation(&ledger));
             if let Action::Renew(cause) = action {
@@ -447,7 +449,8 @@ impl Running {
                 self.submitter.await??;
             }
             Err(_) => {
-                // Aborting is safe: the pipeline is cancelled only at an await point, never within a round.
+                // Aborting is safe: a task is cancelled only at an await point, and `Pipeline::round` has
+                // none.
                 self.pipeline.abort();
                 let _ = self.pipeline.await;
                 self.submitter.abort();
@@ -471,8 +474,8 @@ async fn panicked(tasks: &mut JoinSet<()>) -> JoinError {
     std::future::pending().await
 }
 
-/// Opens the spool, or begins one after the collector's head on the ledger. Also returns whether the spool
-/// existed.
+/// Opens the spool, or creates one that continues after the collector's last batch on the ledger. Also
+/// returns whether the spool existed.
 async fn open_spool(
     path: &Path,
     owner: &Owner,
@@ -575,7 +578,8 @@ pub(crate) fn contacts(options: &CollectorOptions) -> Vec<String> {
     options.contacts.iter().cloned().chain(of_token).collect()
 }
 
-/// Writes the stats file periodically. Errors are only logged: the final write at exit decides.
+/// Writes the stats file periodically. Errors are only logged: only a failure of the last write, at exit,
+/// fails the collector.
 async fn write_stats(stats: SharedStats, path: std::path::PathBuf) {
     let mut ticks = tokio::time::interval(STATS_EVERY);
     loop {

@@ -1,7 +1,8 @@
 //! Gets this collector's certificate from its actor's peer: the first with a token, and each later one with
 //! the present certificate.
 //!
-//! The key is made here, and never leaves this host. It stays the same, so a renewal replaces one file.
+//! The private key is generated here, and never leaves this host. A renewal keeps the key, and replaces only
+//! the certificate file.
 
 use crate::options::CollectorOptions;
 use crate::source::{Source, SourceError};
@@ -52,7 +53,7 @@ pub enum EnrolmentError {
     /// The peer knows the token, and refuses this collector.
     #[error("cannot enrol: {0}")]
     Denied(String),
-    /// The answer does not match the token's pin.
+    /// The peer's answer is for another genesis or enrolment authority than the token names.
     #[error(
         "the peer at {0} answers for another network or authority than the token's: make another with `e2l network token create`"
     )]
@@ -141,7 +142,8 @@ async fn enrol(
     };
     let shown = token.identity(name)?;
     let member = shown.certificate().member();
-    // Any peer may be asked: the handshake does not reveal the secret, and the pin checks the answer.
+    // The peer need not be authenticated first. The TLS handshake does not reveal the token's secret, and the
+    // answer is checked below against the token's hash of genesis and authority (`pin`).
     let tls = introduction_config(&shown, &token.network)?.current();
     let peer = AdministrationClient::new(Target::new(&token.address, tls)?);
     let reply = peer.enrol(&key.0, previous).await.map_err(|error| match error {
@@ -244,7 +246,8 @@ async fn renew_if_due(
             "the peer's answer is no certificate for this collector".to_owned(),
         ));
     }
-    // The peer may not have the newer authority's key yet.
+    // If the peer lacks the newer authority's key, it has used the old authority again. That certificate is
+    // worth saving only if the present one is old.
     if is_old || !own.is_issued_by(&reply.authority) {
         replace_file(file, certificate_pem(&reply.certificate).as_bytes(), 0o644)?;
     }

@@ -14,8 +14,8 @@ pub enum CollectorError {
     /// The spool's directory is not writable.
     #[error(transparent)]
     Unwritable(#[from] e2l_daemon::Unwritable),
-    /// `containers` is set for a source that is not a container engine, and so cannot report its selector on
-    /// the ledger.
+    /// The setting `containers` is used with a source that is not a container engine. Such a source cannot
+    /// report the selector on the ledger.
     #[error(
         "`containers` needs a container engine as the `source`: remove the setting, and filter the recording instead"
     )]

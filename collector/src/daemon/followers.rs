@@ -20,8 +20,8 @@ use tokio::time::sleep;
 const ASK_EVERY: Duration = Duration::from_secs(3);
 /// Least time between two searches for peers that have moved. Each opens a connection to every known address.
 const SEARCH_PAUSE: Duration = Duration::from_secs(30);
-/// Interval between two polls for a sealed block. One seal covers all earlier batches, which are kept for
-/// days anyway.
+/// Interval between two polls for a sealed block. Rare polls suffice: a sealed block covers all earlier
+/// batches, and the spool keeps those for days anyway.
 const SEAL_EVERY: Duration = Duration::from_secs(600);
 
 /// Fetches and verifies configuration changes, saves them for the next start, and notifies `progress` of
@@ -64,8 +64,8 @@ pub async fn follow_configuration(
     tokio::join!(save, search, ask);
 }
 
-/// Tells the pipeline which batches are sealed. The submitter's proofs do not show that: they arrive before
-/// the slowest voter has endorsed the block.
+/// Tells the pipeline which batches are sealed. The submitter's proofs show only that a batch is final,
+/// because they arrive before the slowest voter has endorsed the block.
 pub async fn follow_seals(
     client: LedgerClient,
     anchor: Arc<Anchor>,

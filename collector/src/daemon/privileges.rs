@@ -83,8 +83,8 @@ pub fn is_root() -> bool {
     geteuid().is_root()
 }
 
-/// Returns the group that owns the container engine's socket. With Docker Desktop and containerd that is
-/// root's group.
+/// Returns the group that owns the container engine's socket. With Docker Desktop and containerd, root's
+/// group owns the socket.
 fn socket_group(source: &SourceSpec) -> Option<Gid> {
     let socket = match source {
         SourceSpec::Docker => Path::new(DOCKER),

@@ -1,7 +1,7 @@
 //! The collector as a process: its Tokio runtime and its shutdown.
 //!
-//! This is in the library because `async` code is compiled in the crate that polls it. If `main.rs` polled
-//! it, the whole collector would be compiled twice.
+//! This module is in the library because `async` code is compiled in the crate that polls it. If `main.rs`
+//! polled the collector's future, the whole collector would be compiled twice.
 
 use super::collector::Collector;
 use crate::options::CollectorOptions;
@@ -22,7 +22,8 @@ const GRACE: Duration = Duration::from_secs(1);
 /// # Errors
 /// The collector cannot start, or its spool cannot be written.
 pub fn collect(options: CollectorOptions, exit_with_parent: bool) -> Result<()> {
-    // Each segment of a backlog is an open file, and a rewind or a reopening adds as many.
+    // The spool holds open each of its files that has unsent events. Rewinding or copying the spool doubles
+    // that number.
     raise_open_file_limit();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(WORKERS)

@@ -1,8 +1,8 @@
-//! The changes of the configuration that this collector has verified, saved beside the spool.
+//! The configuration changes that this collector has verified, saved beside the spool.
 //!
-//! With them a restarted collector finds the peers although none is still at its address in the genesis.
-//! Their proofs are not saved: the collector trusts this file, as it trusts its spool. If the file is damaged
-//! or belongs to another network, the changes are learned from the peers again.
+//! They let a restarted collector find the peers even if every peer has left its address in the genesis. The
+//! proofs are not saved: the collector trusts this file, as it trusts its spool. If the file is damaged or
+//! belongs to another network, the changes are fetched from the peers again.
 
 use e2l_ledger::Digest;
 use e2l_ledger::proof::Anchor;
@@ -17,7 +17,7 @@ pub struct SavedChanges {
 }
 
 impl SavedChanges {
-    /// The file's name has its version. It holds a [`checksum`], then a Borsh list of
+    /// The file's name, which ends in the format version. The file holds a [`checksum`], then a Borsh list of
     /// [`e2l_ledger::proof::KnownChange`].
     const FILE: &str = "configuration-1";
 

@@ -15,7 +15,8 @@ pub fn spool_lost(sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
     after_head(sender, &because(GapKind::Reset, "spool lost"), head, now_nano)
 }
 
-/// Builds the gap for final batches after `head` that a resume has dropped.
+/// Builds the gap for final batches that a resume has dropped. `head` is the last batch that is still on the
+/// ledger.
 pub fn ledger_lost(sender: &Member, head: &SenderHead, now_nano: i64) -> Event {
     after_head(
         sender,
@@ -57,7 +58,8 @@ fn after_head(sender: &Member, gap: &Gap, head: &SenderHead, now_nano: i64) -> E
 /// Builds the gap that replaces an event of `size` bytes, which is larger than the network allows.
 pub fn too_large(event: &Event, size: usize) -> Event {
     let gap = in_place_of(event, cut(&event.actor_id), "event too large");
-    // Readers must count the gap where they would have counted the event.
+    // If the ledger has refused the event before, readers order it at the position of that refusal. The gap
+    // must take the same position.
     let refused_at = event
         .attributes
         .get(REFUSED_AT)
@@ -119,7 +121,7 @@ pub fn refused_unnamed(sender: &Member, events: u64, now_nano: i64) -> Event {
     recorded(&sender.to_string(), &gap, now_nano)
 }
 
-/// Builds the gap that says that the spool is full, and that events are dropped from `from_nano` on.
+/// Builds the gap that says that the spool is full, and that events are dropped starting at `from_nano`.
 pub fn spool_full(sender: &Member, from_nano: i64) -> Event {
     let gap = Gap {
         from: Some(from_nano),
@@ -167,11 +169,11 @@ pub fn disk_was_full(sender: &Member, time: (i64, i64), lost: bool) -> Event {
     recorded(&sender.to_string(), &gap, time.1)
 }
 
-/// Builds the gap that says that the peers will never accept the batches of `incarnation`, so that its events
-/// were recorded anew.
+/// Builds the gap for an `incarnation` whose batches the peers will never accept, and whose events were
+/// therefore copied into a new incarnation.
 ///
-/// `events` were recorded anew, and `left_out` were dropped by the new collector component. `refused` counts
-/// the events on the ledger that were not executed.
+/// `events` counts the copied events, and `left_out` those that the new collector component has dropped.
+/// `refused` counts the events that are on the ledger but were not executed.
 pub fn recorded_anew(
     sender: &Member,
     incarnation: u64,

@@ -1,4 +1,4 @@
-//! Applies the network's list of labels, and its size limit, to an event before it is spooled.
+//! Applies the network's list of recorded labels and the event size limit to an event before it is spooled.
 
 use super::gap;
 use super::labels::{Rank, count_left_out, rank, want};
@@ -8,8 +8,8 @@ use e2l_ledger::event::{Event, EventKind};
 use e2l_ledger::proof::Anchor;
 use std::collections::BTreeSet;
 
-/// Labels that only a prefix covers are recorded until an event has so many attributes. Each costs the
-/// contract a write.
+/// A label that matches only an agreed prefix, not an exact key, is dropped once the event has this many
+/// attributes. Each attribute costs the contract a write.
 const MOST_RECORDED: usize = 48;
 /// Bytes of an event that are kept free for its ids, times and facts, and for attributes that the collector
 /// adds later.
@@ -21,7 +21,7 @@ const LENGTH_PREFIXES: usize = 8;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LabelFilter {
     agreed: BTreeSet<String>,
-    /// The height from which this list is in force; 0 for that of the genesis.
+    /// The block height at which this list came into force; 0 for the list in the genesis.
     pub from: u64,
 }
 
@@ -42,8 +42,8 @@ impl LabelFilter {
         true
     }
 
-    /// Drops the labels of a container's event that are not to be recorded, and those that an event of
-    /// `event_bytes` has no room for.
+    /// Drops the labels of a container's event that are not to be recorded. If the event would exceed
+    /// `event_bytes`, also drops those of the lowest priority.
     pub fn apply(&self, event: &mut Event, event_bytes: usize) {
         if event.kind != EventKind::Container {
             return;
@@ -65,7 +65,8 @@ impl LabelFilter {
         count_left_out(&mut event.attributes, left_out as u64);
     }
 
-    /// Adds to a container's event the height from which this list of labels is in force.
+    /// Adds an attribute to a container's event that identifies the current list of labels, by the height at
+    /// which the list came into force.
     pub fn mark(&self, event: &mut Event) {
         if self.from > 0 && event.kind == EventKind::Container {
             event
@@ -74,7 +75,8 @@ impl LabelFilter {
         }
     }
 
-    /// Makes an event fit into `event_bytes`. If fewer labels do not help, it becomes a gap.
+    /// Makes an event fit into `event_bytes` by dropping labels. If it is still too large, it is replaced by
+    /// a gap.
     pub fn fit(&self, event: &mut Event, event_bytes: usize) {
         if event.encoded_len() > event_bytes {
             self.apply(event, event_bytes);

@@ -1,9 +1,10 @@
-//! Which of a container's labels are recorded. Every actor reads the ledger and nothing can be erased, so
-//! only those are recorded that say where a container belongs, and those that the actors have agreed on.
+//! Which of a container's labels are recorded. Every actor reads the ledger, and nothing can be erased. So
+//! only two kinds are recorded: labels that say where a container belongs, and labels that the actors have
+//! agreed on.
 //!
-//! Labels pass three steps: [`bound`] where they are read, [`remove_inherited`] in the source, and
-//! [`LabelFilter`](super::LabelFilter) before the spool. Each adds what it drops to the event's count of
-//! labels that are left out.
+//! Labels pass three filters: [`bound`] where they are read, [`remove_inherited`] in the source, and
+//! [`LabelFilter`](super::LabelFilter) before the spool. Each filter adds the number that it drops to the
+//! event's count of omitted labels.
 
 use e2l_ledger::attributes::LABELS_LEFT_OUT;
 use e2l_ledger::event::labels::{
@@ -20,14 +21,14 @@ pub type Labels = BTreeMap<String, String>;
 const MOST_READ: usize = 1000;
 /// Suffix of a truncated value.
 const ELLIPSIS: &str = "…";
-/// Compose gives each container this label, and no image that it builds.
+/// Compose puts this label on every container that it creates, but never on an image that it builds.
 pub(super) const CONFIG_HASH: &str = "com.docker.compose.config-hash";
 
-/// The label keys and prefixes that parsers must keep: those of every agreed list that this process has seen,
-/// and those of its selector.
+/// The label keys and prefixes that parsers must keep: those in any list of recorded labels that this process
+/// has seen, and those that the collector's selector tests.
 static WANTED: RwLock<BTreeSet<String>> = RwLock::new(BTreeSet::new());
 
-/// Makes parsers keep these labels from now on, however many others a container has.
+/// Makes parsers keep these labels from now on, even if a container has too many labels to keep all.
 pub fn want(entries: impl IntoIterator<Item = String>) {
     WANTED.write().extend(entries);
 }
@@ -37,8 +38,8 @@ pub fn is_wanted(name: &str) -> bool {
     is_always_recorded(name) || name == CONFIG_HASH || is_agreed(&*WANTED.read(), name)
 }
 
-/// Bounds the memory of labels that were just read, and returns how many it has dropped. Long values are cut.
-/// A label that would pass for an attribute of the collector's own is dropped.
+/// Limits the memory that freshly read labels take, and returns how many labels were dropped. Long values are
+/// truncated. A label whose key has the prefix reserved for the collector's own attributes is dropped.
 pub fn bound(labels: &mut Labels) -> u64 {
     let count = labels.len();
     labels.retain(|name, _| name.len() <= MAX_KEY && !name.starts_with(RESERVED));
@@ -72,11 +73,11 @@ pub fn count_left_out(attributes: &mut Labels, count: u64) {
     }
 }
 
-/// Drops the labels that a container only has because its image has them: whoever builds an image must not
-/// decide who pays.
+/// Drops the labels that a container has inherited from its image: whoever builds an image must not decide
+/// who pays.
 ///
-/// An orchestrator's labels stay if that orchestrator has created the container, even where the image has the
-/// same.
+/// If Compose or Swarm has created the container, that orchestrator's labels stay, even if the image has
+/// identical ones.
 pub fn remove_inherited(attributes: &mut Labels, of_image: &Labels) {
     let is_own = |name: &str| {
         attributes
@@ -84,7 +85,8 @@ pub fn remove_inherited(attributes: &mut Labels, of_image: &Labels) {
             .is_some_and(|value| of_image.get(name) != Some(value))
     };
     let (is_of_compose, is_task) = (is_own(CONFIG_HASH), is_own(SWARM_TASK_ID));
-    // Swarm sets its own labels on every task, and the stack's only within a stack.
+    // Swarm sets its own labels on every task, but sets the stack label only if the service belongs to a
+    // stack.
     let names = attributes.get(STACK).zip(attributes.get(SWARM_SERVICE));
     let is_of_stack =
         is_task && names.is_some_and(|(stack, service)| service.starts_with(&format!("{stack}_")));

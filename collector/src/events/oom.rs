@@ -3,12 +3,13 @@
 use e2l_ledger::attributes::OOM;
 use e2l_ledger::event::Event;
 
-/// Exit code of a container whose main process was killed by SIGKILL, or passed on that status of a child.
+/// Exit code of a container whose main process was killed by SIGKILL, or exited with the status of a child
+/// that was.
 const KILLED: i64 = 137;
 
 /// Corrects an event's `oom_killed` fact. Container engines set that flag when the kernel kills any process
-/// of the container. It stays set only if the exit code shows a kill. Otherwise a reserved attribute reports
-/// the kill.
+/// of the container, not just the main one. So the flag stays set only if the exit code shows a kill.
+/// Otherwise the kill is reported in an attribute.
 pub fn judge(event: &mut Event) {
     let Some(facts) = &mut event.facts else { return };
     if facts.oom_killed != Some(true) || facts.exit_code == Some(KILLED) {

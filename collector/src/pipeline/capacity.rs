@@ -1,5 +1,5 @@
-//! Handles a spool that has reached its size limit, and a disk that is full. Both are recorded before any
-//! event can be lost silently.
+//! Handles a spool that has reached its size limit, and a disk that is full. Either condition is written to
+//! disk before any event is lost, so that no loss goes unnoticed.
 
 use super::Pipeline;
 use crate::base::clock::now_nano;
@@ -24,7 +24,8 @@ pub struct FullDisk {
     pub(super) retry: Instant,
 }
 
-/// The events that were dropped since the spool became full. Only a source that cannot wait loses events.
+/// The events that were dropped since the spool became full. Events are dropped only if the source cannot be
+/// paused.
 #[derive(Debug, Clone, Default)]
 pub struct Full {
     since_nano: i64,
@@ -36,8 +37,8 @@ pub struct Full {
 impl Full {
     /// Returns whether `given` is dropped, and counts it if it is an event.
     ///
-    /// Gaps are never dropped: they are rare, and nothing would repeat them. The container engine's state is
-    /// dropped, and compared again later.
+    /// Gaps are never dropped: they are rare, and would not be reported again. A snapshot of the container
+    /// engine's state is dropped, because another one will follow.
     pub(super) fn drops(&mut self, given: &SourceItem) -> bool {
         let sourced = match given {
             SourceItem::Event(sourced) => sourced,
@@ -51,8 +52,8 @@ impl Full {
         if let Some(print) = sourced.print {
             self.last.add(print);
         }
-        // The event may have been queued, here or in the container engine, since before the spool became
-        // full.
+        // The event may have waited in a queue since before the spool became full. The gap must then begin
+        // that early.
         let happened_nano = sourced.since_nano.min(sourced.event.time_nano);
         self.since_nano = self.since_nano.min(happened_nano);
         true
@@ -60,8 +61,8 @@ impl Full {
 }
 
 impl Pipeline {
-    /// Keeps unwritten events in memory and schedules a retry. It also notes the full disk in the reserve
-    /// file, so that a restart records a gap.
+    /// Keeps unwritten events in memory and schedules a retry. Also writes a marker into the spool's
+    /// preallocated reserve file, so that the collector records a gap if it restarts.
     pub(super) fn disk_is_full(&mut self, error: &SpoolError) {
         let earlier_run = || self.spool.full_disk().map(|full| full.since_nano);
         let since_nano = self.full_disk.map(|full| full.since_nano).or_else(earlier_run);
@@ -139,8 +140,8 @@ impl Pipeline {
         self.spool.bytes() >= self.options.max_bytes || self.spool.fills_disk()
     }
 
-    /// Records a gap when the spool becomes full, so that a crash cannot hide the loss, and another when it
-    /// has room again. Returns whether it recorded one.
+    /// Records one gap when the spool becomes full, and another when it has room again. The first ensures
+    /// that a crash cannot hide the loss. Returns whether a gap was recorded.
     pub(super) fn watch_bound(&mut self) -> bool {
         if self.options.waits || self.is_over_bound() == self.full.is_some() {
             return false;

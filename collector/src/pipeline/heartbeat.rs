@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 /// How long an alarm must last before a heartbeat reports it. A restart of the container engine is shorter.
 const MIN_ALARM_AGE: Duration = Duration::from_secs(10);
-/// Shortest and longest pause between two extra heartbeats that only report a change of alarms. It limits a
-/// flapping alarm.
+/// Shortest and longest pause between two extra heartbeats, which are sent when an alarm begins or ends. The
+/// pause keeps a flapping alarm from causing a flood of them.
 const EXTRA_PAUSES: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(600));
 
 /// The schedule of heartbeats, and the fields that are the same in all of them.
@@ -22,8 +22,8 @@ pub struct Heartbeats {
 }
 
 impl Heartbeats {
-    /// Schedules a heartbeat at the start, and then one after each `every`. With `None` there is only the
-    /// first, which announces that no other is promised.
+    /// Schedules a heartbeat at the start, and then one per interval `every`. With `None`, the first
+    /// heartbeat is the only regular one, and says so.
     ///
     /// `source` is the source's name. `started` is the collector's start, by the monotonic clock and in
     /// nanoseconds since the Unix epoch.
@@ -42,8 +42,8 @@ impl Heartbeats {
         }
     }
 
-    /// Returns the time until the next heartbeat, or `None` if none is scheduled. An alarm that begins or
-    /// ends brings it forward.
+    /// Returns the time until the next heartbeat, or `None` if none is scheduled. If an alarm begins or ends,
+    /// a heartbeat is due earlier.
     pub fn left(&mut self, stats: &Stats, now: Instant) -> Option<Duration> {
         let news = self.alarms.update(&stats.troubles, now);
         let next = self.next.into_iter().chain(news).min();
@@ -55,8 +55,7 @@ impl Heartbeats {
         self.next = Some(now);
     }
 
-    /// Builds the heartbeat that is due. Heartbeats that a busy or suspended host has missed are not made up
-    /// for.
+    /// Builds the heartbeat that is due. If a busy or suspended host has missed heartbeats, they are skipped.
     pub fn beat(&mut self, stats: &Stats, (now, now_nano): (Instant, i64)) -> Heartbeat {
         let is_regular = self.next.is_some_and(|next| next <= now);
         if is_regular {
@@ -80,7 +79,7 @@ impl Heartbeats {
     }
 }
 
-/// Tracks which alarms the last heartbeat reported, and when another heartbeat must correct that. The alarms'
+/// Tracks which alarms the last heartbeat reported, and when a change needs another heartbeat. The alarms'
 /// details stay off the ledger, because their text comes from the container engine.
 #[derive(Debug)]
 struct ReportedAlarms {

@@ -13,8 +13,8 @@ use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Observation};
 
 impl Pipeline {
-    /// Compares the container engine's state with the record, and spools the events that the stream has
-    /// missed.
+    /// Compares a snapshot of the container engine's state with the recorded events, and spools the events
+    /// that were missed.
     pub(super) fn reconcile(
         &mut self,
         EngineState {
@@ -33,7 +33,7 @@ impl Pipeline {
         let now_nano = now_nano();
         let context = Context {
             opened_nano: self.spool.opened_nano(),
-            // The clock may have been set back meanwhile.
+            // The clock may have been set back since the inspection.
             now_nano: inspected_nano.min(now_nano),
             dequeued_nano: now_nano,
             labels_from: self.labels.from,
@@ -41,7 +41,8 @@ impl Pipeline {
         let plan = reconcile::plan(self.spool.recorded(), &inventory, &context);
         let mut last_id = String::new();
         for event in plan.events {
-            // The next comparison infers the remaining containers.
+            // If the disk is nearly full, stop between two containers. The next comparison handles the
+            // remaining ones.
             if event.actor_id != last_id && self.spool.fills_disk() {
                 return;
             }
@@ -70,8 +71,8 @@ impl Pipeline {
         self.inspect_again = Some(again);
     }
 
-    /// Filters by the newest list of labels. When that changes, all containers are compared at once, which
-    /// records their labels again.
+    /// Adopts the newest list of recorded labels. If the list has changed, has all containers inspected
+    /// again, so that their labels are recorded under the new list.
     pub(super) fn follow_labels(&mut self) {
         if self.labels.follow(&self.anchor)
             && let Some(again) = &self.inspect_again
@@ -81,7 +82,7 @@ impl Pipeline {
         }
     }
 
-    /// Takes an event into the spool, unless it is a repeat or is left out.
+    /// Spools an event, unless it is a duplicate, or the recording rules or the throttle drop it.
     pub(super) fn take(&mut self, sourced: Sourced) {
         let Sourced {
             mut event,
@@ -133,7 +134,8 @@ impl Pipeline {
             return;
         }
         if !self.passes_throttle(&mut event) {
-            // After a restart, the engine may send this event again.
+            // Remember the skipped event's fingerprint: after a restart, the container engine may send the
+            // event again.
             print.into_iter().for_each(|print| self.spool.leave_out(print));
             return;
         }
@@ -152,8 +154,8 @@ impl Pipeline {
         self.labels.fit(&mut event, self.options.limits.event_bytes);
         event.sequence = 1;
         if event.check().is_err() {
-            // The text after the verb is a command line, or the component's rewrite of it, and may be the
-            // invalid part.
+            // An action can contain a command line after its verb, possibly rewritten by the collector
+            // component. That text may be the invalid part, so try without it.
             event.action = recording::verb(&event.action).to_owned();
         }
         if let Err(error) = event.check() {
@@ -167,8 +169,8 @@ impl Pipeline {
     }
 }
 
-/// Applies the recording rules to an event, and returns whether it is recorded. Otherwise the event is
-/// stripped to what the collector needs to track its container.
+/// Applies the recording rules to an event, and returns whether the event is to be recorded. If not, the
+/// event is stripped down to what the collector needs to track the container's state.
 fn is_recorded(recorder: &mut Recorder, stats: &SharedStats, event: &mut Event) -> bool {
     match recorder.record(event) {
         Recorded::Taken => true,

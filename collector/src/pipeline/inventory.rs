@@ -19,8 +19,8 @@ pub struct Inventories {
 }
 
 impl Inventories {
-    /// Makes the first inventory due at once. Later ones follow the collector's `own` interval, or the
-    /// interval that the actors have agreed on if that is shorter.
+    /// Makes the first inventory due at once. Later ones follow at the shorter of two intervals: the
+    /// collector's `own`, and the one that the actors have agreed on.
     pub fn new(own: Option<Duration>) -> Self {
         Self {
             own,
@@ -62,8 +62,8 @@ impl Inventories {
                 .iter()
                 .filter(|(_, container)| container.phase == Phase::Paused);
             let paused = Vec::from_iter(paused.map(|(id, _)| (*id).clone()));
-            // Readers cannot skip an inventory with `paused`. Each pause has its own event, so only the first
-            // inventory needs to repeat it.
+            // Readers must read an inventory that has `paused`, but may skip one that has `still_paused`.
+            // Each pause has its own event, so only the first inventory after a start uses `paused`.
             let (paused, still_paused) = if self.is_first {
                 (paused, Vec::new())
             } else {

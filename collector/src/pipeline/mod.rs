@@ -53,7 +53,7 @@ use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-/// Most events that one round of the pipeline's loop takes.
+/// Most events that one iteration of the pipeline's loop, a *round*, takes from the source.
 const ROUND: usize = 1024;
 
 /// Fewer events than this are written to a fast disk without `block_in_place`, whose thread switches would
@@ -67,8 +67,9 @@ const QUICK: Duration = Duration::from_millis(5);
 /// each event costs more than processing it.
 const FEW: usize = 16;
 
-/// Whether the pipeline may sign and send batches. It must first compare the spool with the ledger: a spool
-/// that was restored from a copy would sign different batches under numbers that are already used.
+/// Whether the pipeline may sign and send batches. It must first compare the spool with the ledger.
+/// Otherwise, a spool that was restored from a backup would sign new batches under numbers that are already
+/// used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signing {
     /// Nothing is signed: the spool is not compared with the ledger yet, or must begin a new incarnation.
@@ -92,9 +93,9 @@ pub struct PipelineOptions {
     pub source: String,
     /// The containers that are recorded.
     pub selector: Selector,
-    /// Whether the source can give an event twice.
+    /// Whether the source can deliver an event twice.
     pub repeats: bool,
-    /// Whether the source can be made to wait for the ledger.
+    /// Whether the source can be paused until the ledger catches up.
     pub waits: bool,
     /// Whether the source reads on a thread of its own, so that a blocking write does not delay it.
     pub is_read_apart: bool,
@@ -111,7 +112,7 @@ pub struct Pipeline {
     pub(crate) events: mpsc::Receiver<SourceItem>,
     pub(crate) batches: mpsc::UnboundedSender<Prepared>,
     pub(crate) progress: mpsc::UnboundedReceiver<Progress>,
-    /// The last batch that a peer has called final, or has proven to be on the ledger.
+    /// Number of the last batch that a peer has reported as final, with or without proof.
     pub(crate) settled: u64,
     pub(crate) stats: SharedStats,
     pub(crate) pace: Pace,
@@ -128,7 +129,8 @@ pub struct Pipeline {
     pub(crate) clocks: Clocks,
     /// How many containers changed during the current comparison with the container engine.
     pub(crate) unsettled: usize,
-    /// How many runs were unconfirmed at the last heartbeat or inventory.
+    /// How many runs the last heartbeat or inventory reported as unconfirmed, meaning that their end may have
+    /// been missed.
     pub(crate) reported_unconfirmed: usize,
     /// The network's verified configurations.
     pub(crate) anchor: Arc<Anchor>,
@@ -136,18 +138,18 @@ pub struct Pipeline {
     pub(crate) inventories: Option<Inventories>,
     /// The schedule of heartbeats; `None` if the source is not a container engine.
     pub(crate) heartbeat: Option<Heartbeats>,
-    /// The throttle; `None` if the source is not a container engine.
+    /// The throttle on noisy containers; `None` if the source is not a container engine.
     pub(crate) throttling: Option<Throttling>,
     /// Which labels are recorded.
     pub(crate) labels: LabelFilter,
-    /// Asks the source to inspect containers; `None` before its first comparison.
+    /// Asks the source to inspect containers again; `None` until the source has sent its first snapshot.
     pub(crate) inspect_again: Option<mpsc::UnboundedSender<Vec<String>>>,
     /// Applies the collector component, or the built-in rules, to each event.
     pub(crate) recorder: Recorder,
     /// Delivers each collector component that comes into force.
     pub(crate) new_code: mpsc::UnboundedReceiver<NewCode>,
     pub(crate) code: Arc<CurrentCode>,
-    /// A pending change to a new incarnation, because the ledger accepts no more of the current one.
+    /// A pending change to a new incarnation, because the ledger accepts no more batches of the current one.
     pub(crate) renewal: Option<Renewal>,
     pub(crate) signing: Signing,
     /// Proofs of batches that the spool has not marked as final yet.
@@ -179,7 +181,7 @@ impl Pipeline {
             let few = taken.len() < FEW;
             self.round(&mut taken)?;
             if !open && self.spool.unfinal() == 0 && self.spool.epoch() >= self.anchor.newest().epoch {
-                // Persist the final position for the next start.
+                // Save which batches are final, for the next start.
                 block_in_place(|| self.commit())?;
                 return Ok(Drained::Done);
             }
@@ -189,7 +191,8 @@ impl Pipeline {
                 self.sync_left(),
                 self.heartbeat_left(),
                 self.retries.left(Instant::now()),
-                // A pause may have ended since the round.
+                // A pause in sending may have ended since the round. If a batch can be resent now, do not
+                // sleep.
                 self.next_to_resend().map(|_| Duration::ZERO),
             ];
             let waiting = match self.full_disk {
@@ -218,7 +221,8 @@ impl Pipeline {
         }
     }
 
-    /// Returns whether backpressure applies: the source can wait, and the backlog or the spool is full.
+    /// Returns whether backpressure applies: the source can be paused, and either the spool is full or too
+    /// many events wait for a batch.
     fn holds_source_back(&self) -> bool {
         self.options.waits && (self.backlog_is_full() || self.is_over_bound())
     }
@@ -314,8 +318,8 @@ impl Pipeline {
         Ok(())
     }
 
-    /// Signs the batches that are due, and syncs the spool. A small write to a fast disk skips
-    /// `block_in_place`, unless that would delay reading the source.
+    /// Signs the batches that are due, and syncs the spool. A small write to a fast disk blocks this thread
+    /// without `block_in_place`, provided that the source reads on another thread.
     fn write(&mut self) -> Result<(), SpoolError> {
         let is_small = self.spool.unbatched() < SMALL && self.options.is_read_apart;
         let began = Instant::now();

@@ -11,14 +11,15 @@ const SYNC_WITHIN: Duration = Duration::from_millis(150);
 /// The timers that decide when a batch is signed.
 #[derive(Debug, Clone, Copy)]
 pub struct Pace {
-    /// Longest wait for a batch to fill while another batch is in flight. It also bounds the wait for a sync.
+    /// Longest wait for a batch to fill while another batch is in flight. A sync waits at most the longer of
+    /// `linger` and `gather`.
     pub linger: Duration,
     /// Least time between two batches that are not full. Each batch costs a sync, a signature and a round
     /// trip, whatever its size. The first event after an idle time does not wait.
     pub gather: Duration,
     /// When the last batch was signed.
     pub cut: Option<Instant>,
-    /// When the oldest event that is in no batch began to wait.
+    /// When the oldest unbatched event began to wait.
     pub waiting: Option<Instant>,
 }
 
@@ -49,7 +50,7 @@ impl Pace {
 }
 
 impl Pipeline {
-    /// Returns the number of signed batches that no peer has called final.
+    /// Returns the number of signed batches that no peer has reported as final yet.
     pub(super) fn in_flight(&self) -> u64 {
         self.spool
             .in_flight()
@@ -87,7 +88,7 @@ impl Pipeline {
         !self.pace.gather.is_zero() && left(self.batch_left()) && left(self.sync_left())
     }
 
-    /// Starts or clears the timer of the events that are in no batch.
+    /// Starts the wait timer if there are unbatched events, and otherwise clears it.
     pub(super) fn note_waiting(&mut self) {
         if self.spool.unbatched() == 0 {
             self.pace.waiting = None;

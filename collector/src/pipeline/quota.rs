@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, Copy)]
 struct Reading {
     used: QuotaUse,
-    /// Epoch and height.
+    /// Epoch and height of the proving block.
     block: (u64, u64),
     block_time_nano: i64,
     arrived: Instant,
@@ -28,7 +28,7 @@ struct Reading {
 /// Estimates the use of the quota from the newest proof.
 pub struct QuotaWatch {
     newest: watch::Receiver<Option<Reading>>,
-    /// Bytes that this collector has recorded since that proof arrived.
+    /// Bytes that this collector has recorded since the newest proof arrived.
     recorded: u64,
 }
 
@@ -58,7 +58,8 @@ impl QuotaWatch {
         }
         // No peer has proven the used quota yet.
         let Some(reading) = *newest else { return backlog };
-        // The quota refills by block time, so extrapolate from the block: this host's clock may be wrong.
+        // The quota refills with block time, and this host's wall clock may be wrong. So add the time elapsed
+        // since the proof to the block's time.
         let elapsed = i64::try_from(reading.arrived.elapsed().as_nanos()).unwrap_or(i64::MAX);
         let then = reading.block_time_nano;
         let used = reading.used.after(self.recorded.max(backlog), quota, then);

@@ -1,5 +1,6 @@
-//! Carries out what [`decide`] says when spool and ledger disagree: a rewind, a new epoch, or a *renewal*,
-//! which copies the events that are not on the ledger into a new incarnation.
+//! Carries out the action that [`decide`] chooses when spool and ledger disagree. A *rewind* restores batches
+//! that a resume has dropped. A *renewal* copies the events that are not on the ledger into a new
+//! incarnation. The spool may also just enter a new epoch.
 
 use super::{Pipeline, Signing};
 use crate::base::clock::now_nano;
@@ -20,22 +21,22 @@ use tokio::time::Instant;
 const RETRY: Duration = Duration::from_millis(500);
 /// Least pause after the disk had no room for a copy of the spool.
 const COPY_RETRY: Duration = Duration::from_secs(10);
-/// The alarm while the disk has no room for that copy.
+/// The alarm while the disk has no room for a copy of the spool.
 const NO_ROOM: &str = "events wait in the spool until there is room for a copy of it";
 
-/// A pending change to a new incarnation, in which all events that are not on the ledger are recorded anew.
+/// A pending change to a new incarnation, into which all events that are not on the ledger are copied.
 #[derive(Debug, Clone)]
 pub struct Renewal {
     /// The collector's last batch on the ledger.
     head: SenderHead,
     cause: Cause,
-    /// When the disagreement was found, in nanoseconds since the Unix epoch. If the cause has lost events,
-    /// the new spool infers nothing before this time.
+    /// When the disagreement was found, in nanoseconds since the Unix epoch. If `cause` means that events
+    /// were lost, the new spool infers no events before this time.
     found_nano: i64,
     /// The earliest time of the next attempt.
     due: Instant,
-    /// The facts for the gap. The first attempt saves them, because a failed attempt erases them from the
-    /// spool.
+    /// What the gap will report. The first attempt saves it here, because after a failed attempt the spool no
+    /// longer has these values.
     loss: Option<Loss>,
 }
 
@@ -60,11 +61,11 @@ impl Renewal {
         }
     }
 
-    /// Begins a new incarnation with all events that are not on the ledger, and records a gap. Each event
-    /// passes the recorder again, and is fitted into `most` bytes.
+    /// Begins a new incarnation with all events that are not on the ledger, and records a gap. The recording
+    /// rules are applied to each event again, and the event is reduced to at most `most` bytes.
     ///
     /// # Errors
-    /// As for [`Spool::reopen`]. The old spool is still there then.
+    /// As for [`Spool::reopen`]. The old spool then remains.
     pub fn renew(
         &mut self,
         spool: &mut Spool,
@@ -192,8 +193,8 @@ impl Pipeline {
                 Action::EnterEpoch => return Ok(self.enter_epoch(ledger.epoch)),
                 Action::Renew(cause) => {
                     self.give_up(head.clone(), cause);
-                    // The epoch is entered only after the renewal, so a start after a crash finds the loss
-                    // again.
+                    // The spool enters the new epoch only after the new incarnation has begun. If the
+                    // collector crashes before that, its next start detects the loss again.
                     return Ok(match is_new_epoch {
                         true => Reply::Wait,
                         false => Reply::GivenUp(self.spool.incarnation()),
@@ -208,14 +209,14 @@ impl Pipeline {
         if self.signing == Signing::Waits {
             self.signing = Signing::Resends { sent: 0 };
         }
-        // The submitter must have all batches up to the head when it gets the reply.
+        // By the time it gets the reply, the submitter must have all batches up to the ledger's last one.
         self.settled = self.settled.max(self.spool.reached_by(head));
         self.watch_contract();
         self.resend()?;
         Ok(Reply::Continue)
     }
 
-    /// Rewinds the spool to the ledger's head. Returns `None` if the disk is full.
+    /// Restores the batches that a resume has dropped from the ledger. Returns `None` if the disk is full.
     fn rewind(&mut self, ledger: &LedgerView) -> Result<Option<Rewound>, SpoolError> {
         tracing::warn!(
             epoch = ledger.epoch,
@@ -240,13 +241,14 @@ impl Pipeline {
         Reply::NewEpoch { batches, failed }
     }
 
-    /// Stops signing, and schedules a new incarnation after `head`.
+    /// Stops signing, and schedules a new incarnation that follows `head`, the collector's last batch on the
+    /// ledger.
     pub(super) fn give_up(&mut self, head: SenderHead, cause: Cause) {
         self.signing = Signing::Waits;
         self.renewal = Some(Renewal::after(head, cause, now_nano()));
     }
 
-    /// How long the pipeline may sleep while a renewal waits for room on the disk.
+    /// Returns how long the pipeline may sleep while a new incarnation waits for room on the disk.
     pub(super) fn renewal_left(&self) -> Option<Duration> {
         self.renewal.as_ref().map(|_| RETRY)
     }
@@ -282,7 +284,8 @@ impl Pipeline {
             Err(error @ SpoolError::NoRoomForCopy(_)) => {
                 tracing::error!(alarm = true, %error, "cannot begin a new incarnation: nothing is sent until then");
                 self.stats.set_alarm_because(NO_ROOM, Some(error.to_string()));
-                // No events are taken during an attempt, so attempts get at most a tenth of the time.
+                // An attempt blocks the spooling of events. So pause nine times as long, which limits
+                // attempts to a tenth of the time.
                 let due = Instant::now() + COPY_RETRY.max(9 * began.elapsed());
                 self.renewal = Some(Renewal { due, ..renewal });
                 return Ok(());

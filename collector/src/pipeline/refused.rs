@@ -27,7 +27,8 @@ const GAP_REFUSED: &str = "the contract rejects what this collector says of miss
 const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
 /// Interval between two checks of the configuration while there is no events contract.
 const LOOK: Duration = Duration::from_secs(1);
-/// An event is replaced by a gap when it has been refused this often while other events were executed.
+/// An event is replaced by a gap after this many refusals. A further refusal counts only if the ledger has
+/// executed other events since the previous one.
 const TRIES: u32 = 3;
 
 /// The retry state for refused events: the pause between attempts, and how often each event was refused.
@@ -36,8 +37,8 @@ pub struct Retries {
     pause: Option<Pause>,
     /// Whether the configuration has no events contract.
     pub(super) lacks_contract: bool,
-    /// Whether batches in flight hold refused events. No new batch is signed then, because it would overtake
-    /// them.
+    /// Whether batches in flight hold refused events. No new batch is signed then, because its events would
+    /// reach the ledger before the refused ones are resent.
     pub(super) awaits_refused: bool,
     /// Number of events that were executed since the collector started.
     executed: u64,
@@ -50,7 +51,8 @@ pub struct Retries {
 struct Pause {
     until: Instant,
     length: Duration,
-    /// First height of the configuration under which nothing was executed.
+    /// The height at which the configuration of this pause came into force. A newer configuration ends the
+    /// pause.
     config_from: u64,
 }
 
@@ -76,11 +78,11 @@ impl Retries {
         executed > 0 && self.pause.take().is_some()
     }
 
-    /// Counts a refusal of the event with this sequence number. Returns how often it was refused while other
-    /// events were executed.
+    /// Counts a refusal of the event with this sequence number, and returns the event's count of refusals.
+    /// See [`TRIES`].
     fn count(&mut self, number: u64) -> u32 {
         match self.refused.remove(&number) {
-            // Nothing else was executed since: it need not be the event's fault.
+            // No other event was executed since the previous refusal, so this event may not be at fault.
             Some((times, executed)) if executed == self.executed => times,
             Some((times, _)) => times + 1,
             None => 1,
@@ -183,8 +185,8 @@ impl Pipeline {
         };
         self.spool.mark_refused(failure.batch, failure.index);
         let (code, times) = (failure.code, self.retries.count(event.sequence));
-        // A contract that rejects everything rejects gaps too. They must outlast it, or the loss would leave
-        // no trace.
+        // A rejected event is replaced by a gap at once, but a rejected gap is retried. A faulty contract may
+        // reject everything, and if the gaps were dropped too, the loss would leave no trace.
         let gives_up = (code == ValidationCode::ContractRejected && !is_gap(&event)) || times >= TRIES;
         tracing::error!(
             alarm = true, %code, why = failure.why, action = %event.action, id = %event.actor_id, gives_up,
@@ -208,10 +210,10 @@ impl Pipeline {
         event.attributes.insert(REFUSED_AT.to_owned(), refused_at);
         self.labels.fit(&mut event, self.options.limits.event_bytes);
         if code == ValidationCode::ExpiredChaincode {
-            // The event is not at fault, so it keeps its turn.
+            // The event is not at fault, so it goes to the front of the queue.
             self.spool.requeue(&mut event, since_nano);
         } else {
-            // The event may be at fault, so it must not hold up the others.
+            // The event may be at fault, so it goes to the back of the queue, where it holds up no others.
             self.spool.take_again(&mut event, since_nano);
             if !gives_up {
                 self.retries.keep(event.sequence, times);

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// Action of the events that report clock offsets and steps.
 const CLOCK_ACTION: &str = "clock";
-/// Most unconfirmed containers that a report names, about 85 bytes each.
+/// Most unconfirmed runs that a report lists by container id. Each takes about 85 bytes.
 const MOST_NAMED: usize = 32;
 
 /// The state of the host's clock, and the recorded offsets of the container engine's and the peers' clocks.
@@ -52,8 +52,8 @@ impl Pipeline {
         self.record_report(event);
     }
 
-    /// Records a step of the host's clock. This is only information: sequence numbers decide the order of
-    /// events.
+    /// Records an event if the host's clock has jumped. The event is only informational: sequence numbers,
+    /// not times, decide the order of events.
     pub(super) fn watch_clock(&mut self) {
         let now = now_nano();
         if !self.has_room() {
@@ -105,7 +105,8 @@ impl Pipeline {
         ));
     }
 
-    /// Lists the unconfirmed runs for a heartbeat or an inventory, and remembers their number.
+    /// Lists the runs whose end may have been missed, for a heartbeat or an inventory. Remembers their
+    /// number.
     fn report_unconfirmed(&mut self) -> Vec<UnconfirmedRun> {
         let runs = Vec::from_iter(self.unconfirmed_runs());
         let (count, list) = (runs.len(), list_unconfirmed(runs));
@@ -115,15 +116,15 @@ impl Pipeline {
 
     fn unconfirmed_runs(&self) -> impl Iterator<Item = (i64, &str)> {
         let is_reading = !self.stats.get().troubles.contains_key(NOT_READ);
-        // A source without an engine has nothing to compare with.
+        // If the source is not a container engine, nothing could confirm a run, so none is listed.
         let known = self.inventories.map(|_| self.spool.recorded());
         known
             .into_iter()
             .flat_map(move |known| known.unconfirmed(is_reading))
     }
 
-    /// Sends a heartbeat at once when the number of unconfirmed runs has halved. One for each run would be
-    /// too many.
+    /// Makes a heartbeat due at once if the number of unconfirmed runs has halved since the last report. A
+    /// heartbeat for each confirmed run would be too many.
     pub(super) fn report_confirmed_runs(&mut self) {
         let reported = self.reported_unconfirmed;
         if reported > 0
@@ -189,7 +190,7 @@ fn offset_event(collector: &str, whose: &str, ahead: Ahead, now_nano: i64) -> Ev
     own_event(collector, CLOCK_ACTION, attributes, now_nano)
 }
 
-/// Builds the event that reports a step of the host's clock. `from_nano` is the last reading before the step.
+/// Builds the event that reports a jump of the host's clock. `from_nano` is the last reading before the jump.
 fn step_event(collector: &str, (by_nano, from_nano): (i64, i64), now_nano: i64) -> Event {
     let attributes = [
         ("whose", "host".to_owned()),
@@ -199,8 +200,8 @@ fn step_event(collector: &str, (by_nano, from_nano): (i64, i64), now_nano: i64) 
     own_event(collector, CLOCK_ACTION, attributes, now_nano)
 }
 
-/// Lists the runs that the collector cannot confirm, oldest first. Bills count such a run only up to the
-/// listed time. If there are too many, a last entry stands for all other containers.
+/// Lists the runs whose end may have been missed, oldest first. Bills count such a run only up to the listed
+/// time. If there are too many runs, the last entry stands for all remaining containers.
 fn list_unconfirmed(mut runs: Vec<(i64, &str)>) -> Vec<UnconfirmedRun> {
     runs.sort_unstable();
     runs.truncate(MOST_NAMED + 1);

@@ -1,13 +1,14 @@
-//! Sends the batches that were signed before a start or a resume. There may be gigabytes of them, so a cursor
-//! reads them from the spool as the ledger takes them. Nothing new is signed until it has reached the last
-//! one.
+//! Resends the batches that were signed before the collector started, or before a resume. There may be
+//! gigabytes of them, so they are read from the spool only as fast as the ledger accepts them. No new batch
+//! is signed until all are resent.
 
 use super::{Pipeline, Retries, Signing};
 use crate::spool::SpoolError;
 use tokio::task::block_in_place;
 use tokio::time::Instant;
 
-/// The numbers of the last batch that is proven, that is settled, and that is handed on.
+/// The progress of resending, as batch numbers: the last batch that is proven to be final, the last that a
+/// peer has reported as final, and the last that was passed to the submitter.
 #[derive(Debug, Clone, Copy)]
 struct Cursor {
     proven: u64,
@@ -16,7 +17,8 @@ struct Cursor {
 }
 
 impl Cursor {
-    /// Batches that the ledger has already are never held back: no proof is complete without their outcomes.
+    /// Returns whether the next batch may be sent. A batch that is already on the ledger is never held back:
+    /// the submitter needs the peer's answer to it to complete a proof.
     fn may_advance(self, window: u64, retries: &Retries, now: Instant) -> bool {
         self.sent < self.settled
             || (self.sent < self.settled + 2 * window && retries.may_send(self.sent - self.proven, now))
@@ -24,8 +26,8 @@ impl Cursor {
 }
 
 impl Pipeline {
-    /// Returns the number of the batch that may be sent again now. One above the last batch means that
-    /// resending is done.
+    /// Returns the number of the next batch to resend, or `None` if resending must wait. A number above the
+    /// spool's last batch means that resending is done.
     pub(super) fn next_to_resend(&self) -> Option<u64> {
         let Signing::Resends { sent } = self.signing else {
             return None;

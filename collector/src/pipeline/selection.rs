@@ -1,5 +1,5 @@
-//! Applies the collector's [`Selector`](crate::events::selector::Selector). Nothing of another container
-//! reaches the spool, so no later step can name it.
+//! Applies the collector's [`Selector`](crate::events::selector::Selector). Unselected containers are removed
+//! before the spool, so no later step can reveal them.
 
 use super::Pipeline;
 use crate::events::labels::Labels;
@@ -21,17 +21,18 @@ impl Pipeline {
                     event.kind == EventKind::Collector && event.actor_id == self.spool.sender().to_string();
                 if is_own_report {
                     if let Some(gap) = Gap::of(event) {
-                        // The source has counted the events of all containers.
+                        // Remove the gap's count of events, because it includes those of unselected
+                        // containers.
                         event.attributes = Gap { events: None, ..gap }.attributes();
                     } else if let Some(engine) = EngineReport::of(event) {
                         let selector = self.options.selector.description();
                         event.attributes = EngineReport { selector, ..engine }.attributes();
                     }
-                // A Swarm service's events have no labels that would say whose it is.
+                // Events of Swarm services are dropped too: they have no labels that a selector could test.
                 } else if event.kind != EventKind::Container
                     || !self.is_selected(&event.actor_id, Some(&event.attributes))
                 {
-                    // The fingerprint proves after a restart that no event was missed.
+                    // Keep only the fingerprint. After a restart, it shows that no event was missed.
                     return SourceItem::LeftOut(LeftOut::of(sourced.print));
                 }
             }
@@ -47,9 +48,11 @@ impl Pipeline {
         given
     }
 
-    /// Returns whether a container is recorded. One that is on the ledger stays selected until it is removed,
-    /// or its run would never end. Labels that may be inherited from the image select nothing; a later
-    /// comparison finds that container.
+    /// Returns whether a container is recorded. A container that is already recorded stays selected until it
+    /// is removed, because otherwise its run would never end.
+    ///
+    /// If the image's labels could not be read, the container's labels may be inherited, and do not select
+    /// it. A later comparison with the container engine finds that container.
     fn is_selected(&self, id: &str, labels: Option<&Labels>) -> bool {
         self.spool.recorded().container(id).is_some()
             || labels.is_some_and(|labels| {

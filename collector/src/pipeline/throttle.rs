@@ -3,9 +3,11 @@
 //! Everything is recorded while there is room. When room runs out, a throttled container keeps only the
 //! events that bills need.
 //!
-//! The allowance belongs to a container, not to a customer: only labels name the customer, who can choose
-//! them. Skipped events are counted in an attribute, not recorded as a gap. A gap would put the container's
-//! run time in doubt, so a flood would lower its own bill.
+//! The rate limit applies per container, not per customer, because only labels identify a customer, and
+//! customers choose their labels.
+//!
+//! Skipped events are counted in an attribute, not recorded as a gap. A gap would make the container's run
+//! time uncertain, so a customer could lower its bill by flooding the collector.
 
 use e2l_ledger::attributes::THROTTLED;
 use e2l_ledger::event::{Event, EventKind, Observation};
@@ -20,11 +22,11 @@ const ESSENTIAL: [&str; 9] = [
 const OVERHEAD: u64 = 1 << 10;
 /// Bytes that a container may record at once under [`Pressure::High`].
 const BURST: u64 = 64 << 10;
-/// Bytes that a container may record in each further second. That is enough for a health check every three
+/// Bytes per second by which a container's allowance refills. That is enough for a health check every three
 /// seconds.
 const RATE: u64 = 2 << 10;
-/// A throttled container still records one event in this time. That event is a sign of life, and brings the
-/// count to the ledger.
+/// A throttled container still records one event per this interval. That event shows that the container is
+/// alive, and carries the count of skipped events.
 const SAMPLE_EVERY: Duration = Duration::from_secs(300);
 /// Most containers that are tracked. Each takes about 150 bytes.
 const MOST_TRACKED: usize = 32_768;
@@ -37,7 +39,8 @@ pub enum Pressure {
     Normal,
     /// Up to three quarters are used. Containers that exceed their allowance are throttled.
     High,
-    /// More is used. All containers are throttled, because a customer can spread its events over many.
+    /// More than three quarters are used. All containers are throttled, because a customer can spread its
+    /// events over many containers.
     Critical,
 }
 
@@ -84,8 +87,8 @@ impl Allowance {
         }
     }
 
-    /// Returns whether the allowance covers the cost. If not, it is emptied, so a container stays throttled
-    /// while it floods.
+    /// Deducts the cost, and returns whether the allowance covered it. If not, the allowance is emptied, so a
+    /// container stays throttled while it floods.
     fn pay(&mut self, cost: u64, now: Instant) -> bool {
         let earned = now.duration_since(self.refilled).as_millis() * u128::from(RATE) / 1000;
         let available = BURST.min(self.bytes.saturating_add(earned.try_into().unwrap_or(BURST)));
@@ -103,10 +106,11 @@ pub struct Throttle {
 }
 
 impl Throttle {
-    /// Judges an event. If its container is throttled, the event gets the attribute [`THROTTLED`].
+    /// Decides whether an event is recorded. If its container is throttled, the event gets the attribute
+    /// [`THROTTLED`].
     ///
-    /// Events are skipped only after one with that attribute. So a history shows where events may be missing,
-    /// even if a crash loses their count.
+    /// A container's events are skipped only after one was recorded with that attribute. So its history shows
+    /// where events may be missing, even if a crash loses the count of skipped events.
     pub fn judge(&mut self, event: &mut Event, now: Instant) -> Verdict {
         if event.kind != EventKind::Container {
             return Verdict::Whole;

@@ -1,4 +1,4 @@
-//! Measures the pressure on quota and spool, and applies the [`Throttle`].
+//! Measures how full the quota and the spool are, and applies the [`Throttle`].
 
 use super::Pipeline;
 use super::quota::QuotaWatch;
@@ -10,13 +10,14 @@ use std::time::{Duration, Instant};
 /// The alarms while containers are throttled.
 const QUOTA_LOW: &str = "containers are throttled to save the quota (actor_daily_bytes)";
 const SPOOL_LOW: &str = "containers are throttled to save the spool (spool_max_bytes, or its disk)";
-/// Pause between two reports. Each names the container of the current event, which is most often the noisiest
-/// one.
+/// Pause between two log messages about throttling. Each names the container of the current event, which is
+/// usually the noisiest container.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 /// The alarm ends this long after the last report.
 const QUIET: Duration = Duration::from_secs(60);
 
-/// The state of throttling. Only container engines are throttled, because other sources can wait.
+/// The state of throttling. Only container engines are throttled, because other sources can be paused
+/// instead.
 pub struct Throttling {
     throttle: Throttle,
     quota: QuotaWatch,
@@ -51,7 +52,7 @@ impl Throttling {
 }
 
 impl Pipeline {
-    /// Brings the pressure up to date. `quota` is the actor's quota in bytes.
+    /// Updates the throttle's [`Pressure`]. `quota` is the actor's quota in bytes.
     pub(super) fn watch_pressure(&mut self, quota: u64) {
         let Some(throttling) = &mut self.throttling else {
             return;

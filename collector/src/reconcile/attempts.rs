@@ -1,8 +1,8 @@
-//! Infers the runs of a Kubernetes container that the record lacks.
+//! Infers the missed runs of a Kubernetes container.
 //!
-//! Kubernetes numbers a container's runs, and remembers about the last two. So a missed run is either
-//! recorded with its times, or a hole in the numbers shows that it is hidden. A gap then covers the time in
-//! which it may have run.
+//! Kubernetes numbers a container's runs, and remembers roughly the last two. A missed run that Kubernetes
+//! still remembers is recorded with its times. An older one shows only as a skipped number, and a gap covers
+//! the time in which it may have run.
 
 use super::containers::{END_NOT_READ, RUNS_NOT_READ};
 use super::known::Container;
@@ -37,7 +37,7 @@ pub fn missed(
 struct Missed<'a> {
     seen: &'a Inspected,
     now_nano: i64,
-    /// The restart count of the next run, unless one is hidden.
+    /// The restart count that the next run should have. A higher count means that runs were missed.
     next_count: u32,
     /// Up to when the record is complete, nanoseconds since the Unix epoch.
     known_until: i64,
@@ -45,7 +45,7 @@ struct Missed<'a> {
 }
 
 impl Missed<'_> {
-    /// Records the creation, and returns the runs that had not ended when the spool was begun.
+    /// Records the creation, and returns the runs that had not ended when the spool was created.
     fn without_record(&mut self, attempts: &[Attempt], opened_nano: i64) -> Vec<Attempt> {
         let ended_before =
             |attempt: &Attempt| attempt.exit.is_some_and(|exit| exit.finished_nano < opened_nano);
@@ -57,7 +57,7 @@ impl Missed<'_> {
         new
     }
 
-    /// Ends the recorded run if that is over, and returns the later runs.
+    /// Records the end of the last recorded run if that run is over, and returns the later runs.
     fn after_record(&mut self, entry: &Container, attempts: &[Attempt]) -> Vec<Attempt> {
         let count: Option<u32> = entry.run.as_ref().and_then(|run| run.parse().ok());
         let is_recorded = |attempt: &&Attempt| Some(attempt.restart_count) == count;
@@ -130,7 +130,7 @@ impl Missed<'_> {
         self.known_until = exit.finished_nano;
     }
 
-    /// The facts of a creation or a start.
+    /// Returns the facts of a `create` or `start` event: image and resource limits.
     fn begun(&self) -> Facts {
         Facts {
             image_digest: self.seen.image_digest.clone(),

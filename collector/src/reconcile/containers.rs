@@ -1,5 +1,4 @@
-//! Infers the events that the record of a container lacks, for container engines that report start times
-//! (Docker, Podman).
+//! Infers the missed events of a container, for container engines that report start times (Docker, Podman).
 
 use super::known::{Container, LOGGED_WITHIN, Moment, RUN};
 use super::{Context, Inspected, Phase, RunMark};
@@ -7,8 +6,8 @@ use super::{attempts, inferred, processes};
 use crate::events::gap;
 use e2l_ledger::event::{Event, Facts};
 
-/// Docker gives this exit code to a container that it finds dead when it starts. The end then has the time of
-/// that start.
+/// When the Docker daemon starts and finds a container dead, it gives the container this exit code. It then
+/// reports its own start as the container's end time.
 const FOUND_DEAD: i64 = 255;
 /// The reason of a gap in which a container may have had further runs.
 pub(super) const RUNS_NOT_READ: &str = "runs between were not read";
@@ -35,8 +34,8 @@ pub fn missed(entry: Option<&Container>, seen: &Inspected, context: &Context) ->
     missed.events
 }
 
-/// Returns the inferred `start`, and any gap, to record before an observed `die` whose run has no recorded
-/// start. If the `start` came after the `die`, it would look like a later run.
+/// If `died` ends a run whose start was not recorded, returns the inferred `start` and any gap. They must be
+/// recorded before `died`, or the `start` would look like a later run.
 pub fn before_death(entry: &Container, died: &Event, now_nano: i64) -> Vec<Event> {
     // Runs that have a run id are told apart by that id, not by start times.
     let facts = died.facts.as_ref().filter(|_| !died.attributes.contains_key(RUN));
@@ -83,8 +82,8 @@ struct Missed<'a> {
 }
 
 impl Missed<'_> {
-    /// Infers the events of a container without a record. One that is older than the spool matters only if it
-    /// runs, or has run since the spool began.
+    /// Infers the events of a container that was never recorded. A container that is older than the spool is
+    /// ignored, unless it runs now or has run since the spool was created.
     fn unknown(&mut self, context: &Context) {
         let seen = self.seen;
         if seen.created_nano >= context.opened_nano {
@@ -105,7 +104,8 @@ impl Missed<'_> {
 
     fn known(&mut self, entry: &Container) {
         match self.seen.started_nano {
-            // The container never ran. Any other recorded event was a failed start.
+            // The container never ran. Any event that was recorded after its creation came from a failed
+            // start.
             None => {}
             Some(started) if entry.started.is_some_and(|moment| moment.is(started)) => self.same_run(entry),
             Some(started) => self.later_run(entry, started),
@@ -148,9 +148,10 @@ impl Missed<'_> {
                 self.put("die", finished, facts);
             }
             (true, _, _) => self.gap(END_NOT_READ, since, started),
-            // A container that has ended again may have been started any number of times.
+            // If the container is stopped again, it may have run any number of times in between.
             (false, true, Some(_)) | (false, false, _) => {
-                // Its last event may already belong to the new run.
+                // Begin the gap at the last recorded end, not at the last event, which may already belong to
+                // the new run.
                 let stopped = entry
                     .finished
                     .map_or(self.seen.created_nano, |moment| moment.nano);
@@ -174,14 +175,16 @@ impl Missed<'_> {
         }
     }
 
-    /// Records the end of a run that still went on at `alive_nano`. `earlier` is the recorded end of the run
-    /// before it.
+    /// Records the end of a run that was still going on at `alive_nano`. `earlier` is the recorded end of the
+    /// previous run.
     ///
-    /// After a power cut the engine does not know the end. Docker then names its own start, and Podman keeps
-    /// the earlier end. A failed restart erases the exit code, so an end without one is doubted too.
+    /// The inspected end time is not always true, and then gets a gap. After a power cut, Docker reports the
+    /// time of its own restart, and Podman the end of the previous run. A failed restart erases the exit
+    /// code, so an end without an exit code is not trusted either.
     fn death(&mut self, alive_nano: i64, earlier: Option<Moment>) {
         let started = self.seen.started_nano.unwrap_or_default();
-        // A short run can seem to end just before its start.
+        // An end before the start belongs to an earlier run. Allow some tolerance, because a short run can
+        // seem to end just before its start.
         let is_earlier = |finished: i64| {
             finished < started.saturating_sub(LOGGED_WITHIN)
                 || earlier.is_some_and(|moment| moment.is(finished))
@@ -194,7 +197,7 @@ impl Missed<'_> {
             Some(finished) if self.seen.exit_code.is_some_and(|code| code != FOUND_DEAD) => {
                 return self.put("die", finished, self.run());
             }
-            // With both of its times, readers would take the whole run for certain.
+            // Omit the start time. If the event had both times, readers would treat the whole run as certain.
             Some(found) => (
                 found,
                 Facts {

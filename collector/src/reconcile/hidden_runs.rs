@@ -1,8 +1,8 @@
-//! Notices runs that a gap may have hidden, before a later event covers their traces.
+//! Detects that runs may have been missed during a gap, before a later event erases the evidence.
 //!
-//! An engine remembers only a container's last run. If the container starts or ends between a gap and the
-//! next comparison, that comparison finds nothing missing. So the collector records a gap for that container
-//! before the event.
+//! A container engine remembers only a container's last run. Suppose that a container starts or ends after a
+//! gap, but before the next comparison with the engine's state. That comparison then finds nothing missing.
+//! So the collector records a gap for the container before it records the start or end.
 
 use super::Known;
 use super::containers::RUNS_NOT_READ;
@@ -14,7 +14,7 @@ use std::ops::Range;
 /// The gap to record before an observed `start` or `die`, if one is needed. `ended_runs` is
 /// [`Inspected::ended_runs`](super::Inspected::ended_runs).
 pub fn gap_before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>) -> Option<Event> {
-    // containerd names each run in its events.
+    // containerd's events carry a run id, which tells the runs apart.
     if event.attributes.contains_key(RUN) {
         return None;
     }
@@ -24,7 +24,7 @@ pub fn gap_before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>) 
     let started = event.facts.as_ref().and_then(|facts| facts.started_nano);
     let possible = match (event.action.as_str(), was_running, started) {
         ("start", false, _) => ended_runs.unwrap_or(anytime),
-        // This can be the end of a later run than the recorded one.
+        // Without a start time, this `die` may end a later run than the recorded one.
         ("die", true, None) => anytime,
         _ => return None,
     };

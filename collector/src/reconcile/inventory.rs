@@ -32,7 +32,7 @@ pub enum RunMark {
     /// By process id, while the process or its exit code exists (containerd). `None` means that there is no
     /// process now; whether there was one is unknown.
     Process(Option<String>),
-    /// By Kubernetes's restart count. These are the runs that are still known, ascending.
+    /// By Kubernetes's restart count. The list has the runs that Kubernetes still remembers, oldest first.
     Attempts(Vec<Attempt>),
 }
 
@@ -40,13 +40,14 @@ pub enum RunMark {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
 pub struct Attempt {
-    /// How often the container was restarted before it.
+    /// How often the container was restarted before this run.
     pub restart_count: u32,
     /// When its process started.
     pub started_nano: i64,
     /// How it ended; `None` while it runs.
     pub exit: Option<Exit>,
-    /// Whether the times are containerd's. Otherwise each is the end of the second that the API server names.
+    /// Whether the times come from containerd. Otherwise they come from the API server, which reports whole
+    /// seconds, and each is the end of that second.
     pub is_exact: bool,
 }
 
@@ -54,7 +55,8 @@ pub struct Attempt {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
 pub struct Exit {
-    /// When its process ended. Without a `code`, when it was found dead, as after a reboot.
+    /// When the process ended. If `code` is `None`, this is when the process was found dead, for example
+    /// after a reboot.
     pub finished_nano: i64,
     /// Its exit code.
     pub code: Option<i64>,
@@ -70,7 +72,7 @@ pub struct Inspected {
     pub id: String,
     /// Its name, without the slash.
     pub name: String,
-    /// The image's name, as the container was created with.
+    /// The image name with which the container was created.
     pub image: String,
     /// The image's digest.
     pub image_digest: Option<String>,
@@ -86,7 +88,7 @@ pub struct Inspected {
     pub mark: RunMark,
     /// When it was started last.
     pub started_nano: Option<i64>,
-    /// When its last run ended. That is before `started_nano` if it runs again.
+    /// When its last finished run ended. If the container has been restarted, this is before `started_nano`.
     pub finished_nano: Option<i64>,
     /// Exit code of the last run. It is meaningless while the container runs.
     pub exit_code: Option<i64>,
@@ -114,21 +116,24 @@ pub struct InspectedService {
     pub name: String,
     /// When it was created.
     pub created_nano: i64,
-    /// When it, or the state of its update, was changed last.
+    /// When the service, or the status of its rolling update, last changed.
     pub updated_nano: i64,
 }
 
 /// One part of a snapshot of the container engine's state, taken while its event stream was being read.
 ///
-/// All events that were published before the last answer are spooled before the snapshot is compared. The
-/// fields about all containers and services are set only in the last part of a round.
+/// A *round* inspects all containers, and delivers the snapshot in parts. The fields about all containers and
+/// services are set only in the last part. Before a part is compared, every event that the engine published
+/// before the part's last answer is spooled.
+///
+/// The source numbers the events that it reads, from 1. These are the *stream numbers*.
 #[derive(Debug, Clone, Default)]
 pub struct Inventory {
     /// Stream number of the last event that was read before inspection began. The result may be outdated for
     /// a container with later events.
     pub asked_at: u64,
-    /// Every event before this moment was read, or a gap has named it. By the engine's clock, in nanoseconds
-    /// since the Unix epoch.
+    /// Every event before this time was read, or is covered by a gap. By the container engine's clock, in
+    /// nanoseconds since the Unix epoch.
     pub read_nano: Option<i64>,
     /// The inspected containers by id, with `None` for one that does not exist.
     pub containers: Vec<(String, Option<Inspected>)>,
@@ -138,6 +143,6 @@ pub struct Inventory {
     pub listed_at: u64,
     /// Whether every request of the round was answered. Set in the round's last part.
     pub whole: bool,
-    /// All Swarm services, if the container engine is a manager. Set in the round's last part.
+    /// All Swarm services, if the container engine is a Swarm manager. Set in the round's last part.
     pub services: Option<Vec<InspectedService>>,
 }

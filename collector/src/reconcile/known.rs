@@ -1,4 +1,7 @@
 //! The recorded state of each container and service, computed as a fold over the recorded events.
+//!
+//! A *comparison* checks this state against a snapshot from the container engine. A *stream number* is an
+//! event's position among those read from the engine since the collector started.
 
 use super::{Inventory, Phase};
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -15,7 +18,8 @@ const MOST_CONTAINERS: usize = 16_384;
 const MOST_SERVICES: usize = 4096;
 /// Most removed containers and services that are remembered: twice [`MOST_BETWEEN`].
 const REMOVED: usize = 2 * MOST_BETWEEN as usize;
-/// Most events between an inspection and its comparison. An older inspection is discarded.
+/// Most events that may be read between inspecting a container and comparing the result. After more, the
+/// result is discarded.
 const MOST_BETWEEN: u64 = 1024;
 /// Longest delay between the time that inspection reports and the time of the matching event, in nanoseconds.
 pub(super) const LOGGED_WITHIN: i64 = 10_000_000_000;
@@ -60,19 +64,20 @@ pub struct Container {
     pub finished: Option<Moment>,
     /// The id of its last run, if the container engine has one: a process id, or Kubernetes's restart count.
     pub run: Option<String>,
-    /// Engine's time of its last event, nanoseconds since the Unix epoch.
+    /// Time of its last event by the container engine's clock, in nanoseconds since the Unix epoch.
     pub last_nano: i64,
     /// Whether its creation was inferred.
     pub inferred: bool,
-    /// The height of the list of labels by which its labels were last recorded: see [`LABELS_FROM`].
+    /// The list of recorded labels that applied when its labels were last recorded, identified by a block
+    /// height. See [`LABELS_FROM`].
     pub labels_from: u64,
-    /// Whether it was described without its Kubernetes pod: see [`MISSING`].
+    /// Whether it was recorded without the details of its Kubernetes pod. See [`MISSING`].
     pub lacks_pod: bool,
-    /// When the collector last received or inferred an event that describes it, nanoseconds since the Unix
-    /// epoch.
+    /// When the collector last received or inferred an event that recorded its labels, in nanoseconds since
+    /// the Unix epoch.
     pub described_nano: i64,
-    /// When it was last compared with the container engine, by that engine's clock; 0 if not since the
-    /// collector started.
+    /// When it was last compared with the container engine's state, by the engine's clock. It is 0 if that
+    /// has not happened since the collector started.
     #[borsh(skip)]
     compared_nano: i64,
     /// See [`Known::unread`].
@@ -92,7 +97,7 @@ pub struct Service {
     pub inferred: bool,
     /// Whether its creation was inferred.
     pub created_inferred: bool,
-    /// Time of an observed event that arrived after a later one had been inferred.
+    /// Time of an observed event that arrived after a newer event had already been inferred.
     pub late_event_nano: Option<i64>,
     /// Stream number of its last event since the collector started.
     #[borsh(skip)]
@@ -166,24 +171,25 @@ impl Known {
         }
     }
 
-    /// Returns the span of the collector's gaps since a container was last compared, started or ended, in
-    /// nanoseconds since the Unix epoch.
+    /// Returns the interval in which this container's events may have been missed, in nanoseconds since the
+    /// Unix epoch. It spans the collector-wide gaps since the container was last compared, started or ended.
     pub fn unread(&self, id: &str) -> Option<Range<i64>> {
         let unread = self
             .containers
             .get(id)
             .map_or(&self.unread, |container| &container.unread);
-        // A restart reads old gaps from the spool again. Only heartbeats then show the comparisons after
-        // them.
+        // After a restart, old gaps are replayed from the spool, but the comparisons that followed them are
+        // not. Heartbeats preserve `watched_nano`, so ignore a gap that ended before that time.
         unread.clone().filter(|time| self.watched_nano < Some(time.end))
     }
 
-    /// The running containers whose end may have been missed. Each comes with the last time at which it was
-    /// known to run, in nanoseconds since the Unix epoch. `is_reading` says whether the collector has the
-    /// engine's stream now.
+    /// Returns the running containers whose end may have been missed. Each comes with the last time at which
+    /// it was known to run, in nanoseconds since the Unix epoch. `is_reading` says whether the collector is
+    /// connected to the container engine's event stream.
     pub fn unconfirmed(&self, is_reading: bool) -> impl Iterator<Item = (i64, &str)> {
         self.running().filter_map(move |(id, container)| {
-            // A restart can forget a gap, so each container needs a comparison or an event after it.
+            // A restart can forget a gap. So a container is confirmed only if it was compared, or has had an
+            // event, since the collector started.
             let is_followed = is_reading && (container.compared_nano > 0 || container.read > 0);
             let since = match self.unread(id) {
                 Some(gap) => gap.start,
@@ -194,7 +200,7 @@ impl Known {
         })
     }
 
-    /// Notes that an inventory was compared, and that all differences are recorded.
+    /// Updates the state after a snapshot was compared and all differences were recorded.
     pub fn note_comparison(&mut self, inventory: &Inventory) {
         let Some(read_nano) = inventory
             .read_nano
@@ -218,13 +224,14 @@ impl Known {
         }
     }
 
-    /// Up to when the record of every known container is complete, apart from recorded gaps. By the engine's
-    /// clock, in nanoseconds since the Unix epoch. `None` before the first whole comparison.
+    /// Returns the time up to which every known container's events are recorded or covered by gaps. It is by
+    /// the container engine's clock, in nanoseconds since the Unix epoch, and `None` before the first
+    /// complete comparison.
     pub fn watched_nano(&self) -> Option<i64> {
         self.watched_nano
     }
 
-    /// Sets the stream number of the last event about this container or service.
+    /// Sets the stream number (see [`Inventory`]) of the last event about this container or service.
     pub fn touch(&mut self, id: &str, number: u64) {
         self.number = self.number.max(number);
         if let Some(container) = self.containers.get_mut(id) {
@@ -262,13 +269,13 @@ impl Known {
             return event.action == "destroy" && self.removed_of(id).is_some_and(|removed| removed.inferred);
         };
         let facts = event.facts.as_ref();
-        // Without facts the phase decides: nothing starts twice without an end between, or ends twice without
-        // a start.
+        // If the event has no inspected time, it is a duplicate if the container is already in that phase. A
+        // container cannot start twice in a row, or end twice in a row.
         let repeats = |moment: Option<Moment>, fact: Option<i64>, in_phase: bool| {
             moment.is_some_and(|moment| moment.inferred && fact.map_or(in_phase, |fact| moment.is(fact)))
         };
         match event.action.as_str() {
-            // A later creation is that of another container with the same id.
+            // containerd ids can be reused, so a much later `create` belongs to a new container.
             "create" if is_of_containerd(id) => {
                 container.inferred && event.time_nano <= container.last_nano.saturating_add(LOGGED_WITHIN)
             }
@@ -322,8 +329,8 @@ impl Known {
             .filter(|(_, container)| container.phase.is_alive())
     }
 
-    /// Like [`running`](Self::running), without those that the engine no longer lists. Their removal is
-    /// recorded only after another inspection.
+    /// Like [`running`](Self::running), but omits containers that the container engine no longer lists. Those
+    /// still count as running here until another inspection records their removal.
     pub fn still_running(&self, seen: &Inventory) -> Vec<(&String, &Container)> {
         let is_listed = |id: &String| seen.listed.as_ref().is_none_or(|listed| listed.contains(id));
         self.running()
@@ -361,7 +368,7 @@ impl Known {
     }
 
     /// Returns the latest update time among the evicted services, in nanoseconds since the Unix epoch. An
-    /// unknown service that has not changed since may be one of them.
+    /// unknown service that has not changed since that time may be an evicted one.
     pub fn services_forgotten_nano(&self) -> Option<i64> {
         self.services_forgotten_nano
     }
@@ -416,8 +423,8 @@ impl Known {
         self.containers.insert(id.clone(), container);
     }
 
-    /// Evicts a sixteenth of the containers if the map is full, because finding the oldest is slow. Dead
-    /// containers go first, then those with the oldest last event.
+    /// If the map is full, evicts a sixteenth of the containers at once, because finding the oldest is slow.
+    /// Dead containers go first, then those with the oldest last event.
     fn make_room(&mut self) {
         if self.containers.len() < MOST_CONTAINERS {
             return;

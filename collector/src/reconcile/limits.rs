@@ -5,9 +5,9 @@ use super::{Inspected, RunMark, inferred};
 use crate::events::gap;
 use e2l_ledger::event::{Event, Facts};
 
-/// The events to record if a container's limits differ from the recorded ones: a gap, and an `update`.
-/// If none were recorded because inspection had failed, there is only the `update`. The limits of another run
-/// come with its `start`.
+/// Returns a gap and an `update` event if a container's limits differ from the recorded ones. If no limits
+/// were recorded, because inspection had failed, returns only the `update`. If the container is in a new run,
+/// returns nothing: that run's `start` carries the limits.
 pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<Event> {
     let (Some(entry), Some(now)) = (known.container(id), &seen.resources) else {
         return Vec::new();
@@ -21,7 +21,8 @@ pub fn changed(known: &Known, id: &str, seen: &Inspected, now_nano: i64) -> Vec<
         resources: Some(now.clone()),
         ..Facts::default()
     };
-    // A later event, such as a health check, says nothing about limits.
+    // Begin the gap no later than the last comparison. Events since then, such as health checks, do not show
+    // that the limits were unchanged.
     let compared = known.watched_nano().unwrap_or(entry.last_nano);
     let bounds = (compared.min(entry.last_nano), now_nano);
     let gap = recorded.map(|_| gap::unproven(id, "limits were changed while it was not read", bounds));

@@ -1,9 +1,10 @@
 //! Infers the events that a container engine's stream has missed. This is pure code, without clock, disk or
 //! network.
 //!
-//! [`Known`] is the recorded state of each container. It is folded from the recorded events, so it cannot
-//! differ from them. [`plan`] compares it with an [`Inventory`], a snapshot of the container engine's state,
-//! and returns the inferred events and gaps. Once those are recorded, the same comparison finds nothing more.
+//! [`Known`] is the recorded state of each container. It is computed from the recorded events, so it cannot
+//! contradict them. [`plan`] compares that state with an [`Inventory`], a snapshot of the container engine's
+//! state, and returns the inferred events and gaps. Once those are recorded, the same comparison finds
+//! nothing more.
 
 mod attempts;
 mod containers;
@@ -29,20 +30,23 @@ use std::ops::Range;
 /// The times and settings that a comparison depends on.
 #[derive(Debug, Clone, Copy)]
 pub struct Context {
-    /// When the spool was begun, in nanoseconds since the Unix epoch. Earlier events are not inferred.
+    /// When the spool was created, in nanoseconds since the Unix epoch. Earlier events are not inferred.
     pub opened_nano: i64,
-    /// When the engine was inspected, by the collector's clock, in nanoseconds since the Unix epoch. Inferred
-    /// events get this time. With a later one they would override the events that wait behind the comparison.
+    /// When the container engine was inspected, by the collector's clock, in nanoseconds since the Unix
+    /// epoch. Inferred events get this time. With a later time, they would override observed events that are
+    /// queued behind the snapshot.
     pub now_nano: i64,
-    /// When the comparison left the queue, by the same clock. A workload can delay that by minutes.
+    /// When the snapshot left the source's queue, by the collector's clock. Under load, that can be minutes
+    /// after the inspection.
     pub dequeued_nano: i64,
-    /// The height from which the network's list of labels is in force.
+    /// The block height at which the network's list of recorded labels came into force.
     pub labels_from: u64,
 }
 
 impl Context {
-    /// Corrects `opened_nano` if a fast clock has put it in the future. The start of the container's
-    /// [gap](Known::unread) replaces it, so that runs within that gap are still recorded.
+    /// If the clock was ahead when the spool was created, `opened_nano` may lie in the future, and no run
+    /// would be inferred. In that case, replaces it with the start of the container's [gap](Known::unread),
+    /// so that runs within the gap are still recorded.
     fn after_gap(self, unread: Option<Range<i64>>) -> Self {
         let gap = unread.filter(|_| self.opened_nano > self.now_nano);
         Self {
@@ -57,18 +61,19 @@ impl Context {
 pub struct Plan {
     /// The inferred events and gaps to record, in order.
     pub events: Vec<Event>,
-    /// Containers to inspect again: they had events during the inspection, or are recorded but were not
-    /// listed.
+    /// Containers to inspect again: those that had events during the inspection, and recorded ones that the
+    /// container engine did not list.
     pub again: Vec<String>,
 }
 
-/// Whether a container's labels are recorded again: by a new list of labels, because its pod is known now, or
-/// because it has run for a week.
+/// Returns whether a container's labels must be recorded again. That is so if the list of recorded labels has
+/// changed, if its Kubernetes pod has become known, or if it runs and its labels are a week old.
 fn is_relabel_due(seen: &Inspected, entry: &Container, context: &Context) -> bool {
     if seen.labels.contains_key(MISSING) {
         return false;
     }
-    // Readers take no labels that may be the image's, so a new list waits until that can be read.
+    // Readers ignore labels that may be inherited from the image. So if the image's labels could not be read,
+    // wait with the new list until they can.
     let has_new_list = entry.labels_from != context.labels_from && !seen.labels.contains_key(IMAGE_LABELS);
     let is_old = context.now_nano.abs_diff(entry.described_nano) >= RELABEL_EVERY.unsigned_abs();
     has_new_list || entry.lacks_pod || is_old && seen.phase.is_alive() && entry.phase.is_alive()
@@ -125,8 +130,9 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
     plan
 }
 
-/// Returns whether an unknown container may have been recorded in full, and then forgotten for lack of room.
-/// That cannot be if it runs, or if it has ended since the start of a gap that no comparison has covered.
+/// Returns whether an unknown container may have been recorded completely, and then evicted from `known` for
+/// lack of room. That is ruled out if the container runs, or if it has ended since the start of a gap that no
+/// comparison has covered.
 fn may_be_forgotten(known: &Known, seen: &Inspected) -> bool {
     let ended_unread = known
         .unread(&seen.id)
@@ -134,9 +140,13 @@ fn may_be_forgotten(known: &Known, seen: &Inspected) -> bool {
     known.has_forgotten() && !seen.phase.is_alive() && !ended_unread
 }
 
-/// Returns the events due before an observed one: the missed start of the run that it ends, the missed removal of
-/// the container whose id it takes, or a gap for hidden runs. `ended_runs` is [`Inspected::ended_runs`].
-/// `now_nano` is by the collector's clock.
+/// Returns the events to record before an observed event:
+///
+/// - before a `die`, the missed `start` of its run
+/// - before a `create` that reuses an id, the missed removal of the old container
+/// - before a `start` or `die`, a gap for runs that may have been missed
+///
+/// `ended_runs` is [`Inspected::ended_runs`]. `now_nano` is by the collector's clock.
 pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_nano: i64) -> Vec<Event> {
     if event.observation != Observation::Observed || event.kind != EventKind::Container {
         return Vec::new();

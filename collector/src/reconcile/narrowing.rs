@@ -1,18 +1,18 @@
 //! Keeps gaps short on a quiet host.
 //!
-//! A gap begins at the last event, which may be weeks old. Bills would then be in doubt for those weeks. But
-//! each comparison shows that nothing was missed before it, so no later gap reaches back beyond the last
-//! comparison.
+//! A gap begins at the last event, which may be weeks old. Bills would then be uncertain for those weeks. But
+//! each comparison with the container engine's state shows that nothing was missed up to that time. So a
+//! later gap need not begin before the last comparison.
 
 use super::Known;
 use e2l_ledger::event::Event;
 use e2l_ledger::event::report::Gap;
 
-/// Most nanoseconds of a gap after the clock was set back: ten minutes. Its true length is unknown. Without a
-/// limit, one boot with a slow clock would put all earlier bills in doubt.
+/// If the clock was set back, a gap's true length is unknown, and is assumed to be at most ten minutes (in
+/// nanoseconds). Without a limit, one boot with a clock in the past would make all earlier bills uncertain.
 const ASSUMED_LENGTH: i64 = 600_000_000_000;
 
-/// Narrows the gaps of known containers. The last comparison did not cover other containers.
+/// Narrows the gaps of known containers only, because the last comparison did not cover unknown ones.
 pub(super) fn narrow_gaps(known: &Known, events: &mut [Event], now_nano: i64) {
     let of_known = events
         .iter_mut()
@@ -20,8 +20,8 @@ pub(super) fn narrow_gaps(known: &Known, events: &mut [Event], now_nano: i64) {
     of_known.for_each(|event| narrow_gap(known, event, now_nano));
 }
 
-/// Moves the start of a gap up to the last comparison. Other events stay as they are. `now_nano` is by the
-/// collector's clock.
+/// If `event` is a gap, moves its start forward to the last comparison with the container engine. `now_nano`
+/// is by the collector's clock.
 pub fn narrow_gap(known: &Known, event: &mut Event, now_nano: i64) {
     let Some(time) = Gap::of(event).and_then(|gap| gap.time()) else {
         return;

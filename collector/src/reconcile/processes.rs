@@ -1,8 +1,9 @@
-//! Infers the events that the record of a container lacks, for containerd, which reports a container's
-//! process but not its start time.
+//! Infers the missed events of a containerd container. containerd reports a container's process, but not its
+//! start time.
 //!
-//! containerd reports an exit time only while it keeps the ended process. A missed start, or the end of a
-//! deleted process, gets the time of discovery, and a gap bounds the true time.
+//! containerd reports an exit time only until the ended process is deleted. So a missed start, or the end of
+//! a deleted process, gets the time at which it was discovered. A gap covers the interval in which it really
+//! happened.
 
 use super::containers::END_NOT_READ;
 use super::known::{Container, RUN};
@@ -46,8 +47,8 @@ struct Missed<'a> {
 impl Missed<'_> {
     /// Returns whether the recorded container was removed, and a new one has taken its id.
     fn is_another_container(&self, entry: &Container, run: Option<&str>) -> bool {
-        // A clock that was set back also dates events before their container's creation. The last two
-        // conditions allow for that.
+        // If the container was created after the last recorded event, it is normally a new one. But a clock
+        // that was set back has the same effect, so the last two conditions exclude that case.
         entry.last_nano < self.seen.created_nano
             && self.seen.created_nano <= self.now_nano
             && (run.is_none() || run != entry.run.as_deref())
@@ -60,8 +61,8 @@ impl Missed<'_> {
             .extend(containers::gone(id, entry, created, self.now_nano));
     }
 
-    /// Infers the events of a container without a record. One that is older than the spool matters only if it
-    /// runs, or has run since the spool began.
+    /// Infers the events of a container that was never recorded. A container that is older than the spool is
+    /// ignored, unless it runs now or has run since the spool was created.
     fn unknown(&mut self, run: Option<&str>, context: &Context) {
         let seen = self.seen;
         let is_new = seen.created_nano >= context.opened_nano;
@@ -79,7 +80,7 @@ impl Missed<'_> {
         self.last_run(run, seen.created_nano.max(context.opened_nano));
     }
 
-    /// Handles a container without a process. If the record has it running, it has ended at an unknown time.
+    /// Handles a container without a process. If it is recorded as running, it has ended at an unknown time.
     fn without_process(&mut self, entry: &Container) {
         if entry.phase.is_alive() {
             self.gap(END_NOT_READ, entry.last_nano);

@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// The command-line flag that makes `e2l-collector` compile a component.
 const ARGUMENT: &str = "--compile-into";
 
-/// Returns the limits for a component. They are those by which the peers have admitted it.
+/// Returns the limits for a component: the same that the peers applied when they admitted it.
 pub fn static_limits() -> StaticLimits {
     StaticLimits {
         component_bytes: MOST_BYTES,

@@ -30,8 +30,8 @@ impl CurrentCode {
         self.executable
     }
 
-    /// Returns whether a block at `time_nano` (nanoseconds since the Unix epoch) may contain batches that
-    /// this code has recorded.
+    /// Returns whether the actors' approval of this component and executable still holds for a block at
+    /// `time_nano` (nanoseconds since the Unix epoch).
     pub fn is_taken(&self, config: &NetworkConfig, time_nano: i64) -> bool {
         let component = *self.component.lock();
         config.takes_component(component, time_nano) && config.takes_executable(&self.executable)

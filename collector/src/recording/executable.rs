@@ -1,4 +1,4 @@
-//! Which program this is.
+//! Identifies the running executable by its digest.
 
 use e2l_ledger::Digest;
 use std::io;

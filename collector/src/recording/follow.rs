@@ -21,7 +21,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 const RETRY: Duration = Duration::from_secs(3);
 /// How long the start waits for the peers to report configuration changes.
 const FIRST: Duration = Duration::from_secs(5);
-/// How long each later attempt waits for those reports.
+/// How long each later attempt waits for the peers to report configuration changes.
 const LATER: Duration = Duration::from_secs(30);
 /// The alarm while the approved component cannot be used.
 const NOT_IN_USE: &str = "the component in force cannot be used: what is read is recorded by the one before";
@@ -50,7 +50,8 @@ pub struct CodeFollower {
     /// Digest of the component in use. `limits` has the limits with which it was instantiated.
     used: Option<Digest>,
     limits: Limits,
-    /// Whether a majority of the peers has reported configuration changes since the start.
+    /// Whether a majority of the voters has answered a request for configuration changes since the collector
+    /// started.
     is_informed: bool,
 }
 
@@ -76,10 +77,11 @@ impl CodeFollower {
     }
 
     /// Returns the component to start with: the approved one, if a majority of the peers answers soon.
-    /// Otherwise an existing spool (`resumed`) keeps its last component, and a new spool waits for the peers.
+    /// Otherwise, a collector with an existing spool (`resumed`) keeps its last component, and one with a new
+    /// spool waits for the peers.
     pub async fn first(&mut self, resumed: bool) -> Option<Component> {
         loop {
-            // Peers that cannot be reached now are asked again while it runs.
+            // Peers that cannot be reached now are asked again in `run`.
             self.is_informed = self.learn(FIRST).await;
             if self.is_informed || resumed {
                 let newest = self.anchor.newest().collector_component();
@@ -103,8 +105,8 @@ impl CodeFollower {
         }
     }
 
-    /// Asks all peers how the configuration has changed. Returns whether most voting peers have answered
-    /// `within` that time: one alone could hide a change.
+    /// Asks all peers for configuration changes. Returns whether a majority of the voters has answered in the
+    /// time `within`. A majority is needed because a single peer could hide a change.
     async fn learn(&self, within: Duration) -> bool {
         let latest = Instant::now() + within;
         let mut answers = FuturesUnordered::new();
@@ -121,7 +123,8 @@ impl CodeFollower {
             heard.extend(answer);
             let voters = voting_actors(&self.client, &self.anchor);
             if 2 * voters.iter().filter(|actor| heard.contains(actor)).count() > voters.len() {
-                // One of them may lie while another is behind.
+                // Wait briefly for the remaining peers: the majority may consist of a liar and a peer that is
+                // behind.
                 let _ = timeout(STRAGGLER_TIMEOUT, answers.count()).await;
                 return true;
             }
@@ -131,7 +134,8 @@ impl CodeFollower {
 
     /// Sends each newly approved component to `new`, once it is fetched, verified and compiled.
     pub async fn run(mut self, new: mpsc::UnboundedSender<NewCode>) {
-        // Until then the newest known configuration may be older than the component in use.
+        // Until a majority has answered, the newest known configuration may name an older component than the
+        // one in use.
         while !self.is_informed {
             sleep(LOOK_EVERY).await;
             self.is_informed = self.learn(LATER).await;
@@ -174,7 +178,7 @@ impl CodeFollower {
             let verifier = Verifier::new(peer, Arc::clone(&self.anchor));
             match self.obtain_from(&verifier, wanted).await {
                 Ok(code) => return Ok(code),
-                // Report the first error: later peers were asked only because of it.
+                // Report the first error: later peers were asked only because the first one failed.
                 Err(error) => failed = failed.or(Some(error)),
             }
         }

@@ -41,7 +41,8 @@ impl Recorder {
         self.component.as_ref().map(Component::digest)
     }
 
-    /// Resets the component before a group of events, so that earlier groups cannot influence the results.
+    /// Resets the component's memory, so that earlier events cannot influence the results for the following
+    /// ones.
     pub fn begin_round(&mut self) {
         if let Some(component) = &mut self.component {
             component.begin_anew();
@@ -82,8 +83,8 @@ fn ask(component: &mut Component, event: &mut Event) -> Result<bool, NoAnswer> {
     })
 }
 
-/// Removes an event's command line, and all attributes but the collector's own. No rule has approved those
-/// for the ledger, from which nothing can be erased.
+/// Removes an event's command line, and all attributes except the collector's own. No recording rule has
+/// approved that data, and nothing can be erased from the ledger.
 pub fn strip(event: &mut Event) {
     event.action = redact_action(&event.action);
     event.attributes.retain(|name, _| name.starts_with(RESERVED));

@@ -47,7 +47,7 @@ pub struct EngineState {
     /// The containers and services that were found.
     pub inventory: Inventory,
     /// When the last inspection ended, by the collector's clock, in nanoseconds since the Unix epoch. Earlier
-    /// events are queued before this answer.
+    /// events are queued before this snapshot.
     pub inspected_nano: i64,
     /// How far the container engine's clock is ahead of the collector's.
     pub ahead: Ahead,
@@ -62,24 +62,24 @@ pub struct EngineState {
 pub struct Sourced {
     /// The complete event. Which of its attributes are recorded is decided later.
     pub event: Event,
-    /// The fingerprint for detecting duplicates, if the source took it before changing the event.
+    /// The hash by which duplicates are detected, if the source computed it before changing the event.
     pub print: Option<Fingerprint>,
-    /// The event's number among those read from the container engine in this process, from 1. It is 0 for all
-    /// other events.
+    /// The event's number among those read from the container engine since the collector started, from 1. It
+    /// is 0 for events that do not come from a container engine.
     pub number: u64,
     /// The start of the event's latency measurement: when it was read or scheduled. Nanoseconds since the
     /// Unix epoch.
     pub since_nano: i64,
-    /// The event's position in a recording, from 1. It is 0 for other sources.
+    /// The event's position in a replayed file, from 1. It is 0 for other sources.
     pub line: u64,
-    /// The time span of the container's ended runs, if it was inspected for this event. Nanoseconds since the
-    /// Unix epoch.
+    /// The interval that contains all finished runs of the container, if it was inspected for this event.
+    /// Nanoseconds since the Unix epoch.
     pub ended_runs: Option<Range<i64>>,
 }
 
 impl Sourced {
-    /// Wraps an event that has no number and cannot repeat: a synthetic or inferred one, or one of the
-    /// collector's own.
+    /// Wraps an event that was not read from a container engine and cannot come twice: a synthetic event, an
+    /// inferred one, or one of the collector's reports.
     pub fn once(event: Event, since_nano: i64) -> Self {
         Self {
             event,
@@ -95,9 +95,9 @@ impl Sourced {
 /// The position from which a source continues after the collector's start.
 #[derive(Debug, Clone, Default)]
 pub struct Resume {
-    /// Events before this time predate the spool. Nanoseconds since the Unix epoch.
+    /// Events before this time are older than the spool. Nanoseconds since the Unix epoch.
     pub floor_nano: i64,
-    /// Number of a recording's JSON objects that were already consumed.
+    /// When a file is replayed, the number of its JSON objects that were already consumed.
     pub lines: u64,
     /// Fingerprints of the most recent events, oldest first.
     pub recent: Vec<Fingerprint>,
@@ -242,14 +242,14 @@ fn remedy(error: &std::io::Error) -> &'static str {
 ///
 /// Replayed and synthetic sources keep only 3 and 9. They emit no snapshots, and wait for the ledger.
 pub trait Source: Send + Sync {
-    /// Returns the source's name. A recording's progress is stored under this name.
+    /// Returns the source's name. The position in a replayed file is stored under this name.
     fn name(&self) -> String;
 
     /// Returns whether the same event can be emitted twice.
     fn repeats(&self) -> bool;
 
-    /// Returns whether the source can be slowed down by backpressure. A source that cannot fills the spool
-    /// instead.
+    /// Returns whether the source can be slowed down by backpressure. If not, its events pile up in the
+    /// spool.
     fn waits(&self) -> bool;
 
     /// Returns whether the source reads on a dedicated thread, which a busy async runtime cannot delay.
@@ -257,8 +257,8 @@ pub trait Source: Send + Sync {
         false
     }
 
-    /// Checks that its container engine answers. Returns the name of that engine's host, if the engine tells
-    /// it.
+    /// Checks that the source's container engine answers. Returns the name of the container engine's host, if
+    /// reported.
     fn probe(&self) -> BoxFuture<'_, Result<Option<String>, SourceError>> {
         Box::pin(async { Ok(None) })
     }
@@ -271,13 +271,14 @@ pub trait Source: Send + Sync {
     ) -> BoxFuture<'static, Result<(), SourceError>>;
 }
 
-/// The size of Docker's backlog. Older events cannot be delivered again.
+/// Most fingerprints in a [`LeftOut`]. Docker keeps this many past events, so older ones cannot be delivered
+/// again.
 const MOST_LEFT_OUT: usize = 256;
 
-/// Fingerprints of recent events that were dropped or filtered out, and must stay unrecorded.
+/// Fingerprints (hashes) of recent events that were dropped or filtered out, and must stay unrecorded.
 ///
-/// If a restarted collector took them from the container engine's backlog, they would be out of order: a
-/// container could start after it has died.
+/// A restarted collector reads the container engine's past events again. If it recorded these events then,
+/// they would be out of order: a container could start after it has died.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LeftOut(VecDeque<Fingerprint>);
 

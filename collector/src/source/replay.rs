@@ -129,7 +129,8 @@ fn read(text: &str) -> Result<Option<Event>, LineError> {
     if event.action.is_empty() {
         event = podman::parse(text).unwrap_or(event);
     }
-    // Translating is safe for both dialects: Docker uses none of the Podman actions that are renamed.
+    // Translate as if Podman had made the recording. This is safe for Docker's events too: Docker uses none
+    // of the actions that are renamed.
     Dialect::Podman.translate(event).normalise(now_nano())
 }
 

@@ -1,7 +1,7 @@
-//! The demo's source: the events of a fictional shop's host, from a given first day on.
+//! The demo's source: the events of a fictional shop's host, starting on a given day.
 //!
 //! Past events are emitted at once, and later ones when they are due. The events depend only on the first
-//! day, so a restart continues after the last one consumed.
+//! day, so a restarted collector can continue after the last event that it has consumed.
 
 mod shop;
 

@@ -10,23 +10,22 @@ use std::str::FromStr;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum SourceSpec {
-    /// The engine that `DOCKER_HOST` names, else the one at `/var/run/docker.sock`.
+    /// The container engine that `DOCKER_HOST` names, or else the one at `/var/run/docker.sock`.
     #[default]
     Docker,
     /// Docker at this socket.
     Socket(PathBuf),
-    /// Podman's service at a socket, else the one that `CONTAINER_HOST` names, else the user's or the
-    /// machine's own.
+    /// Podman at this socket. The default is `CONTAINER_HOST`, or else the user's or the system's socket.
     Podman(Option<PathBuf>),
-    /// containerd at a socket, else the one that `CONTAINERD_ADDRESS` names, else the machine's.
+    /// containerd at this socket. The default is `CONTAINERD_ADDRESS`, or else the system's socket.
     Containerd(Option<PathBuf>),
-    /// This Kubernetes node: its API server, and its containerd as for `Containerd`.
+    /// This Kubernetes node, read from the API server and from containerd. The socket is as for `Containerd`.
     Kubernetes(Option<PathBuf>),
-    /// A recording.
+    /// A file with the JSON output of `docker events` or `podman events`.
     Replay(PathBuf),
     /// Generated events, for tests and benchmarks.
     Synthetic,
-    /// The demo's sample shop, from a day on.
+    /// The events of the demo's fictional shop, starting on this day.
     Sample(Day),
 }
 

@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot};
 
 /// Name of the thread.
 const THREAD: &str = "generator";
-/// Shortest sleep: events that are due within one are sent together, and a little late.
+/// Shortest sleep. Events that become due during a sleep are sent together, a little late.
 const GRAIN: Duration = Duration::from_micros(500);
 /// Number of events between two measurements of the thread's CPU time.
 const LOOK: u64 = 512;
@@ -92,7 +92,7 @@ impl Source for SyntheticSource {
         events: mpsc::Sender<SourceItem>,
     ) -> BoxFuture<'static, Result<(), SourceError>> {
         Box::pin(async move {
-            // The thread ends when this future is dropped: its end of the channel closes.
+            // Dropping this future drops `_running`, which closes the channel and so stops the thread.
             let (_running, stopped) = channel();
             let (ended, end) = oneshot::channel();
             std::thread::Builder::new()

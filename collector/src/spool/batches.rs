@@ -69,7 +69,7 @@ impl Spool {
     }
 
     /// Signs the next batch, or returns `None` if no event waits. The batch must not be sent before the next
-    /// commit.
+    /// [`commit`](Self::commit).
     ///
     /// # Errors
     /// Events cannot be read from disk.
@@ -264,7 +264,8 @@ impl Spool {
         self.head.recorded_by.back().and_then(|(_, component)| *component)
     }
 
-    /// Events that are taken from now on are recorded by this component. Durable after the next commit.
+    /// Sets the collector component that records the events spooled from now on. Durable after the next
+    /// commit.
     pub fn record_by(&mut self, component: Option<Digest>) {
         if component == self.component() {
             return;
@@ -290,7 +291,7 @@ impl Spool {
 
     pub(super) fn note_component(&mut self, component: Option<Digest>) {
         let first = self.head.next_event;
-        // Replace an entry that covers no event.
+        // If the previous component has recorded no event, remove its entry.
         if self.head.recorded_by.back().is_some_and(|(at, _)| *at == first) {
             self.head.recorded_by.pop_back();
         }
@@ -319,7 +320,7 @@ impl Spool {
         usize::try_from(end - self.head.next_unbatched).unwrap_or(usize::MAX)
     }
 
-    /// Drops the entries whose events are all in batches.
+    /// Drops the entries of `recorded_by` whose events are all in batches.
     fn forget_recorded_by(&mut self) {
         let next = self.head.next_unbatched;
         while self

@@ -15,7 +15,7 @@ pub enum Situation {
         /// The collector's newest batch that waits at a peer.
         waiting: Option<Waiting>,
     },
-    /// A head is proven in the spool's epoch.
+    /// The ledger is in the same epoch as the spool.
     SameEpoch {
         /// How the head relates to the spool's batches.
         head: Head,
@@ -24,17 +24,17 @@ pub enum Situation {
         /// A batch that waits at a peer, and that this spool has not signed.
         waiting: Option<Waiting>,
     },
-    /// A head is proven in a higher epoch: the actors have resumed the ledger.
+    /// The ledger is in a higher epoch than the spool: the actors have resumed it.
     NewEpoch {
         /// How the head relates to the spool's batches.
         head: Head,
-        /// Whether an unfinal batch holds a refused event. That is so after a crash between a rewind and the
-        /// new incarnation that must follow it.
+        /// Whether an unfinal batch holds an event that the ledger has refused. That happens if the collector
+        /// crashed after a rewind, before it began the new incarnation that must follow.
         holds_refused: bool,
     },
     /// The spool has carried out [`Action::Rewind`], with this result.
     Rewound(Rewound),
-    /// Some unfinal batch names code that the actors no longer approve.
+    /// An unfinal batch names a collector component or executable that the actors no longer approve.
     OutdatedCode(NextBatch),
 }
 
@@ -45,9 +45,11 @@ pub enum Head {
     Behind,
     /// The head is a batch of the spool's incarnation, or the batch that this incarnation follows.
     Own,
-    /// The head is a batch that the spool gave up, and that a leader has ordered after all.
+    /// The head is a batch that the spool abandoned when it began a new incarnation, but that a leader has
+    /// ordered after all.
     GivenUp,
-    /// The head is any other batch of an earlier incarnation, which the spool's first batch does not follow.
+    /// The head is a batch of an earlier incarnation. It is neither given up, nor the predecessor of the
+    /// spool's first batch.
     Unfollowed,
     /// The head is above the spool's last batch, or differs from the spool's batch of the same number.
     Foreign,
@@ -62,15 +64,15 @@ pub struct Waiting {
     pub is_overdue: bool,
 }
 
-/// How much a rewind has restored of the batches that the ledger has lost.
+/// How completely a rewind has restored the batches that a resume dropped from the ledger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rewound {
     /// All batches, which can be sent as they are.
     Whole,
-    /// All events. But some batches are of earlier incarnations, or hold a refused event, which would be
-    /// executed beside its copy.
+    /// All events, but the batches cannot be sent as they are. Some belong to earlier incarnations, or hold a
+    /// refused event that was spooled again and would be executed twice.
     EventsOnly,
-    /// Some of the batches were evicted.
+    /// Some batches are missing, because the spool has already deleted them.
     Incomplete,
 }
 
@@ -81,10 +83,10 @@ pub enum NextBatch {
     Absent,
     /// The batch follows the head.
     Follows {
-        /// Whether a later block may still contain the batch's code.
+        /// Whether the batch's component and executable are still approved for the next block.
         is_approved: bool,
     },
-    /// The batch follows another batch than the head.
+    /// The batch's predecessor is not the head.
     Detached {
         /// Whether it is the first batch of its incarnation.
         is_first: bool,
@@ -105,9 +107,10 @@ pub enum Action {
         /// Whether an earlier spool was lost, which a gap must record.
         was_lost: bool,
     },
-    /// Restore the kept batches that the ledger has lost, and decide again with [`Situation::Rewound`].
+    /// Restore the final batches that a resume has dropped from the ledger, and decide again with
+    /// [`Situation::Rewound`].
     Rewind,
-    /// Note the new epoch in the spool, and compare again within that epoch.
+    /// Store the new epoch in the spool, and compare again within that epoch.
     EnterEpoch,
     /// Give up the unfinal batches, copy their events into a new incarnation, and record a gap.
     Renew(Cause),
@@ -120,7 +123,8 @@ pub enum Cause {
     Unacceptable,
     /// The spool is an older copy, or somebody else signs with this key. Events may be missing.
     OlderCopy {
-        /// The incarnation of an overdue batch at a peer, which the new one must exceed; 0 for none.
+        /// If an unknown batch is overdue at a peer, its incarnation, which the new incarnation must exceed.
+        /// Otherwise 0.
         above: u64,
     },
     /// A resume has dropped final batches that the spool has evicted. Their events are missing.
@@ -195,7 +199,8 @@ pub fn decide(situation: Situation) -> Action {
         Situation::OutdatedCode(next) => match next {
             // The batch may still be ordered, and its events would then be recorded twice.
             NextBatch::Follows { is_approved: true } => Action::Wait,
-            // The batch before it was proven, so this head is outdated.
+            // This batch's predecessor was already proven to be on the ledger, so the reported head is
+            // outdated.
             NextBatch::Detached { is_first: false } => Action::Wait,
             _ => Action::Renew(Cause::Unacceptable),
         },

@@ -15,8 +15,8 @@ pub struct Directory {
     lock: Arc<File>,
 }
 
-/// Attempts to take the lock. Its last holder may still be exiting, or may have forked a child that briefly
-/// inherits the file.
+/// Number of attempts to take the lock. The previous holder may still be exiting, or may have forked a child
+/// that briefly inherits the lock.
 const TRIES: u32 = 20;
 const BETWEEN_TRIES: Duration = Duration::from_millis(50);
 

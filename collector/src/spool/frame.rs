@@ -1,7 +1,8 @@
-//! Frames: one per group commit, with length, number and checksum.
+//! Frames, the unit of writing. Each commit appends one frame, with a length, the commit's number and a
+//! checksum.
 //!
-//! Since a group is one write that is synced before the next begins, only the last frame can be torn. A bad
-//! frame with a good one behind it is damage, whatever its length field says.
+//! Each frame is synced before the next is written, so a crash can leave only the last frame incomplete. If a
+//! valid frame follows an invalid one, the file is damaged, whatever the invalid frame's length field says.
 
 use e2l_ledger::Domain;
 
@@ -9,12 +10,13 @@ use e2l_ledger::Domain;
 const MAGIC: [u8; 4] = *b"E2Lf";
 /// Bytes before the payload: magic, length, number, checksum.
 pub const HEADER: usize = 4 + 4 + 8 + 16;
-/// A segment's random salt. It enters every checksum, so that an event's content cannot imitate a frame.
+/// A segment file's random salt. It is part of every checksum, so that an event's content cannot imitate a
+/// frame.
 pub type Salt = [u8; 16];
 
 /// A frame whose checksum is correct.
 pub struct Frame<'a> {
-    /// Number of the group commit.
+    /// Number of the commit that wrote the frame.
     pub group: u64,
     /// The encoded records.
     pub payload: &'a [u8],

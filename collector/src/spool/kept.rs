@@ -1,8 +1,9 @@
-//! Segments whose batches are all final. They are kept, because a resume can drop final blocks.
+//! *Kept* segments: spool files whose batches are all final. They are not deleted at once, because a resume
+//! can drop final blocks, whose batches must then be sent again.
 //!
-//! Such a segment is renamed to `<first group>-<incarnation>-<batch>.kept`. It holds nothing of a later batch
-//! than the named one. A start reads only the names. Sealed batches are older than the others, so evicting
-//! the oldest evicts them first.
+//! Such a file is renamed to `<first commit>-<incarnation>-<batch>.kept`, and holds no data of any batch
+//! after the named one. At startup only the names are read. Sealed batches are older than unsealed ones, so
+//! evicting the oldest files removes sealed batches first.
 
 use super::error::SpoolError;
 use super::{HEADROOM, segment};
@@ -12,7 +13,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-/// How long a sealed batch is kept. That covers peers that are restored from backups.
+/// How long a sealed batch is kept. It is needed again if the peers are restored from backups.
 const RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Incarnation and number of a batch.
@@ -48,7 +49,8 @@ impl KeptSegment {
 #[derive(Default)]
 pub struct Kept {
     segments: VecDeque<KeptSegment>,
-    /// The last batch that is proven to be sealed. After a start it is learned again.
+    /// The last batch that is proven to be sealed. It is not saved: after a restart, the peers are asked
+    /// again.
     pub sealed: BatchId,
 }
 
@@ -72,8 +74,8 @@ impl Kept {
         self.segments.iter().map(|segment| segment.bytes).sum()
     }
 
-    /// Keeps a segment that holds nothing of a later batch than `last`. Deletes it if the disk has no room
-    /// even for its new name.
+    /// Renames a final segment to a kept one. It must hold no data of a batch after `last`. If the disk is
+    /// too full even for the rename, the segment is deleted.
     pub fn add(&mut self, directory: &Path, first_group: u64, last: BatchId) -> Result<(), SpoolError> {
         let from = segment::path_of(directory, first_group);
         let to = directory.join(format!("{first_group:020}-{}-{}.kept", last.0, last.1));
@@ -88,8 +90,8 @@ impl Kept {
         Ok(())
     }
 
-    /// Returns first group and path of each kept segment of `incarnation` that may hold part of a batch after
-    /// `head`.
+    /// Returns the first commit number and the path of each kept segment of `incarnation` that may hold data
+    /// of a batch after `head`.
     pub fn after(&self, head: BatchId, incarnation: u64) -> Vec<(u64, PathBuf)> {
         self.segments
             .iter()
@@ -120,7 +122,8 @@ impl Kept {
         }
     }
 
-    /// Evicts the oldest segment, and all others up to this file. Returns false if there is none.
+    /// Evicts the oldest segment, and any further ones up to and including `file`. Returns false if there was
+    /// none to evict.
     pub fn evict_through(&mut self, file: &Path) -> Result<bool, SpoolError> {
         let is_evicted = self.evict_oldest()?;
         while let Some(next) = self.segments.pop_front_if(|next| next.path.as_path() <= file) {
@@ -130,10 +133,11 @@ impl Kept {
     }
 }
 
-/// Returns how many bytes of `room` kept segments may take beside a backlog.
+/// Returns how many bytes of `room` the kept segments may take, if unfinal data takes `backlog` bytes.
 ///
-/// They fill it up to half, so that a rewind throttles no container. They keep an eighth until the backlog
-/// needs it, because the outage before a resume makes a backlog.
+/// Together the two fill at most half of `room`, so that restoring the kept batches does not trigger
+/// throttling. But the kept segments retain an eighth until the backlog needs that space: a resume usually
+/// follows an outage, during which the backlog grows.
 pub fn share(room: u64, backlog: u64) -> u64 {
     let wanted = (room / 2).saturating_sub(backlog).max(room / 8);
     wanted.min(room.saturating_sub(backlog + HEADROOM))

@@ -52,10 +52,11 @@ use segment::Segment;
 use std::collections::VecDeque;
 use stored::{StoredBatch, StoredEvent};
 
-/// A new segment begins when the last one has this many bytes besides its checkpoint.
+/// A new segment file begins when the last one has this many bytes, not counting the [`Checkpoint`] at its
+/// start.
 const SEGMENT_BYTES: u64 = 8 << 20;
-/// Bytes of the disk that a backlog must leave free, because its batches must be written before they can be
-/// sent.
+/// Bytes of the disk that spooled events must leave free, because their batches must be written before they
+/// can be sent.
 const HEADROOM: u64 = 4 << 20;
 /// Most bytes of events that are cached in memory. Further events are read from disk when they are sent.
 const MEMORY_BYTES: usize = 64 << 20;
@@ -76,7 +77,7 @@ pub struct Opening {
     pub incarnation: u64,
     /// The sender's last batch on the ledger.
     pub head: SenderHead,
-    /// The epoch in which `head` is proven.
+    /// The epoch of the block that proves `head`.
     pub epoch: u64,
     /// Now, nanoseconds since the Unix epoch.
     pub opened_nano: i64,
@@ -87,9 +88,11 @@ pub struct Spool {
     directory: Directory,
     segments: VecDeque<Segment>,
     kept: Kept,
-    /// The lost batches of earlier incarnations, from a rewind until the reopening that follows it.
+    /// Batches of earlier incarnations that a resume has dropped. [`Self::rewind`] loads them, and
+    /// [`Self::reopen`] copies their events.
     earlier: Vec<Spool>,
-    /// Size limit. The spool itself applies it only to kept segments.
+    /// Size limit in bytes. The spool applies it only to the files of final batches; the pipeline limits the
+    /// rest.
     max_bytes: u64,
     next_group: u64,
     /// The frame of the next commit. Its first bytes are reserved for the header.
@@ -112,10 +115,10 @@ pub struct Spool {
     was_full: Option<FullDisk>,
     /// BLAKE3 digest of the executable, which every batch names.
     executable: Digest,
-    /// The final position that applies on disk while refused events are spooled again but not committed.
-    /// Their segments must not be retired before that commit.
+    /// Set while copies of refused events wait for a commit: what was final before the copies were made. The
+    /// segments with the original events must not be retired until the copies are on disk.
     settled: Option<Settled>,
-    /// Sequence number of the last event that was requeued since a batch was cut.
+    /// Sequence number of the last event that [`Self::requeue`] has inserted since the last batch was signed.
     last_requeued: Option<u64>,
 }
 
@@ -165,7 +168,7 @@ impl Spool {
             recent: Vec::new(),
             recorded_by: [(1, None)].into(),
         };
-        // Delete the kept segments of a lost spool, or they would pass for this spool's.
+        // Delete any kept segments of a lost spool, or they would be mistaken for this spool's.
         Kept::list(directory.path())?.shrink_to(0)?;
         let (reserve, was_full) = Reserve::open(directory.path())?;
         let mut spool = Self::empty(directory, head, (reserve, was_full));
@@ -209,8 +212,8 @@ impl Spool {
         self.executable = executable;
     }
 
-    /// Sets the spool's size limit, in bytes. Kept segments get a share of it, or of the disk's room if that
-    /// is less.
+    /// Sets the spool's size limit, in bytes. The files of final batches may take a share of this limit, or
+    /// of the available disk space if that is less.
     pub fn set_max_bytes(&mut self, max_bytes: u64) {
         self.max_bytes = max_bytes;
     }
@@ -220,15 +223,16 @@ impl Spool {
         &self.head.sender
     }
 
-    /// Returns the size of the spool's files in bytes, without the kept segments and the first checkpoint,
-    /// which even an empty spool needs.
+    /// Returns the size of the spool's files in bytes. It excludes the files that are kept only for their
+    /// final batches, and the initial state record, which even an empty spool needs.
     pub fn bytes(&self) -> u64 {
         let all: u64 = self.segments.iter().map(|segment| segment.size).sum();
         all - self.segments.front().map_or(0, |first| first.checkpoint_bytes)
     }
 
-    /// Returns the bytes that wait for the ledger, and how many bytes fit within `max_bytes` and on the disk.
-    /// Neither counts the first segment, which may be final.
+    /// Returns the backlog, meaning the bytes that wait for the ledger, and the largest backlog that
+    /// `max_bytes` and the disk allow. Both exclude the size of one segment file, because the first one may
+    /// hold only final batches.
     pub fn backlog(&self, max_bytes: u64) -> (u64, u64) {
         let backlog = (self.bytes() + self.buffer.len() as u64).saturating_sub(SEGMENT_BYTES);
         let free = (backlog > 0).then(|| self.free_bytes()).flatten();
@@ -236,16 +240,18 @@ impl Spool {
         (backlog, on_disk.min(max_bytes.saturating_sub(SEGMENT_BYTES)))
     }
 
-    /// Whether a backlog has nearly filled the disk. With more events, there would be no room to sign the
-    /// batches that drain it.
+    /// Returns whether unfinal events have nearly filled the disk. With more events, there would be no room
+    /// to write the batches in which they are sent.
     pub fn fills_disk(&self) -> bool {
         let unwritten = self.buffer.len() as u64;
-        // A smaller spool has no segment that it could free.
+        // A spool that is smaller than one segment could free no space by waiting, so it never counts as
+        // full.
         self.bytes() + unwritten >= SEGMENT_BYTES + frame::HEADER as u64
             && self.free_bytes().is_some_and(|free| free < unwritten + HEADROOM)
     }
 
-    /// Free bytes of the disk. Kept segments count as free, because they make way.
+    /// Returns the free bytes of the disk. Kept segments count as free, because they are deleted when space
+    /// is needed.
     fn free_bytes(&self) -> Option<u64> {
         Some(self.directory.free_bytes()?.saturating_add(self.kept.bytes()))
     }
@@ -260,7 +266,7 @@ impl Spool {
         &self.known
     }
 
-    /// Sets the stream number of the last event about this container or service.
+    /// See [`Known::touch`].
     pub fn touch(&mut self, id: &str, number: u64) {
         self.known.touch(id, number);
     }
@@ -275,7 +281,7 @@ impl Spool {
         self.head.incarnation
     }
 
-    /// When it was begun, nanoseconds since the Unix epoch.
+    /// Returns when the spool was created, in nanoseconds since the Unix epoch.
     pub fn opened_nano(&self) -> i64 {
         self.head.opened_nano
     }
@@ -335,8 +341,8 @@ impl Spool {
         self.dirty = true;
     }
 
-    /// Appends an event, and sets its sequence number. Durable after the next commit. `since_nano` is when
-    /// its latency began.
+    /// Appends an event, and sets its sequence number. Durable after the next commit. `since_nano` is the
+    /// time from which the event's latency is measured.
     pub fn take(&mut self, event: &mut Event, fingerprint: Option<Fingerprint>, since_nano: i64) {
         event.sequence = self.head.next_event;
         let place = self.next_place();
@@ -398,14 +404,14 @@ impl Spool {
         }
     }
 
-    /// Returns how many of this collector's calls have failed on the ledger up to the last final batch, over
-    /// all incarnations.
+    /// Returns how many of this collector's events the ledger has refused to execute, up to the last final
+    /// batch and over all incarnations.
     pub fn failed(&self) -> u64 {
         self.head.failed
     }
 
     /// Marks all batches up to `batch` as final, and drops them and their events from memory. `failed` is the
-    /// ledger's count of this collector's failed calls at that batch.
+    /// ledger's count of this collector's refused events at that batch.
     pub fn finalize(&mut self, batch: u64, failed: u64) {
         if batch <= self.head.final_batch {
             return;
@@ -429,7 +435,7 @@ impl Spool {
         (self.head.final_batch, self.head.failed) = (batch, failed);
     }
 
-    /// Returns the final position up to which segments may be retired.
+    /// Returns the position up to which segments count as final, and may be retired.
     fn settled(&self) -> Settled {
         self.settled.unwrap_or(Settled {
             batch: self.head.final_batch,
@@ -438,14 +444,15 @@ impl Spool {
         })
     }
 
-    /// Returns whether a commit is worth a sync: there are new events or batches, or a whole segment has
-    /// become final. A new final position alone is not, because after a crash the peers would just confirm
-    /// the same batches again.
+    /// Returns whether a commit is worth a sync: there are new events or batches, or a whole segment file has
+    /// become final. Newly final batches alone are not worth it, because after a crash the peers would just
+    /// confirm them again.
     pub fn wants_commit(&self) -> bool {
         self.dirty || (self.segments.len() > 1 && self.segments.front().is_some_and(|s| self.is_final(s)))
     }
 
-    /// Writes and syncs all buffered records, renames final segments to kept ones, and evicts kept segments.
+    /// Writes and syncs all buffered records. Then sets aside the segment files that have become final, and
+    /// deletes such files if they have expired or take too much room.
     ///
     /// # Errors
     /// After [`SpoolError::Full`] nothing is lost, and the call can be repeated. After any other error, stop
@@ -472,7 +479,8 @@ impl Spool {
         self.trim()
     }
 
-    /// Notes a full disk in the reserve file, and retires final segments to free space.
+    /// Writes a [`FullDisk`] marker into the preallocated reserve file, and retires final segment files to
+    /// free space.
     ///
     /// # Errors
     /// The reserve file cannot be written.
@@ -486,7 +494,7 @@ impl Spool {
         self.trim()
     }
 
-    /// Clears the note of a full disk. Call it once the gap for that time is durable.
+    /// Erases the [`FullDisk`] marker. Call it once the gap for the full disk is durable.
     ///
     /// # Errors
     /// The reserve cannot be written.
@@ -495,7 +503,7 @@ impl Spool {
         self.reserve.clear()
     }
 
-    /// Returns the note of a full disk that the previous run has left in the reserve file.
+    /// Returns the marker that the previous process left in the reserve file if it ended with a full disk.
     pub fn full_disk(&self) -> Option<FullDisk> {
         self.was_full
     }
@@ -518,7 +526,7 @@ impl Spool {
         Ok(())
     }
 
-    /// Begins a new segment with a checkpoint. The buffer must be empty.
+    /// Begins a new segment file, which starts with a [`Checkpoint`]. The buffer must be empty.
     fn rotate(&mut self) -> Result<(), SpoolError> {
         let mut segment = Segment::create(self.directory.path(), self.next_group)?;
         self.head.recent = self.recent.list();

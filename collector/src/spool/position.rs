@@ -1,9 +1,9 @@
-//! Relates the spool's batches to the collector's head on the ledger, which gives the facts for
-//! [`decide`](super::decide).
+//! Compares the spool's batches with the collector's *head*, its last batch on the ledger. The result is the
+//! input of [`decide`](super::decide).
 //!
-//! The spool also remembers the batches that it has given up: a leader can keep such a batch, and order it
-//! later in a backdated block. Its events, which were copied into this incarnation, must then not be sent
-//! again.
+//! When the spool begins a new incarnation, it *gives up* its unfinal batches and copies their events. It
+//! remembers those batches, because a leader can hold one back and order it later in a backdated block. The
+//! copies of that batch's events must then not be sent.
 
 use super::Spool;
 use super::decision::{Head, Situation, Waiting};
@@ -19,7 +19,7 @@ pub struct LedgerView {
     pub head: SenderHead,
     /// The collector's newest batch that waits at a peer.
     pub waiting: Option<SenderHead>,
-    /// The epoch in which `head` is proven.
+    /// The epoch of the block that proves `head`.
     pub epoch: u64,
     /// Whether a majority of the peers has answered.
     pub is_majority: bool,
@@ -79,7 +79,8 @@ impl Spool {
         self.head.epoch
     }
 
-    /// Notes that the ledger of this epoch has all final batches. Durable after the next commit.
+    /// Moves the spool to this epoch, whose ledger must have all of the spool's final batches. Durable after
+    /// the next commit.
     pub fn enter_epoch(&mut self, epoch: u64) {
         self.put(&Record::Epoch(epoch));
         self.head.epoch = epoch;
@@ -87,7 +88,7 @@ impl Spool {
         self.dirty = true;
     }
 
-    /// Notes that a sealed block of `epoch` proves this head.
+    /// Marks the batches up to `head` as sealed. `epoch` is that of the sealed block which proves `head`.
     pub fn seal(&mut self, head: &SenderHead, epoch: u64) {
         if epoch == self.head.epoch && self.has_signed(head) {
             self.kept.sealed = self.kept.sealed.max((head.incarnation, head.sequence));
@@ -101,8 +102,8 @@ impl Spool {
         }
     }
 
-    /// Returns whether this spool has signed the batch `head`. A batch below the unfinal ones counts as
-    /// signed.
+    /// Returns whether this spool has signed the batch `head`. A batch that is older than all unfinal ones
+    /// cannot be checked, and counts as signed.
     pub fn has_signed(&self, head: &SenderHead) -> bool {
         let last = (self.head.incarnation, self.head.head_sequence);
         match (head.incarnation, head.sequence).cmp(&last) {
@@ -114,17 +115,17 @@ impl Spool {
         }
     }
 
-    /// Returns whether this incarnation can follow `head`. It cannot if a batch of an earlier incarnation was
-    /// ordered after this one began.
+    /// Returns whether this incarnation's batches can follow `head`, the collector's last batch on the
+    /// ledger. They cannot if a batch of an earlier incarnation was ordered after this incarnation began.
     pub fn can_follow(&self, head: &SenderHead) -> bool {
         let is_on_ledger = self.head.final_batch > 0 || head.incarnation >= self.head.incarnation;
         let first = self.batches.front();
         is_on_ledger || first.map_or(self.head.head_digest, |first| first.header.previous) == head.digest
     }
 
-    /// Returns the number of this spool's last batch that is surely on a ledger with this head; 0 for none.
-    /// A head that this spool has not signed proves nothing: a thief or a clone may have used the same
-    /// numbers.
+    /// Returns the number of this spool's last batch that is certainly on the ledger, given that the ledger's
+    /// last batch is `head`; 0 for none. A `head` that this spool has not signed proves nothing: a stolen key
+    /// or a cloned spool may have used the same numbers.
     pub(crate) fn reached_by(&self, head: &SenderHead) -> u64 {
         match head.incarnation == self.head.incarnation && self.has_signed(head) {
             true => head.sequence,
@@ -146,14 +147,15 @@ impl Spool {
         self.find_given_up(head).is_some()
     }
 
-    /// Returns whether the ledger counts more failed calls than this spool. The spool cannot tell which
-    /// calls, so a renewal sends all events again: a duplicate is better than a loss.
+    /// Returns whether the ledger counts more refused events than this spool knows of. The spool cannot tell
+    /// which events those are, so a new incarnation sends all events again: a duplicate is better than a
+    /// loss.
     pub(crate) fn has_unknown_failures(&self, head: &SenderHead) -> bool {
         head.failed > self.head.failed
     }
 
-    /// Returns how many of the first stored events the ledger has surely executed, in given-up batches up to
-    /// `head`.
+    /// If `head` is a given-up batch that was ordered after all, returns how many events at the start of this
+    /// spool the ledger has certainly executed. Otherwise returns 0.
     pub(super) fn events_delivered_by(&self, head: &SenderHead) -> u64 {
         let batch = self
             .find_given_up(head)
@@ -167,8 +169,8 @@ impl Spool {
             .find(|batch| batch.digest == head.digest)
     }
 
-    /// Lists the given-up batches that the incarnation after `head` must remember. `kept` has the indexes of
-    /// the stored events that this incarnation takes over, ascending.
+    /// Lists the given-up batches that a new incarnation after `head` must remember. `kept` has the indexes
+    /// of the stored events that are copied into the new incarnation, ascending.
     pub(super) fn given_up_for(&self, head: &SenderHead, kept: &[u64]) -> Vec<GivenUp> {
         let kept = if self.has_unknown_failures(head) {
             &[]

@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 /// One entry of the log. The records of one commit share a frame.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Record {
-    /// Starts every segment, so that older ones can be deleted.
+    /// The spool's state. Every segment file starts with it, so that older files can be deleted.
     Checkpoint(Checkpoint),
     /// A spooled event.
     Event {
@@ -20,7 +20,7 @@ pub enum Record {
         /// The fingerprint that detects a repeat; `None` if the source never repeats events.
         fingerprint: Option<Fingerprint>,
     },
-    /// A batch that was signed. Its calls are the events from `first_event` on.
+    /// A signed batch. It holds consecutive events, starting with `first_event`.
     Batch {
         /// The signed header.
         header: BatchHeader,
@@ -29,11 +29,11 @@ pub enum Record {
         /// Sequence number of its first event.
         first_event: u64,
     },
-    /// Every batch up to this one is final, and no later one. After a resume the number can go down.
+    /// All batches up to this one are final, and later ones are not. After a resume, the number can decrease.
     Final {
         /// Number of the last final batch.
         batch: u64,
-        /// The collector's failed calls on the ledger up to that batch, over all incarnations.
+        /// How many of the collector's events the ledger has refused up to that batch, over all incarnations.
         failed: u64,
     },
     /// How far a replay source was read.
@@ -55,7 +55,8 @@ pub enum Record {
     },
     /// The collector component that records the following events; `None` for the built-in rules.
     Component(Option<Digest>),
-    /// The recorded state of each container and service, after the events that a new incarnation has copied.
+    /// The recorded state of each container and service at the start of a new incarnation. Follows the copied
+    /// events.
     Reopened(Known),
     /// A refused event that is spooled again. It does not update the container's recorded state a second
     /// time.
@@ -67,9 +68,10 @@ pub enum Record {
     },
     /// The containers' resource limits. Follows `Known` or `Reopened`.
     Limits(Limits),
-    /// The batches that the collector gave up before this incarnation.
+    /// The unfinal batches of earlier incarnations, which the collector has abandoned.
     GivenUp(Vec<GivenUp>),
-    /// Like `Again`, but inserted among the events that are in no batch. The events after it move up by one.
+    /// Like `Again`, but inserted among the unbatched events. The sequence numbers of the later events
+    /// increase by one.
     Requeued {
         /// Position in the incarnation, from 1.
         sequence: u64,
@@ -83,7 +85,7 @@ pub enum Record {
         /// Position in the batch, from 0.
         index: u32,
     },
-    /// The ledger of this epoch has all final batches.
+    /// The spool has entered this epoch, whose ledger has all of the spool's final batches.
     Epoch(u64),
 }
 
@@ -92,8 +94,8 @@ pub enum Record {
 pub struct GivenUp {
     /// Digest of its header.
     pub digest: Digest,
-    /// If this batch reaches the ledger, this many events at the start of the spool are already recorded
-    /// there.
+    /// How many events at the start of the spool must not be sent again if this batch reaches the ledger
+    /// after all.
     pub events: u64,
 }
 
@@ -122,25 +124,25 @@ pub struct Checkpoint {
     pub follows: (u64, u64),
     /// The epoch in which the final batches are proven.
     pub epoch: u64,
-    /// When the spool was begun, in nanoseconds since the Unix epoch. Earlier events are not recorded.
+    /// When the spool was created, in nanoseconds since the Unix epoch. Earlier events are not recorded.
     pub opened_nano: i64,
     /// Sequence number of the next event.
     pub next_event: u64,
-    /// First event that is in no batch.
+    /// Sequence number of the first event that is not in a batch yet.
     pub next_unbatched: u64,
     /// Sequence number of the last batch; 0 before the first.
     pub head_sequence: u64,
-    /// Digest of the last batch. Before the first, that of the batch which this incarnation follows.
+    /// Digest of the last batch. If this incarnation has none yet, the digest of the batch that it follows.
     pub head_digest: Digest,
     /// Number of the last final batch. All earlier ones are final too.
     pub final_batch: u64,
-    /// The collector's failed calls on the ledger up to `final_batch`, over all incarnations.
+    /// How many of the collector's events the ledger has refused up to `final_batch`, over all incarnations.
     pub failed: u64,
     /// How far a replay source was read.
     pub position: Option<Position>,
     /// Fingerprints of the last events, oldest first.
     pub recent: Vec<Fingerprint>,
-    /// The collector components that recorded the events which are in no batch yet: each entry has the first
-    /// sequence number of a range, and its component.
+    /// Which collector component has recorded the unbatched events. Each entry has the first sequence number
+    /// of a range of events, and the component's digest.
     pub recorded_by: VecDeque<(u64, Option<Digest>)>,
 }

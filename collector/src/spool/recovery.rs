@@ -23,8 +23,8 @@ pub fn open(directory: Directory, owner: &Owner) -> Result<Result<Spool, Directo
     check_owner(&spool, owner)?;
     spool.kept = Kept::list(directory.path())?;
     spool.note_final(spool.head.final_batch, spool.head.failed);
-    // On a full disk, only the reserve file could take the final position, and final segments were still
-    // deleted.
+    // If the disk was full, segments may have been deleted although no `Final` record could be written. The
+    // reserve file then has the last final batch.
     if let Some(full) = spool.was_full {
         spool.finalize(full.final_batch, full.failed);
     }
@@ -32,12 +32,12 @@ pub fn open(directory: Directory, owner: &Owner) -> Result<Result<Spool, Directo
     Ok(Ok(spool))
 }
 
-/// Replays segments of one incarnation, each given by its first group and its path. The result holds the
-/// final batches too.
+/// Replays the segment files of one incarnation, each given by its first commit number and its path. The
+/// result holds the final batches too.
 pub fn read(directory: &Directory, files: &[(u64, PathBuf)]) -> Result<Option<Spool>, SpoolError> {
     let mut spool = None;
     for (index, (number, path)) in files.iter().enumerate() {
-        // Only the last live segment can end in a torn write. A kept segment cannot.
+        // A crash can leave an incomplete write only in the last `.seg` file, never in a `.kept` file.
         let last = index + 1 == files.len() && *path == segment::path_of(directory.path(), *number);
         match Segment::open(path.clone(), *number)? {
             Some((segment, bytes)) => read_segment(&mut spool, directory, segment, &bytes, last)?,
@@ -254,7 +254,8 @@ fn apply(spool: &mut Spool, record: Record, group: u64, segment: u64, at: u64) -
                 digest,
             );
         }
-        // A later record may lower the final position after a resume, so no batch is dropped yet.
+        // After a resume, a later record may make final batches unfinal again. So no batch is dropped from
+        // memory yet.
         Record::Final { batch, failed } => (spool.head.final_batch, spool.head.failed) = (batch, failed),
         Record::Refused { batch, index } => spool.note_refused(batch, index),
         Record::Epoch(epoch) => spool.head.epoch = epoch,
@@ -300,8 +301,8 @@ fn next_event(spool: &Spool, sequence: u64, bytes: &[u8]) -> Result<Event, Strin
     Event::decode(bytes).map_err(|error| error.to_string())
 }
 
-/// Checks that all unfinal events and batches were found. Segments are retired only when they are wholly
-/// final.
+/// Checks that all unfinal events and batches were found. None may be missing, because a segment file is
+/// removed only when everything in it is final.
 fn check_complete(spool: &Spool) -> Result<(), SpoolError> {
     let batches = spool.batches.iter().map(|batch| batch.first_event);
     let needed = batches

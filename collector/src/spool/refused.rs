@@ -12,7 +12,7 @@ use e2l_ledger::event::Event;
 pub struct RefusedEvent {
     /// The event as it was stored. Its sequence number in the batch may be higher.
     pub event: Event,
-    /// When its latency began, nanoseconds since the Unix epoch.
+    /// The time from which its latency is measured, in nanoseconds since the Unix epoch.
     pub since_nano: i64,
 }
 
@@ -32,8 +32,8 @@ impl Spool {
         stored.map(returned).transpose()
     }
 
-    /// Marks an event that the ledger did not execute. If a resume drops its batch, a reopening leaves the
-    /// event out.
+    /// Marks an event that the ledger did not execute. The caller spools a copy or a gap for it. So if a
+    /// resume drops the event's batch, [`reopen`](Self::reopen) skips the marked original.
     pub fn mark_refused(&mut self, batch: u64, index: u32) {
         self.put(&Record::Refused { batch, index });
         self.note_refused(batch, index);
@@ -73,8 +73,8 @@ impl Spool {
         self.note_event(place, bytes, None, since_nano);
     }
 
-    /// Like [`take_again`](Self::take_again), but puts the event before those that wait for a batch. Events
-    /// that are requeued between two batches keep their order.
+    /// Like [`take_again`](Self::take_again), but puts the event in front of the unbatched events. If several
+    /// events are requeued before the next batch is signed, they keep their order.
     pub fn requeue(&mut self, event: &mut Event, since_nano: i64) {
         self.settled = Some(self.settled());
         event.sequence = self
@@ -99,14 +99,15 @@ impl Spool {
         self.free_sequence(sequence);
         self.last_requeued = Some(sequence);
         let Some(index) = sequence.checked_sub(self.first_stored) else {
-            // During recovery: it comes before events of deleted segments, so it is final too.
+            // This happens during recovery. The event precedes the events of deleted segments, which are
+            // final, so it is final too.
             self.first_stored += 1;
             return;
         };
         if let Some(newest) = self.segments.back_mut() {
             newest.last_event = newest.last_event.max(sequence);
         }
-        // It is kept in memory whatever the backlog, because it may be signed before it is on disk.
+        // Cache the event even if the cache is full, because it may be signed before it is on disk.
         self.cached_bytes += bytes.len();
         let stored = StoredEvent {
             sequence,
@@ -120,10 +121,11 @@ impl Spool {
         self.events.insert(index as usize, stored);
     }
 
-    /// Frees a sequence number, by moving it and all later ones up by one.
+    /// Frees a sequence number for a requeued event, by increasing it and all later numbers by one.
     fn free_sequence(&mut self, sequence: u64) {
         let ends = self.segments.iter_mut().map(|segment| &mut segment.last_event);
-        // The first component also covers what is inserted at the front.
+        // The first entry of `recorded_by` does not move, so that it also covers an event that is inserted at
+        // the front.
         let starts = self.head.recorded_by.iter_mut().skip(1).map(|(first, _)| first);
         for number in ends.chain(starts).filter(|number| **number >= sequence) {
             *number += 1;

@@ -1,9 +1,9 @@
 //! Begins a new incarnation: copies all events that are not on the ledger into a new spool, which atomically
 //! replaces the old one.
 //!
-//! The new spool is written in a subdirectory. Once it is durable, the marker file `reopened` is created. A
-//! start uses the new spool if the marker exists, and otherwise the old one. The old segments are kept, for
-//! their final batches.
+//! The new spool is written in a subdirectory. Once it is durable, the marker file `reopened` is created.
+//! After a crash, the collector uses the new spool if the marker exists, and otherwise the old one. The old
+//! segment files are kept, because a resume may drop their final batches.
 
 use super::directory::Directory;
 use super::error::SpoolError;
@@ -20,8 +20,8 @@ use std::path::Path;
 
 /// Subdirectory in which the new spool is written.
 const NEW: &str = "reopening";
-/// Marker file that says that the new spool is complete. It holds the new spool's first group, and the
-/// incarnation that it replaces.
+/// Marker file that says that the new spool is complete. It holds the new spool's first commit number, and
+/// the number of the old incarnation.
 const MARKER: &str = "reopened";
 /// Number of copied events between two commits.
 const GROUP: u64 = 1024;
@@ -30,47 +30,49 @@ const GROUP: u64 = 1024;
 pub struct Reopening<'a> {
     /// The collector's last batch on the ledger, as the peers have proven.
     pub head: &'a SenderHead,
-    /// The component by which events are recorded from now on.
+    /// The collector component that records events from now on.
     pub component: Option<Digest>,
     /// If set, the new spool forgets the recorded containers and services, so that running ones are recorded
     /// again. Events before this time (nanoseconds since the Unix epoch) are not inferred.
     pub forgets_before: Option<i64>,
     /// An incarnation number that is already in use elsewhere. The new incarnation is higher.
     pub above: u64,
-    /// A gap to put before the first of the collector's own waiting events. Readers begin a loss at the
-    /// report before its gap, so that event would hide the loss.
+    /// A gap to insert before the first copied report of the collector, such as a heartbeat. Readers let a
+    /// loss begin at the last report before its gap. If that report came first, it would hide the loss.
     pub preface: Option<Event>,
 }
 
 impl Spool {
     /// Begins a new incarnation after `reopening.head`, with the events that are not on the ledger.
     ///
-    /// `anew` rewrites each such event, and returns `false` to leave it out. `closing_gap` builds the closing
-    /// gap from the numbers of copied and left-out events.
+    /// `anew` rewrites each such event, and returns `false` to leave it out. `closing_gap` builds the gap
+    /// that follows the copied events, from the numbers of copied and omitted events.
     ///
     /// # Errors
-    /// As for [`Spool::commit`]. The old spool is still there then.
+    /// As for [`Spool::commit`]. The old spool then remains.
     pub fn reopen(
         &mut self,
         reopening: &Reopening<'_>,
         mut anew: impl FnMut(&mut Event) -> bool,
         closing_gap: impl FnOnce(u64, u64) -> Event,
     ) -> Result<(), SpoolError> {
-        // Keep batches with unidentified refused events, because only they still hold those events. A spool
-        // that forgets its containers does not need them: it finds their states by comparing.
+        // If the ledger has refused events that the spool cannot identify, do not mark their batches as
+        // final: the events must be copied. That is unnecessary if the spool forgets its containers, because
+        // it then infers their states from the container engine.
         if !self.has_unknown_failures(reopening.head) || reopening.forgets_before.is_some() {
             self.finalize(self.reached_by(reopening.head), reopening.head.failed);
         }
         self.commit()?;
-        // The segments now say what is final. The reserve's batch number would be wrong for the new
-        // incarnation.
+        // After the commit, the segments say which batches are final. So clear the batch number in the
+        // reserve file, which would be wrong for the new incarnation.
         if let Some(full) = self.was_full {
             self.reserve.record(FullDisk {
                 final_batch: 0,
                 ..full
             })?;
         }
-        // Kept segments make way for the copy, if that is enough and the copy does not read them.
+        // Delete kept segments to make room for the copy, but only if that frees enough and no events are
+        // copied from them.
         let spare = self
             .free_bytes()
             .and_then(|free| free.checked_sub(self.bytes() + HEADROOM));
@@ -112,7 +114,7 @@ impl Spool {
         }
     }
 
-    /// Writes the new spool beside this one; returns the number of its first group.
+    /// Writes the new spool in a subdirectory, and returns the number of its first commit.
     fn write_anew(
         &self,
         reopening: &Reopening<'_>,
@@ -130,7 +132,7 @@ impl Spool {
             None => self.known.clone(),
         };
         new.known = known.clone();
-        // Continue the group numbers, so that file names tell old segments from new ones.
+        // Continue the commit numbers, which name the files. The names then tell old segments from new ones.
         new.next_group = self.next_group;
         new.rotate()?;
         let mut preface = reopening.preface.clone();
@@ -161,8 +163,8 @@ impl Spool {
         let now_nano = gap.received_nano;
         new.take(&mut gap, None, now_nano);
         new.put(&Record::GivenUp(self.given_up_for(reopening.head, &kept)));
-        // A spool that forgets its containers also forgets the events copied above. Readers end each run that
-        // is not recorded again after the gap.
+        // Write `known` after the copied events, so that a spool which forgets its containers also forgets
+        // what those events say. Readers end each run that is not recorded again after the gap.
         let limits = known.limits().clone();
         new.put(&Record::Reopened(known));
         new.put(&Record::Limits(limits));
@@ -200,8 +202,8 @@ impl Spool {
     }
 }
 
-/// Finishes or undoes an interrupted reopening: a complete new spool replaces the old one, and an incomplete
-/// one is deleted.
+/// Finishes or undoes an interrupted [`Spool::reopen`]: a complete new spool replaces the old one, and an
+/// incomplete one is deleted.
 ///
 /// # Errors
 /// Files cannot be moved.

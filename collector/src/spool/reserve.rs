@@ -1,5 +1,5 @@
-//! The reserve file: one preallocated block, in which the collector can note a full disk even though the disk
-//! is full.
+//! The reserve file: one preallocated disk block. When the disk is full, the collector can still write a
+//! [`FullDisk`] marker there.
 
 use super::error::SpoolError;
 use e2l_ledger::Domain;
@@ -9,26 +9,26 @@ use std::path::{Path, PathBuf};
 
 /// Name of the file.
 const NAME: &str = "reserve";
-/// First bytes of a note.
+/// First bytes of a marker.
 const MAGIC: [u8; 8] = *b"E2Lfull1";
-/// Size of a note in bytes: magic, time, batch, failed calls, checksum.
+/// Size of a marker in bytes: magic, time, batch, count of refused events, checksum.
 const RECORD: usize = 8 + 8 + 8 + 8 + 16;
 /// Size of the file in bytes: one block of most file systems.
 const BYTES: usize = 4096;
 
-/// The note of a full disk.
+/// The marker that tells a restarted collector that the disk was full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FullDisk {
     /// When the disk became full, in nanoseconds since the Unix epoch.
     pub since_nano: i64,
     /// Every batch up to this one is final.
     pub final_batch: u64,
-    /// The collector's failed calls on the ledger up to `final_batch`.
+    /// How many of the collector's events the ledger has refused up to `final_batch`.
     pub failed: u64,
 }
 
-/// The open reserve file. It is overwritten in place, which needs no space unless the file system copies on
-/// write.
+/// The open reserve file. It is overwritten in place, which needs no free space, except on a copy-on-write
+/// file system.
 #[derive(Debug)]
 pub struct Reserve {
     path: PathBuf,
@@ -36,8 +36,8 @@ pub struct Reserve {
 }
 
 impl Reserve {
-    /// Opens or allocates a directory's reserve file. Also returns the note that the previous run has left,
-    /// if any.
+    /// Opens or allocates a directory's reserve file. Also returns the [`FullDisk`] marker that the previous
+    /// process has left, if any.
     ///
     /// # Errors
     /// It cannot be read, or there is no room for it.
@@ -53,7 +53,8 @@ impl Reserve {
             .map_err(SpoolError::writing("open", &path))?;
         let reserve = Self { path, file };
         let mut bytes = [0; RECORD];
-        // A shorter file was still being allocated, and holds no note.
+        // If the file is too short to read, it is new or its allocation was interrupted, so it holds no
+        // `FullDisk` marker.
         let found = reserve.file.read_exact_at(&mut bytes, 0).is_ok();
         let recorded = found.then(|| read(&bytes)).flatten();
         let taken = reserve
@@ -66,7 +67,7 @@ impl Reserve {
         Ok((reserve, recorded))
     }
 
-    /// Writes the note of a full disk.
+    /// Writes the marker that says that the disk is full.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -81,7 +82,7 @@ impl Reserve {
         self.write(&bytes)
     }
 
-    /// Erases the note of a full disk.
+    /// Erases the marker that says that the disk is full.
     ///
     /// # Errors
     /// It cannot be written.

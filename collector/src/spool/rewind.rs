@@ -1,4 +1,5 @@
-//! Restores kept segments after a resume has dropped their final batches, so that these are sent again.
+//! After a resume has dropped final batches from the ledger, restores them from the spool's `.kept` files, so
+//! that they are sent again.
 
 use super::decision::Rewound;
 use super::error::SpoolError;
@@ -9,8 +10,8 @@ use super::{Spool, recovery, segment};
 use e2l_ledger::SenderHead;
 
 impl Spool {
-    /// Makes the batches after `head` unfinal again, as far as they are kept. It can be repeated after a
-    /// crash.
+    /// Makes the batches after `head`, the collector's last batch on the ledger, unfinal again, as far as
+    /// their files still exist. The call can be repeated after a crash.
     ///
     /// # Errors
     /// As for [`Spool::commit`].
@@ -21,7 +22,7 @@ impl Spool {
         let batch = self
             .read_kept(head, incarnation)?
             .map_or(self.head.final_batch, |all| all.last_before_resend(head));
-        // The newest first, so that a crash leaves no hole between the segments.
+        // Rename the newest file first, so that the `.seg` files stay consecutive if the collector crashes.
         let files = self.kept.after((head.incarnation, head.sequence), incarnation);
         for (first_group, file) in files.iter().rev() {
             std::fs::rename(file, segment::path_of(&path, *first_group))
@@ -33,7 +34,8 @@ impl Spool {
             failed: head.failed,
         });
         let written = self.write_group();
-        // The files do not hold what comparisons with the container engine have shown.
+        // The results of comparisons with the container engine are only in memory, so carry them over the
+        // reload.
         let known = self.known.clone();
         self.read_again()?;
         self.known = known;
@@ -57,7 +59,7 @@ impl Spool {
         self.earlier.iter().chain([self])
     }
 
-    /// Returns whether the waiting batches are one chain from `head` to the last signed batch.
+    /// Returns whether the unfinal batches form an unbroken hash chain from `head` to the last signed batch.
     fn continues(&self, head: &SenderHead) -> bool {
         let mut previous = head.digest;
         for batch in self.incarnations().flat_map(|part| &part.batches) {
@@ -69,8 +71,8 @@ impl Spool {
         previous == self.head.head_digest
     }
 
-    /// Returns the final position to rewind to: just before the first batch that the ledger lacks and whose
-    /// events are all stored.
+    /// Returns the number of the batch before the first one to resend. That is the first batch which the
+    /// ledger lacks and whose events are all still stored.
     fn last_before_resend(&self, head: &SenderHead) -> u64 {
         let can_resend =
             |batch: &&StoredBatch| !head.covers(&batch.header) && batch.first_event >= self.first_stored;
@@ -78,13 +80,14 @@ impl Spool {
         first.map_or(self.head.head_sequence, |first| first.header.sequence - 1)
     }
 
-    /// Loads the earlier incarnations, oldest first. Each has only its lost batches and their events.
+    /// Loads the earlier incarnations, oldest first. Each has only the batches that the ledger has lost, and
+    /// their events.
     fn read_earlier(&mut self, head: &SenderHead) -> Result<Vec<Self>, SpoolError> {
         let (mut earlier, mut last) = (Vec::new(), self.head.follows);
         while last > (head.incarnation, head.sequence)
             && let Some(mut part) = self.read_kept(head, last.0)?
         {
-            // The next incarnation has taken over the events of later batches.
+            // Ignore later batches: their events were copied into the next incarnation.
             let end = last.1.min(part.head.final_batch);
             part.note_final(part.last_before_resend(head), head.failed);
             part.batches.retain(|batch| batch.header.sequence <= end);
@@ -96,8 +99,8 @@ impl Spool {
         Ok(earlier)
     }
 
-    /// Reads what an incarnation has after `head`, final or not. A damaged segment is evicted, with all
-    /// before it.
+    /// Reads an incarnation's batches and events after `head`, final or not. If a kept segment is damaged, it
+    /// is evicted together with all older ones.
     fn read_kept(&mut self, head: &SenderHead, incarnation: u64) -> Result<Option<Self>, SpoolError> {
         loop {
             let mut files = self.kept.after((head.incarnation, head.sequence), incarnation);

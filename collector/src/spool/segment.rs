@@ -1,4 +1,6 @@
-//! One file of a spool: `<first group>.seg`, a header with its salt, then frames.
+//! A *segment*: one file of a spool. It has a header with a checksum salt, and then one frame for each
+//! commit. Commits are numbered (`group` in the code), and the file is named `<number of its first
+//! commit>.seg`.
 
 use super::error::SpoolError;
 use super::frame::{self, Salt};
@@ -7,7 +9,7 @@ use std::io::Write;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// Starts every segment. The last two digits are the format of what follows.
+/// Starts every segment. The last two digits are the format version.
 const MAGIC: [u8; 8] = *b"E2Lspl01";
 /// Bytes before the first frame.
 pub const HEADER: usize = 8 + 16;
@@ -15,7 +17,7 @@ pub const HEADER: usize = 8 + 16;
 /// An open segment file.
 #[derive(Debug)]
 pub struct Segment {
-    /// Number of its first group.
+    /// Number of the first commit in the file.
     pub first_group: u64,
     /// The file's path.
     pub path: PathBuf,
@@ -23,25 +25,27 @@ pub struct Segment {
     pub salt: Salt,
     /// Length of its valid content, in bytes.
     pub size: u64,
-    /// Length of its header and checkpoint, in bytes. That grows with the number of containers.
+    /// Length of its header and of the spool state at its start, in bytes. The state grows with the number of
+    /// containers.
     pub checkpoint_bytes: u64,
-    /// Last event in it; 0 for none.
+    /// Sequence number of its last event; 0 for none.
     pub last_event: u64,
-    /// Last batch in it; 0 for none.
+    /// Number of its last batch; 0 for none.
     pub last_batch: u64,
     file: File,
 }
 
 /// The result of checking a segment's frames.
 pub enum Content {
-    /// The frames are good up to this byte, and nothing is behind it but a torn write.
+    /// The frames are valid up to this offset. Anything after it is an incomplete last write.
     Good(usize),
     /// A frame at this byte is damaged.
     Damaged(usize),
 }
 
 impl Segment {
-    /// Creates an empty segment. Recovery deletes it unless its first frame was appended.
+    /// Creates an empty segment. If the collector crashes before the first frame is appended, recovery
+    /// deletes the file.
     pub fn create(directory: &Path, first_group: u64) -> Result<Self, SpoolError> {
         let path = path_of(directory, first_group);
         let salt: Salt = rand::random();
@@ -112,7 +116,7 @@ impl Segment {
         )))
     }
 
-    /// Calls `each` with the group number, payload and payload offset of every valid frame.
+    /// Calls `each` with the commit number, payload and payload offset of every valid frame.
     pub fn walk<'a>(
         &self,
         bytes: &'a [u8],
@@ -134,7 +138,7 @@ impl Segment {
         Ok(Content::Good(at))
     }
 
-    /// Cuts off a torn tail.
+    /// Truncates the file to `size` bytes, to remove an incomplete write.
     pub fn truncate(&mut self, size: u64) -> Result<(), SpoolError> {
         self.file
             .set_len(size)
@@ -144,8 +148,8 @@ impl Segment {
         Ok(())
     }
 
-    /// Appends one sealed frame: one write, one sync. If the disk is full nothing of it stays, and it can be
-    /// tried again.
+    /// Appends a complete frame with one write and one sync. If the disk is full, the partial write is
+    /// removed, and the call can be repeated.
     pub fn append(&mut self, frame: &[u8]) -> Result<(), SpoolError> {
         if let Err(source) = self.file.write_all_at(frame, self.size) {
             let error = SpoolError::writing("write", &self.path)(source);
@@ -185,12 +189,12 @@ impl Segment {
     }
 }
 
-/// Returns the path of the segment that begins with this group.
+/// Returns the path of a spool file, which is named by the number of the first commit in it.
 pub fn path_of(directory: &Path, first_group: u64) -> PathBuf {
     directory.join(format!("{first_group:020}.seg"))
 }
 
-/// Lists the first group of each segment in a directory, ascending.
+/// Lists the numbers that name the `.seg` files in a directory, ascending.
 pub fn list(directory: &Path) -> Result<Vec<u64>, SpoolError> {
     let entries = std::fs::read_dir(directory).map_err(SpoolError::io("read", directory))?;
     let mut found = Vec::new();

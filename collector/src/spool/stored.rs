@@ -6,9 +6,10 @@ use e2l_ledger::{BatchHeader, Canonical, DecodeError, Digest, PackedEnvelope, Si
 /// An unfinal event: its position on disk, and possibly a cached copy.
 #[derive(Debug, Clone)]
 pub struct StoredEvent {
-    /// The sequence number in its encoding. It is outdated once an event was requeued before this one.
+    /// The sequence number in its encoding. The actual number is higher if a refused event has since been
+    /// inserted before this one.
     pub sequence: u64,
-    /// First group of its segment.
+    /// The number that names its segment file.
     pub segment: u64,
     /// Where its encoding starts in the file.
     pub offset: u64,
@@ -16,7 +17,7 @@ pub struct StoredEvent {
     pub length: u32,
     /// Its encoding, if that is cached.
     pub bytes: Option<Bytes>,
-    /// When its latency began, nanoseconds since the Unix epoch.
+    /// The time from which its latency is measured, in nanoseconds since the Unix epoch.
     pub since_nano: i64,
     /// Whether the ledger has refused it. A copy or a gap later in the spool replaces it.
     pub is_refused: bool,
@@ -46,7 +47,7 @@ pub struct Prepared {
     pub previous: Digest,
     /// When it was signed, nanoseconds since the Unix epoch.
     pub created_nano: i64,
-    /// The component that its events were recorded by.
+    /// The collector component that recorded its events; `None` for the built-in rules.
     pub component: Option<Digest>,
     /// BLAKE3 of the executable that made it.
     pub executable: Digest,
@@ -54,13 +55,13 @@ pub struct Prepared {
     pub certificate: Digest,
     /// Canonical bytes of the packed envelope.
     pub packed: Bytes,
-    /// When each event's latency began, nanoseconds since the Unix epoch.
+    /// For each event, the time from which its latency is measured, in nanoseconds since the Unix epoch.
     pub since_nano: Vec<i64>,
 }
 
 impl Prepared {
-    /// Signs the batch again if `signer` has another certificate, because a peer accepts only signatures by
-    /// the connection's certificate. The digest stays the same: it excludes the signature.
+    /// Signs the batch again if `signer`'s certificate has changed, because a peer requires the batch and the
+    /// connection to use the same certificate. The batch's digest stays the same: it excludes the signature.
     ///
     /// # Errors
     /// The packed envelope cannot be decoded.

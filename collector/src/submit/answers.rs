@@ -20,7 +20,7 @@ pub(super) struct Unfinal {
     pub(super) batch: Prepared,
     /// The batch's refused events, as the peer has proven them.
     pub(super) failures: Vec<Failure>,
-    /// Whether the current peer has called the batch final.
+    /// Whether the current peer has reported the batch as final.
     pub(super) settled: bool,
     /// Whether the batch is already counted in the statistics.
     pub(super) recorded: bool,
@@ -39,8 +39,8 @@ impl Unfinal {
 }
 
 impl Submitter {
-    /// Handles a peer's answer that a batch is final, and reports the settled prefix to the pipeline. Returns
-    /// `Some` if the answer cannot be trusted.
+    /// Handles a peer's answer that a batch is final. Tells the pipeline once all earlier batches have that
+    /// answer too. Returns `Some` if the answer cannot be trusted.
     pub(super) fn settle(&mut self, sequence: u64, done: &wire::Final) -> Option<Ended> {
         let unfinal = self
             .unfinal
@@ -61,8 +61,9 @@ impl Submitter {
         }
         if !std::mem::replace(&mut unfinal.recorded, true) {
             record(unfinal, done, &self.stats);
-            // The block was made after the batch, and before this answer. Its time is not proven, so only the
-            // own actor's peer is believed.
+            // Measure the leader's clock: the block was made after the batch was signed, and before this
+            // answer. The block's time is not proven, so only the peer of this collector's own actor is
+            // believed.
             let actor = self.trusted_peer.map(|peer| self.peers.actor(peer));
             if done.block_time_nano > 0 && actor == Some(self.proving.sender().actor.as_str()) {
                 let ahead =
@@ -91,7 +92,7 @@ impl Submitter {
         let reason = refusal.reason();
         self.stats
             .change(|stats| *stats.refusals.entry(reason.as_str_name().to_owned()).or_default() += 1);
-        // A peer that names a longer pause would keep this collector silent.
+        // Cap the pause, or a peer could silence this collector by asking for a very long one.
         let pause = Duration::from_millis(refusal.retry_after_ms).min(LONGEST_PAUSE);
         let why = format!("batch {sequence}: {} ({})", refusal.message, reason.as_str_name());
         Some(match reason {
@@ -116,8 +117,8 @@ impl Submitter {
     }
 }
 
-/// Adds a final batch to the statistics. Its refused events are proven, but `WITNESS` codes rest on the
-/// peer's word.
+/// Adds a final batch to the statistics. Its refused events are proven, but the peer's `WITNESS` codes are
+/// counted unverified.
 fn record(unfinal: &Unfinal, done: &wire::Final, stats: &SharedStats) {
     let witnessed = done
         .codes

@@ -1,5 +1,5 @@
-//! Finds out why a peer refuses a batch: the batch does not follow the head, or names code that the actors no
-//! longer approve.
+//! Finds out why a peer refuses a batch. Either the batch does not follow the *head*, the collector's last
+//! batch on the ledger, or it names a component or executable that the actors no longer approve.
 
 use super::outcome::failures;
 use super::peers::is_final;
@@ -42,12 +42,12 @@ impl Submitter {
                 );
                 return self.refused_by(peer, Refusal::Conflict(why));
             }
-            // This peer may be behind. Or a leader has ordered a batch after this collector gave it up: most
-            // peers know.
+            // Either this peer is behind, or a leader has ordered a batch after this collector gave it up. A
+            // majority of the peers can tell which.
             Fit::OtherOpening => self.asks = Ask::Majority,
             Fit::Above => self.asks = Ask::NextPeer,
-            // The peer is behind, or its pool has lost an earlier batch. Try another peer, and this one again
-            // later.
+            // The peer is behind, or has lost an earlier batch before it was ordered. Try another peer, and
+            // this one again later.
             Fit::Fits => {}
         }
         self.peers.is_behind(peer);
@@ -63,7 +63,8 @@ impl Submitter {
         let verifier = self.proving.verifier(&client);
         match verifier.sender_head_at(self.proving.sender()).await {
             Ok((_, Some(block))) if self.has_outdated_code(&block) => {
-                // This peer may have proven an old head. The events above it would then be recorded twice.
+                // Ask a majority, because this peer may have proven an outdated last batch. Events after that
+                // batch would then be copied although they are on the ledger, and be recorded twice.
                 let Ok(Some(LedgerView { head, .. })) = self.fetch_majority_head().await else {
                     return self.peers.is_behind(peer);
                 };
@@ -104,8 +105,9 @@ impl Submitter {
         self.proving.reset(head.failed);
     }
 
-    /// Returns whether no block after `block` can accept some waiting batch, while the collector's current
-    /// code would be accepted. Block times never decrease, so an approval that has expired stays expired.
+    /// Returns whether a waiting batch names code that no block after `block` can accept, while the
+    /// collector's current code would be accepted. Block times never decrease, so an approval that has
+    /// expired stays expired.
     fn has_outdated_code(&self, block: &FinalHeader) -> bool {
         let config = self.anchor.newest();
         let time_nano = self.time_after(block);
@@ -113,7 +115,7 @@ impl Submitter {
             .unfinal
             .iter()
             .all(|unfinal| is_taken(&unfinal.batch, &config, time_nano));
-        // Every later block is executed under this configuration, or one that has come after it.
+        // Judge by the newest configuration only if it already applies to the block after `block`.
         let knows_newest = block.header.height.saturating_add(1) >= self.anchor.newest_from();
         if outdated && knows_newest && !self.code.is_taken(&config, time_nano) {
             tracing::error!(
@@ -126,8 +128,8 @@ impl Submitter {
         outdated && knows_newest
     }
 
-    /// Takes waiting batches up to the one after `head`. After a restart, the ledger can be more than a
-    /// window ahead of those that were sent.
+    /// Receives batches from the pipeline until `unfinal` reaches past `head`. After a restart, the ledger
+    /// may already have more batches than the submitter has sent.
     fn take_batches_past(&mut self, head: &SenderHead) {
         let is_reached = |last: &Unfinal| {
             (last.batch.incarnation, last.batch.sequence) <= (head.incarnation, head.sequence)
@@ -139,7 +141,8 @@ impl Submitter {
         }
     }
 
-    /// Describes the first pending batch above `head`, as of the blocks after `block`.
+    /// Describes the first pending batch after `head`. Its code's approval is judged for the block after
+    /// `block`.
     fn next_batch(&self, head: &SenderHead, block: &FinalHeader) -> NextBatch {
         let mut batches = self.unfinal.iter().map(|unfinal| &unfinal.batch);
         match batches.find(|batch| (batch.incarnation, batch.sequence) > (head.incarnation, head.sequence)) {
@@ -153,11 +156,11 @@ impl Submitter {
         }
     }
 
-    /// Reports the batches up to `head` as proven, with their refused events, before their incarnation is
-    /// given up. It asks each peer at most once, and none if nothing was refused.
+    /// Before an incarnation is given up, finds out which events up to `head` the ledger has refused, and
+    /// reports those batches as proven. Each peer is asked at most once, and none if nothing was refused.
     ///
-    /// If that fails, the new incarnation sends all unproven events again. Executed events are then recorded
-    /// twice, and refused ones lose their place.
+    /// If no peer proves the results, the new incarnation sends all unproven events again. Executed events
+    /// are then recorded twice, and refused ones lose their original position.
     async fn report_last_outcomes(&mut self, head: &SenderHead) {
         let last = self
             .unfinal
@@ -191,8 +194,8 @@ impl Submitter {
 
     /// Returns the earliest time that a block after `block` can have, in nanoseconds since the Unix epoch.
     fn time_after(&self, block: &FinalHeader) -> i64 {
-        // While all batches are refused there may be no newer block, so use the clock too.
-        // The peers' clocks are at most `clock_drift_ms` behind this one.
+        // While all batches are refused, there may be no new blocks, and `block` may be old. So also use this
+        // host's clock, which is at most `clock_drift_ms` ahead of the peers' clocks.
         let drift_nano = i64::try_from(
             self.anchor
                 .newest()
@@ -236,16 +239,18 @@ async fn outcomes(peer: &LedgerClient, batches: &[Prepared], anchor: &Anchor) ->
     Some(answers)
 }
 
-/// How a peer's head relates to the batches that are being sent. It only decides whom to ask next.
+/// How the collector's last batch at a peer (the head) relates to the batches that are being sent. This only
+/// decides which peer to ask next.
 #[derive(Debug, PartialEq, Eq)]
 enum Fit {
     /// The head is one of the batches, or lies before them.
     Fits,
-    /// The head lies above the batches. Only the spool knows whether it has signed that batch.
+    /// The head is later than all the batches. Only the spool knows whether this collector has signed the
+    /// head.
     Above,
-    /// The first batch opens an incarnation after another batch than the head.
+    /// The first batch begins an incarnation, and its predecessor is not the head.
     OtherOpening,
-    /// The ledger has another batch under one of their numbers.
+    /// The ledger has a different batch with the same number as one of these.
     Conflict,
 }
 

@@ -25,8 +25,9 @@ use tokio::time::{Instant, sleep, timeout};
 /// How long a batch may wait at a peer beyond the block timeout, before the collector assumes that it will
 /// never be ordered.
 const ORDERING_GRACE: Duration = Duration::from_secs(60);
-/// Most incarnations that a waiting batch may be ahead of the ledger. The ledger accepts twice as many.
-/// Somebody with a former key of this collector could otherwise name an incarnation that no batch can follow.
+/// A batch that waits at a peer is ignored if it is more than this many incarnations ahead of the ledger. The
+/// ledger accepts a jump of twice as many. Without the limit, somebody with a former key of this collector
+/// could push it to an incarnation that the ledger never accepts.
 const MAX_INCARNATIONS_AHEAD: u64 = 512;
 /// Pause before the peers are asked again whether a waiting batch has been ordered.
 pub const HEAD_POLL: Duration = Duration::from_secs(1);
@@ -38,11 +39,11 @@ const EPOCH_POLL: Duration = Duration::from_secs(3);
 pub enum Ask {
     /// No peer: the spool is known to agree with the ledger.
     Nobody,
-    /// A majority of the peers: the process or an epoch has just begun, or a given-up batch may have been
-    /// ordered.
+    /// A majority of the peers. That is needed after a start or a resume, and if a batch that the collector
+    /// has given up may have been ordered.
     Majority,
-    /// The peer that is used next. A broken connection can mean that this machine was restored from a
-    /// snapshot.
+    /// The peer that is used next. A connection has broken, possibly because this machine and its spool were
+    /// restored from a snapshot.
     NextPeer,
 }
 
@@ -59,21 +60,21 @@ pub enum Reply {
     NewEpoch {
         /// The new channel of batches. The former channel holds outdated ones.
         batches: mpsc::UnboundedReceiver<Prepared>,
-        /// The collector's failed calls before the first of those batches.
+        /// How many of the collector's events the ledger has refused before the first of those batches.
         failed: u64,
     },
 }
 
-/// Returns the deadline for a batch that waits at a peer now to reach the ledger.
+/// Returns the time by which a batch that now waits at a peer should have reached the ledger.
 pub fn ordering_deadline(anchor: &Anchor) -> Instant {
     let agreed = Duration::from_millis(anchor.newest().limits.block_timeout_ms);
     Instant::now() + agreed + ORDERING_GRACE
 }
 
-/// Like [`majority_head`], but keeps waiting while only a majority of the peers refuses this collector.
+/// Like [`majority_head`], but does not fail if most peers refuse this collector. It keeps asking.
 ///
 /// # Errors
-/// The peers refuse permanently.
+/// All peers refuse permanently.
 pub async fn await_head(
     client: &LedgerClient,
     anchor: &Arc<Anchor>,
@@ -89,7 +90,8 @@ pub async fn await_head(
 }
 
 /// Picks the newest of the peers' answers, and returns it with its epoch. Each answer comes with the epoch
-/// and height of its proof. The newest block decides, because old keys can forge a head at an old height.
+/// and height of the block that proves it. The newest block wins, not the highest batch number, because
+/// former signing keys could forge a proof at an old height.
 fn newest(places: Vec<((u64, u64), SenderPlace)>) -> (SenderPlace, u64) {
     let order = |head: &SenderHead| (head.incarnation, head.sequence);
     let (heads, waiting): (Vec<_>, Vec<_>) = places
@@ -108,8 +110,8 @@ fn newest(places: Vec<((u64, u64), SenderPlace)>) -> (SenderPlace, u64) {
     (SenderPlace { head, waiting }, epoch)
 }
 
-/// Returns the collector's head and its epoch, once a majority of the voters has proven one. A single peer
-/// may be behind. There is no timeout.
+/// Returns the collector's last batch on the ledger, and the epoch of its proof. Waits without a timeout
+/// until a majority of the voters has answered with a proof, because a single peer may be behind.
 ///
 /// # Errors
 /// Most peers refuse this collector, and no other can be reached.
@@ -154,8 +156,8 @@ pub async fn majority_head(
                 }
             }
         }
-        // The answers' proofs may have shown that other actors vote now, or that a key of an earlier answer
-        // is revoked.
+        // The proofs may have revealed a newer configuration, with other voters or without a key that signed
+        // an earlier answer. If so, ask again.
         if anchor.newest().root() != known
             || !voting_actors(client, anchor)
                 .iter()
@@ -208,14 +210,14 @@ pub(super) async fn end_of_epoch(anchor: &Anchor, epoch: u64) {
 }
 
 impl Submitter {
-    /// Returns whether the ledger is in another epoch than the spool. No proof counts until they are
-    /// compared.
+    /// Returns whether the ledger is in another epoch than the spool. If so, proofs are ignored until the
+    /// spool has been compared with the ledger again.
     pub(super) fn has_epoch_ended(&self) -> bool {
         self.anchor.newest().epoch != self.epoch
     }
 
-    /// Compares the spool with the majority's head, if that is due: before anything is signed, and after a
-    /// resume.
+    /// Compares the spool with the collector's last batch as a majority of the peers proves it. Does nothing
+    /// unless that is due: before anything is signed, and after a resume.
     pub(super) async fn check_with_majority(&mut self) -> Result<(), SubmitError> {
         if self.has_epoch_ended() {
             self.asks = Ask::Majority;
@@ -234,15 +236,16 @@ impl Submitter {
         Ok(())
     }
 
-    /// Fetches the majority's head in the newest epoch. Returns `None` when the collector stops.
+    /// Fetches the collector's last batch from a majority of the peers, in the newest epoch. Returns `None`
+    /// when the collector stops.
     pub(super) async fn fetch_majority_head(&mut self) -> Result<Option<LedgerView>, SubmitError> {
         loop {
             let ledger = tokio::select! {
                 asked = majority_head(&self.client, &self.anchor, self.proving.sender()) => asked?,
                 () = self.progress.closed() => return Ok(None),
             };
-            // The answer can be outdated: a liar and a lagging peer also make a majority. Ask again in that
-            // case.
+            // A liar and a lagging peer can form a majority, so the answer can be older than what is already
+            // known. Ask again in that case.
             if ledger.epoch == self.anchor.newest().epoch && self.note_head(&ledger.head, ledger.epoch) {
                 return Ok(Some(ledger));
             }
@@ -250,15 +253,16 @@ impl Submitter {
         }
     }
 
-    /// Remembers a proven head. Returns false if a later one was proven before.
+    /// Remembers a batch that is proven to be the collector's last. Returns false if a later one was proven
+    /// before.
     pub(super) fn note_head(&mut self, head: &SenderHead, epoch: u64) -> bool {
         let place = (epoch, head.incarnation, head.sequence);
         self.highest_head = self.highest_head.max(place);
         self.highest_head == place
     }
 
-    /// Compares the spool with one peer's head before a new stream, if that is due. Returns `Some` if the
-    /// stream must not begin.
+    /// Before a new stream, compares the spool with the collector's last batch at this peer, if that is due.
+    /// Returns `Some` if the stream must not begin.
     pub(super) async fn check_with_peer(&mut self, peer: usize) -> Option<Ended> {
         if self.asks == Ask::Nobody {
             return None;
@@ -271,8 +275,8 @@ impl Submitter {
         }
     }
 
-    /// Compares the spool with a head that one peer has proven. Returns `Some` if the stream must end.
-    /// Otherwise the pipeline has passed on all batches up to that head.
+    /// Compares the spool with `head`, the collector's last batch as one peer has proven it. Returns `Some`
+    /// if the stream must end. Otherwise the pipeline has passed all batches up to `head` to the submitter.
     pub(super) async fn compare_with_one(
         &mut self,
         head: SenderHead,

@@ -49,23 +49,23 @@ use tokio::time::{Instant, sleep, sleep_until};
 const SILENCE: Duration = Duration::from_secs(30);
 /// Slowest expected upload rate, in bytes a second. A large batch extends the timeout accordingly.
 const SLOWEST_UPLOAD: usize = 16 << 10;
-/// A stream that begins with more bytes than this gets its connection for itself.
+/// If a new stream begins with more bytes than this, other calls to the peer use a separate connection.
 const LARGE_UPLOAD: usize = 128 << 10;
 /// How long to wait for a new certificate while the present one is invalid, before the peers are asked again.
 const NEW_IDENTITY: Duration = Duration::from_secs(10);
 /// Pause between two attempts while most peers refuse.
 const REFUSED_PAUSE: Duration = Duration::from_secs(2);
-/// How long a peer is not used after it has failed to prove a batch that it called final.
+/// How long a peer is not used after it has reported a batch as final and then failed to prove it.
 const DISTRUST: Duration = Duration::from_secs(60);
 
 /// A message to the pipeline about the ledger. A message about a batch covers all earlier batches too.
 #[derive(Debug)]
 pub enum Progress {
-    /// A peer has called this batch final, without proof so far. The window advances.
+    /// A peer has reported this batch as final, so far without proof. Another batch may now be sent.
     Settled(u64),
     /// Batches are proven to be final, and need not be sent again.
     Proven(Proven),
-    /// A sealed block of this epoch proves this head.
+    /// The batches up to this one are sealed, as proven by a block of this epoch.
     Sealed(SenderHead, u64),
     /// The ledger has refused an event, for this reason.
     NotExecuted(String),
@@ -75,7 +75,8 @@ pub enum Progress {
     Clock(Ahead),
     /// A new configuration of the network is known.
     Configured,
-    /// No batch after this proven head will ever be accepted, because the actors no longer approve its code.
+    /// This is the collector's proven last batch on the ledger. The batches after it will never be accepted,
+    /// because the actors no longer approve their code.
     GivenUp(SenderHead, Cause),
     /// Asks the pipeline to compare its spool with the ledger, and to reply.
     Compare(LedgerView, oneshot::Sender<Reply>),
@@ -85,12 +86,13 @@ pub enum Progress {
 enum Ended {
     /// All batches are final, and the pipeline has ended.
     Done,
-    /// The peer has failed, for this reason. Try another, and leave this one alone for at least the given
-    /// time.
+    /// The peer has failed, for this reason. Try another peer, and do not use the failed one for at least the
+    /// given time.
     NextPeer(String, Option<Duration>),
     /// The peer is busy. Try it again after this pause.
     SamePeer(Duration),
-    /// The peer says that a batch does not follow the collector's head. Fetch the head before going on.
+    /// The peer says that a batch does not follow the collector's last batch on the ledger. Fetch that last
+    /// batch before going on.
     Gap(String),
     /// The peer says that the actors have approved other code. Fetch the configuration before going on.
     OtherCode(String),
@@ -98,7 +100,7 @@ enum Ended {
     Refused(Refusal),
     /// The pipeline has dropped the pending batches, for a new incarnation or epoch.
     Renewed,
-    /// The peer does not prove a batch that it has called final.
+    /// The peer has reported a batch as final, but does not prove it.
     Unproven(String),
     /// The ledger counts this many more refused events than the peer has named.
     Hides(u64, String),
@@ -119,7 +121,7 @@ pub struct Submitter {
     progress: mpsc::UnboundedSender<Progress>,
     unfinal: VecDeque<Unfinal>,
     proving: Proving,
-    /// Index of the peer whose unproven answers the submitter currently relies on.
+    /// Index of the peer whose reports of final batches the submitter relies on until they are proven.
     trusted_peer: Option<usize>,
     identity: watch::Receiver<Arc<Identity>>,
     /// The identity that the open connections use.
@@ -129,9 +131,10 @@ pub struct Submitter {
     stats: SharedStats,
     streams: u64,
     code: Arc<CurrentCode>,
-    /// The last incarnation that is given up; 0 for none.
+    /// Batches of this and earlier incarnations are given up, and never sent; 0 for none.
     given_up: u64,
-    /// For each count of unnamed refused events: the peers whose answers left that many unnamed.
+    /// The peers that have identified fewer refused events than the ledger counts, grouped by the size of the
+    /// shortfall.
     hidden: BTreeMap<u64, BTreeSet<usize>>,
     client: LedgerClient,
     asks: Ask,
@@ -145,7 +148,7 @@ pub struct Submitter {
 
 impl Submitter {
     /// Creates a submitter that sends `batches`, at most `window` at a time, and reports to `progress`.
-    /// `failed` and `epoch` are the spool's count of failed calls and its epoch.
+    /// `failed` is the spool's count of refused events, and `epoch` is the spool's epoch.
     pub fn new(
         client: &LedgerClient,
         (anchor, identity): (Arc<Anchor>, &CurrentIdentity),
@@ -231,8 +234,8 @@ impl Submitter {
         }
     }
 
-    /// Pauses if a new certificate or an absent peer may end this refusal, and otherwise returns it as the
-    /// error. Events are still spooled meanwhile.
+    /// Handles a refusal by most or all peers. Pauses if a new certificate or a peer that is now absent may
+    /// solve it, and otherwise returns the refusal as the error. Events are still spooled meanwhile.
     async fn wait_out(&mut self, refused: SubmitError) -> Result<(), SubmitError> {
         let checked = self.shown.certificate().check(&self.anchor.newest(), now_nano());
         let Err(why) = checked else {
@@ -246,7 +249,8 @@ impl Submitter {
             alarm = true, %why,
             "this collector's certificate is no longer valid: nothing is submitted until it has a new one"
         );
-        // The timeout matters too: a configuration that is learned meanwhile may accept the certificate.
+        // Do not wait forever: a configuration that is learned meanwhile may make the present certificate
+        // valid.
         let _ = tokio::time::timeout(NEW_IDENTITY, self.identity.changed()).await;
         self.peers.begin_anew();
         Ok(())
@@ -281,8 +285,8 @@ impl Submitter {
         self.unfinal.is_empty() && self.proving.is_empty()
     }
 
-    /// Leaves a peer that does not prove its answers. Its unproven batches are sent to another peer, because
-    /// they may never have been ordered.
+    /// Stops using a peer that does not prove its answers. The unproven batches are sent to another peer,
+    /// because they may never have been ordered.
     fn distrust(&mut self, peer: usize, why: &str) {
         tracing::error!(
             alarm = true, peer = self.peers.actor(peer), %why,
@@ -290,14 +294,14 @@ impl Submitter {
         );
         self.take_back();
         self.peers.failed(peer, Some(DISTRUST));
-        // The proof may need the outcomes of batches that the spool holds back until it hears that the ledger
-        // has them.
+        // A proof may need the results of batches that the pipeline has not passed on yet. The pipeline
+        // passes them on once the next peer shows that they are on the ledger.
         self.asks = Ask::NextPeer;
     }
 
-    /// Handles a peer that names fewer refused events than the ledger counts. Another peer may name them. If
-    /// a majority cannot, the events are reported as unnamed: their batch may have been lost with an older
-    /// spool.
+    /// Handles a peer that identifies fewer refused events than the ledger counts. Other peers are tried
+    /// first. If a majority falls short by the same number, the events are reported as unidentified: their
+    /// batch may have been lost with an older spool.
     fn note_hidden(&mut self, peer: usize, unnamed: u64, why: &str) {
         let said_by = self.hidden.entry(unnamed).or_default();
         said_by.insert(peer);
@@ -330,8 +334,8 @@ impl Submitter {
         if self.has_epoch_ended() {
             return Some(Ended::NewEpoch);
         }
-        // A head above the proven batches proves them only if it follows them, which is certain if this spool
-        // has signed it.
+        // If the ledger's last batch is later than these batches, it proves them only if it is in the same
+        // hash chain. That is certain if this spool has signed it, so have the spool check an unknown one.
         let is_sent = |unfinal: &Unfinal| unfinal.batch.digest == proven.head.digest;
         if proven.last < proven.head.sequence
             && !self.unfinal.iter().any(is_sent)
@@ -348,7 +352,7 @@ impl Submitter {
         None
     }
 
-    /// Fails if a majority of the peers refuses, and every other one is away.
+    /// Fails if a majority of the peers refuses, and all other peers are unavailable.
     fn check_refusals(&self) -> Result<(), SubmitError> {
         let Some(refusals) = self.peers.most_refuse() else {
             return Ok(());
@@ -400,15 +404,15 @@ impl Submitter {
         for unfinal in &mut self.unfinal {
             Self::sign(&mut unfinal.batch, &self.shown);
         }
-        // The stream must hold all batches that are sent before the first answer is read.
+        // The stream's buffer must hold all batches that are sent before the first answer is read.
         let depth = self.window.max(self.unfinal.len()) * 2 + 2;
         let opened = self.peers.client(peer).submit_stream(depth).await;
         let mut stream = match opened {
             Ok(stream) => stream,
             Err(error) => return Self::failed(error),
         };
-        // On a slow line, a request for a proof would time out behind a large upload. So later calls take
-        // another connection.
+        // On a slow link, a request for a proof would time out behind a large upload. So later calls use a
+        // new connection.
         if self
             .unfinal
             .iter()
@@ -435,7 +439,8 @@ impl Submitter {
         let (mut heard, mut is_closed, mut has_proven) = (Instant::now(), false, false);
         while !(is_closed && self.is_idle()) {
             let silence = self.allowed_silence();
-            // Leaving earlier would cancel a slow upload again and again.
+            // Return to the preferred peer only after this peer has proven a batch, or when nothing is
+            // pending. Otherwise a slow upload would be cancelled again and again.
             let may_return = has_proven || self.is_idle();
             let has_room = self.unfinal.len() < self.window && !self.proving.is_full();
             tokio::select! {
@@ -455,8 +460,8 @@ impl Submitter {
                         Ok(None) => return Ended::NextPeer("it ended the stream".to_owned(), None),
                         Err(error) => return Self::failed(error),
                     }
-                    // Only an answer that settles a batch resets the timeout. Otherwise a peer could stall
-                    // the collector with useless answers.
+                    // Reset the timeout only if the answer has reported the oldest batch as final. Otherwise
+                    // a peer could stall the collector with useless answers.
                     if self.unfinal.len() < unanswered {
                         heard = Instant::now();
                     }
@@ -538,8 +543,8 @@ async fn send(stream: &SubmitStream, batch: &Prepared, stats: &SharedStats) -> R
     sent.map_err(stalled)?.map_err(Submitter::failed)
 }
 
-/// Raises an alarm and pauses. A majority that refuses does not end the collector, because it can be a liar
-/// and a peer that lags.
+/// Raises an alarm and pauses. The collector does not exit when a majority refuses, because that majority may
+/// consist of a liar and a peer that lags.
 async fn pause_after_refusals(refusals: &str) {
     tracing::error!(alarm = true, %refusals, "most peers refuse this collector: waiting for the others, or for a new certificate");
     sleep(REFUSED_PAUSE).await;

@@ -26,7 +26,7 @@ pub struct Failure {
 /// Why a peer's answer about a final batch is rejected.
 #[derive(Debug, thiserror::Error)]
 pub enum Unproven {
-    /// The answer names another number of events.
+    /// The answer has a different number of results than the batch has events.
     #[error("it answers about {answered} events of a batch of {sent}")]
     Count {
         /// Number of events in the answer.

@@ -10,8 +10,8 @@ use tokio::time::Instant;
 
 /// First and longest backoff for a peer that has failed.
 const REST: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
-/// First and longest backoff for a peer that refuses. It is still retried: it may be repaired, or be the only
-/// one left.
+/// First and longest backoff for a peer that refuses permanently. Such a peer is still retried: it may get
+/// repaired, or be the only one left.
 const REFUSAL_REST: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(60));
 
 struct Peer {
@@ -54,7 +54,8 @@ impl Peers {
     /// Adopts the client's peers if one has moved, joined or left. Returns whether that happened, which
     /// invalidates all indexes.
     ///
-    /// An actor keeps its backoff and its wasted time. Otherwise it could clear them by moving its peer.
+    /// Each actor's backoff and waiting time (see [`Self::has_wasted`]) carry over. Otherwise an actor could
+    /// clear them by moving its peer.
     pub fn follow(&mut self, client: &LedgerClient) -> bool {
         if client
             .peers()
@@ -88,9 +89,9 @@ impl Peers {
         best.map(|(index, peer)| (index, peer.until))
     }
 
-    /// Adds time that batches have waited at a peer without being proven. When the sum reaches [`SILENCE`],
-    /// the peer is avoided until all others have had as much time. So a peer that proves nothing cannot keep
-    /// this collector from the others.
+    /// Adds to the time that batches have waited at a peer without being proven. When the sum reaches
+    /// [`SILENCE`], the peer is avoided long enough to give every other peer the same time. So a peer that
+    /// proves nothing cannot keep the collector from trying the others.
     pub fn has_wasted(&mut self, index: usize, time: Duration) {
         let round = SILENCE.saturating_mul(u32::try_from(self.all.len()).unwrap_or(u32::MAX));
         let peer = &mut self.all[index];
@@ -197,7 +198,7 @@ impl Peers {
 }
 
 /// Returns whether an error is a permanent refusal, which neither waiting nor retrying at this peer would
-/// cure.
+/// cure. This is unrelated to a block being final.
 pub fn is_final(error: &ClientError) -> bool {
     use e2l_transport::wire::refusal::Reason;
     match error {

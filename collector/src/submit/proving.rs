@@ -1,5 +1,8 @@
-//! Obtains proofs for the batches that a peer has called final. Without a proof, the peer could have kept a
-//! batch to itself, or hidden that events were refused.
+//! Obtains proofs for the batches that a peer has reported as final. Without a proof, the peer could have
+//! discarded a batch, or concealed that events were refused.
+//!
+//! The proof is of the *head*: the collector's last batch on the ledger, with the total count of its refused
+//! events.
 
 use super::outcome::Failure;
 use crate::spool::Prepared;
@@ -18,10 +21,10 @@ use tokio::time::{Instant, sleep_until};
 const EVERY: Duration = Duration::from_secs(1);
 /// Shorter interval after an answer that proves too little, or while many batches wait.
 const AGAIN: Duration = Duration::from_millis(100);
-/// How long a peer may take to prove a batch that it has called final.
+/// How long a peer may take to prove a batch that it has reported as final.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Why a peer has not proven the batches that it called final.
+/// Why a peer has not proven the batches that it reported as final.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProofFailure {
     /// The peer cannot prove anything at present.
@@ -37,7 +40,7 @@ pub enum ProofFailure {
     },
 }
 
-/// A batch that a peer has called final.
+/// A batch that a peer has reported as final.
 #[derive(Debug, Clone)]
 pub struct Claimed {
     /// The batch.
@@ -46,7 +49,7 @@ pub struct Claimed {
     pub failures: Vec<Failure>,
 }
 
-/// A run of batches that are proven to be on the ledger.
+/// Consecutive batches that are proven to be on the ledger.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proven {
     /// Number of the last of them.
@@ -55,17 +58,17 @@ pub struct Proven {
     pub events: u64,
     /// Their events that were not executed, in order.
     pub failures: Vec<Failure>,
-    /// The proven head. It may be a later batch than `last`.
+    /// The collector's proven last batch on the ledger. It may be later than `last`.
     pub head: SenderHead,
 }
 
-/// The queue of batches that a peer has called final and has not proven yet.
+/// The queue of batches that a peer has reported as final and has not proven yet.
 pub struct Proving {
     sender: Member,
     anchor: Arc<Anchor>,
     /// Consecutive batches, oldest first.
     batches: VecDeque<Claimed>,
-    /// Calls of this collector that have failed up to the last batch that was proven.
+    /// How many of this collector's events the ledger has refused, up to the last proven batch.
     failed: u64,
     /// With this many batches waiting, a proof is requested early.
     many: usize,
@@ -76,7 +79,7 @@ pub struct Proving {
 }
 
 impl Proving {
-    /// Starts with an empty queue. `failed` is the collector's count of failed calls so far. Proofs are
+    /// Starts with an empty queue. `failed` is the collector's count of refused events so far. Proofs are
     /// requested early when `many` batches wait.
     pub fn new(sender: Member, anchor: Arc<Anchor>, many: usize, failed: u64) -> Self {
         let now = Instant::now();
@@ -103,13 +106,14 @@ impl Proving {
         &self.sender
     }
 
-    /// Returns whether a head counts failed calls beyond those of the proven batches.
+    /// Returns whether the ledger, at the batch `head`, counts more refused events than the proven batches
+    /// have.
     pub fn has_unknown_failures(&self, head: &SenderHead) -> bool {
         head.failed > self.failed
     }
 
-    /// Checks answers to the unproven batches against a proven head. `None` unless they name all its failed
-    /// calls.
+    /// Checks a peer's answers against `head`, the collector's proven last batch. Returns `None` unless the
+    /// answers identify all the refused events that `head` counts.
     pub fn check(&self, mut answers: VecDeque<Claimed>, head: &SenderHead) -> Option<Proven> {
         match cover(&mut answers, self.failed, head) {
             Ok(Covered::All(proven)) => Some(proven),
@@ -117,7 +121,7 @@ impl Proving {
         }
     }
 
-    /// Returns whether all that was called final is proven.
+    /// Returns whether no batch waits for a proof.
     pub fn is_empty(&self) -> bool {
         self.batches.is_empty()
     }
@@ -127,7 +131,7 @@ impl Proving {
         self.batches.len() >= 2 * self.many
     }
 
-    /// Queues a batch that a peer has called final, as it has all earlier ones.
+    /// Queues a batch that a peer has reported as final. Batches must be queued in order.
     pub fn push(&mut self, called: Claimed) {
         self.batches.push_back(called);
         if self.batches.len() >= self.many {
@@ -148,12 +152,12 @@ impl Proving {
             .map(|called| called.batch)
     }
 
-    /// Counts failed calls that no peer can name. The caller reports them in a gap.
+    /// Counts refused events that no peer can identify. The caller reports them in a gap.
     pub fn accept_unnamed(&mut self, unnamed: u64) {
         self.failed += unnamed;
     }
 
-    /// Empties the queue, and sets the count of failed calls before the next batch.
+    /// Empties the queue, and sets the count of refused events before the next batch.
     pub fn reset(&mut self, failed: u64) {
         self.batches.clear();
         self.failed = failed;
@@ -200,7 +204,7 @@ impl Proving {
     }
 }
 
-/// Asks for the sender's head.
+/// Fetches and verifies the collector's last batch on the ledger.
 async fn proven_head(verifier: Verifier, sender: Member) -> Result<SenderHead, ProofFailure> {
     verifier.sender_head(&sender).await.map_err(|error| match error {
         VerifyError::Client(error) => ProofFailure::Unable(error.to_string()),
@@ -209,7 +213,7 @@ async fn proven_head(verifier: Verifier, sender: Member) -> Result<SenderHead, P
     })
 }
 
-/// How far a proven head covers the batches that were called final.
+/// How far the collector's proven last batch covers the batches that were reported as final.
 #[derive(Debug, PartialEq, Eq)]
 enum Covered {
     /// These batches are on the ledger, and all their refused events are known.
@@ -218,7 +222,8 @@ enum Covered {
     Not(String),
 }
 
-/// Removes from `batches` those that a head proves. `failed` counts the failed calls before these batches.
+/// Removes from `batches` those up to `head`, the collector's proven last batch. `failed` counts the refused
+/// events before `batches`.
 ///
 /// # Errors
 /// The head contradicts the peer's answers.
@@ -248,7 +253,7 @@ fn cover(batches: &mut VecDeque<Claimed>, failed: u64, head: &SenderHead) -> Res
     };
     match head.failed.checked_sub(failed + named) {
         Some(0) => {}
-        // The unnamed failures may be in later batches, whose answers are still to come.
+        // The unidentified refusals may be in later batches, which the peer has not answered yet.
         Some(_) if last < head.sequence => return Ok(Covered::Not(why())),
         Some(unnamed) => return Err(ProofFailure::Hides { unnamed, why: why() }),
         None => return Err(ProofFailure::Lie(why())),

@@ -7,7 +7,7 @@ use std::fmt;
 /// Why a peer refuses permanently.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Refusal {
-    /// The peer knows another batch of this number.
+    /// The peer has a different batch with the same number.
     Conflict(String),
     /// The peer does not accept this collector's certificate.
     Certificate(String),
@@ -80,9 +80,9 @@ impl PeerStates {
         self.0.iter_mut().for_each(|(_, state)| *state = PeerState::Open);
     }
 
-    /// Whether the collector should exit. Every peer must refuse, because a liar and an honest peer that lags
-    /// can be a majority. Most must have another reason than the certificate, because the collector takes a
-    /// new one without a restart.
+    /// Returns whether the collector should exit. That needs two conditions. Every peer must refuse, because
+    /// a mere majority could be a liar and an honest peer that lags. And most refusals must not be about the
+    /// certificate, because the collector can get a new certificate without a restart.
     pub fn is_hopeless(&self) -> bool {
         let refusals = self.most_refuse().unwrap_or_default();
         let lasting = refusals
@@ -91,7 +91,7 @@ impl PeerStates {
         refusals.len() == self.0.len() && lasting.count() * 2 > self.0.len()
     }
 
-    /// The refusals, if a majority refuses and every other peer is away.
+    /// Returns the refusals, if a majority refuses and all other peers are unavailable.
     pub fn most_refuse(&self) -> Option<Vec<(&str, &Refusal)>> {
         let open = self.0.iter().any(|(_, state)| *state == PeerState::Open);
         let refusals: Vec<_> = self

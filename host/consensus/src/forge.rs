@@ -6,7 +6,8 @@ use bytes::Bytes;
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use openraft::{CommittedLeaderId, Entry, EntryPayload, LogId, Vote};
 
-/// Replaces the block proposals in an encoded `AppendEntries` request, wherever `other` returns a payload.
+/// Passes each block proposal in an encoded `AppendEntries` request to `other`, and replaces the proposal if
+/// `other` returns a payload.
 ///
 /// # Errors
 /// `body` is not such a request.
@@ -60,8 +61,8 @@ pub fn heartbeat(term: u64, leader: u64) -> Result<Bytes, postcard::Error> {
     encode(&request).map(Bytes::from)
 }
 
-/// Encodes an `AppendEntries` request with entries of the leader's own term. With `commits`, it also commits
-/// them.
+/// Encodes an `AppendEntries` request with entries of the leader's own term. If `commits` is set, the request
+/// also marks the entries as committed.
 ///
 /// `previous` is the term, leader and index of the preceding entry. A `None` payload makes a blank entry.
 ///

@@ -13,7 +13,7 @@
 //! A leader that lies can leave a node with a log that Raft cannot continue. Nothing here repairs that
 //! (docs/decisions/0020-safety-by-counting.md).
 //!
-//! Each room uses only the earlier ones: `interface`, `storage`, `guard`, `network`, `node`.
+//! Each module uses only those before it in this list: `interface`, `storage`, `guard`, `network`, `node`.
 //!
 //! ```
 //! use e2l_consensus::{Application, RaftNode, RaftOptions, Transport};
@@ -34,7 +34,7 @@
 //! }
 //! ```
 
-// openraft's errors are large, and its traits fix them.
+// openraft's traits prescribe its error types, which are large.
 #![allow(clippy::result_large_err)]
 #![cfg_attr(test, allow(clippy::unwrap_used, clippy::expect_used, clippy::panic))]
 

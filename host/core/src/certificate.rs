@@ -19,7 +19,8 @@ pub struct QuorumCertificate {
 /// A quorum certificate, with headers that link it to an earlier block.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct FinalityProof {
-    /// The headers right below the certified one, the lowest first. There are fewer than [`WINDOW`].
+    /// The headers directly below the certificate's header, the lowest first. There are fewer than
+    /// [`WINDOW`].
     pub ancestors: Vec<Header>,
     /// The quorum certificate.
     pub certificate: QuorumCertificate,
@@ -53,8 +54,8 @@ impl FinalityProof {
         self.ancestors.iter().chain([&self.certificate.header])
     }
 
-    /// Returns the blocks that the proof shows to be final, the lowest first. The first is the parent of its
-    /// lowest header.
+    /// Returns the blocks that the proof shows to be final, the lowest first. The first block is the parent
+    /// of the proof's lowest header.
     pub(crate) fn blocks(&self) -> impl Iterator<Item = BlockId> {
         let parent = self.headers().next().and_then(Header::parent);
         parent.into_iter().chain(self.headers().map(|header| header.id))
@@ -67,8 +68,8 @@ impl FinalityProof {
             .map(|block| block.digest)
     }
 
-    /// Verifies the proof against the configuration of its Raft group. The caller must know that
-    /// configuration from another source.
+    /// Verifies the proof against the configuration of the Raft group that ordered its blocks. The caller
+    /// must know that configuration from a source other than the proof.
     ///
     /// # Errors
     /// The proof is too long, its headers are not linked, or its signers are no quorum.
@@ -91,10 +92,10 @@ impl FinalityProof {
         Ok(())
     }
 
-    /// Returns the voters' keys that have signed both this proof and a conflicting one of the same group.
-    /// With `n` voters and a quorum of `q`, there are at least `2q − n`.
+    /// Returns the voters' keys that have signed both this proof and a conflicting proof from the same Raft
+    /// group. With `n` voters and a quorum of `q`, there are at least `2q − n` such keys.
     ///
-    /// Every fork has two such proofs: on each side, the first quorum certificate above the last common
+    /// Every fork has two such proofs: on each branch, the first quorum certificate above the last common
     /// block.
     ///
     /// # Errors

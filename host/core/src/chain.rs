@@ -4,7 +4,8 @@ use crate::configuration::Configuration;
 use e2l_ledger::Digest;
 use std::sync::Arc;
 
-/// Names a block, and through its header's digest all its ancestors. Ordered by height first.
+/// Identifies a block. The header's digest also commits to all of the block's ancestors. Ordered by height
+/// first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BlockId {
     /// 0 for the genesis.
@@ -13,8 +14,8 @@ pub struct BlockId {
     pub digest: Digest,
 }
 
-/// Names a Raft group. It has fixed members, and orders the blocks of one configuration. Later groups compare
-/// as greater.
+/// Identifies a Raft group. A group has fixed members, and orders the blocks of one configuration. Later
+/// groups compare as greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Group {
     /// The epoch of the group's configuration.
@@ -31,7 +32,8 @@ pub struct Header {
     pub id: BlockId,
     /// Digest of the parent block's header.
     pub parent: Digest,
-    /// The Raft group that ordered the block. The genesis and a resume name the group that they open.
+    /// The Raft group that ordered the block. Raft does not order the genesis or a resume, so these name the
+    /// group that starts after them.
     pub group: Group,
     /// The configuration of `group`, whose voters sign this header.
     pub configuration: Arc<Configuration>,
@@ -49,7 +51,7 @@ impl Header {
         })
     }
 
-    /// The group that orders the next block.
+    /// The Raft group that orders the next block.
     pub fn next_group(&self) -> Group {
         let opened = |configuration: &Arc<Configuration>| Group {
             epoch: configuration.epoch,
@@ -72,7 +74,7 @@ pub trait Chain {
     /// The header at a height; `None` above the tip.
     fn header(&self, height: u64) -> Option<Header>;
 
-    /// Whether a block is the tip or one of its ancestors.
+    /// Whether `block` is the newest block or one of its ancestors.
     fn contains(&self, block: BlockId) -> bool {
         self.header(block.height).is_some_and(|header| header.id == block)
     }

@@ -27,10 +27,10 @@ pub struct Stored {
 pub enum Action {
     /// Replace the signer file with this one, and sync it.
     SyncSignerFile(SignerFile),
-    /// Sign this block's header. Repeat the signature to the other peers until the block is final.
+    /// Sign this block's header. Keep sending the signature to the other peers until the block is final.
     Sign(BlockId),
-    /// Store this quorum certificate with the ledger. Keep it if its block opens a group, or is the only one
-    /// within [`WINDOW`] blocks.
+    /// Store this quorum certificate with the ledger. It must be kept if its block introduces a
+    /// configuration, or if there is no other certificate within [`WINDOW`] blocks.
     StoreCertificate(QuorumCertificate),
     /// Create this Raft group's storage, and sync it.
     CreateGroup(Group),
@@ -45,11 +45,11 @@ pub enum Halt {
     /// The peer may have voted in a Raft group whose storage is missing.
     #[error("the Raft log is missing")]
     LostRaftLog,
-    /// This peer's key has signed a block above the one in the signer file, so the peer's files are an old
-    /// copy.
+    /// This peer's key has signed a higher block than the signer file records. So the peer runs on an old
+    /// copy of its files.
     #[error("this peer's key has signed block {}, so its files are an old copy", .0.height)]
     OldCopy(BlockId),
-    /// The key is retired, because its administrator has signed a resume.
+    /// The signing key must never sign again, because this peer's administrator has signed a resume.
     #[error("this peer's administrator has signed a resume")]
     Retired,
 }
@@ -63,7 +63,8 @@ pub enum Source {
     Fetched(Digest),
     /// The block is the base of a resume, or one of the base's ancestors.
     Base,
-    /// The block is a resume whose base is the tip. The caller has verified the administrators' signatures.
+    /// The block is a resume whose base is this peer's newest block. The caller has verified the
+    /// administrators' signatures.
     Resume,
 }
 
@@ -72,11 +73,11 @@ pub enum Source {
 pub enum Refusal {
     /// The peer has halted.
     Halted(Halt),
-    /// A different Raft group orders the next block, so the log entry is void.
+    /// A different Raft group orders the next block, so this group's log entry is ignored.
     OtherGroup,
-    /// The tip changes the configuration, and is not final yet.
+    /// The newest executed block changes the configuration, and is not final yet.
     Barrier,
-    /// The tip is already [`WINDOW`] blocks above the newest final block.
+    /// The newest executed block is already [`WINDOW`] blocks above the newest final block.
     Window,
     /// No verified proof covers the fetched block.
     Unproven,
@@ -89,23 +90,24 @@ pub enum Verdict {
     Accepted,
     /// The proof shows nothing new, or is of an earlier epoch.
     Outdated,
-    /// The proof is too far ahead to be verified or used. Ask for the first proof above the final block.
+    /// The proof is too far ahead to be verified or used. Ask for the first proof above this peer's newest
+    /// final block.
     Ahead,
-    /// The proof conflicts with this peer's chain, and is evidence. The peer has halted, unless its own block
-    /// at that height is sealed.
+    /// The proof conflicts with this peer's chain, and is evidence. This peer has halted, unless its own
+    /// block at the conflicting height is sealed.
     Conflict,
 }
 
 /// A peer's state in the agreement.
 ///
-/// Pass it every event. After each, perform the [next action](Self::next_action) and
-/// [`complete`](Self::complete) it, until there is none. A crash at any point is safe. All methods take the
-/// same chain, which only grows.
+/// Pass every input to one of its methods. After each input, perform the [next action](Self::next_action) and
+/// [`complete`](Self::complete) it, until no action is left. A crash at any point is safe. Every call must
+/// get the same chain, which may only grow.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Replica {
     key: Key,
     stored: Stored,
-    /// The highest height that was signed since the start.
+    /// The highest height that this replica has signed since it started.
     announced: u64,
     tally: Tally,
     /// A verified proof that extends this peer's chain. It is kept until its block is final here.
@@ -135,10 +137,11 @@ impl Replica {
         }
     }
 
-    /// Pauses or resumes signing new blocks and voting in Raft.
+    /// Suspends (`true`) or allows (`false`) signing new blocks and voting in Raft.
     ///
-    /// Hold the replica after a start, until other peers have reported what its key has signed. Otherwise an
-    /// [old copy](Halt::OldCopy) could sign past those signatures unnoticed.
+    /// A peer may have been started from an [old copy](Halt::OldCopy) of its files. If it signed at once, it
+    /// could pass the heights that its key signed earlier, and never notice. So hold the replica after a
+    /// start, until other peers have reported what the key has signed.
     pub fn hold(&mut self, is_held: bool) {
         self.is_held = is_held;
     }
@@ -163,8 +166,8 @@ impl Replica {
         self.halt
     }
 
-    /// The Raft group in which the peer votes now, if any. A group runs until the block that closes it is
-    /// final.
+    /// The Raft group in which the peer votes now, if any. A group runs until the block that introduces the
+    /// next configuration is final.
     pub fn group(&self) -> Option<Group> {
         let current = self.last_final().next_group();
         self.signer_file()
@@ -187,7 +190,7 @@ impl Replica {
             .as_ref()
             .and_then(|proof| proof.digest_at(tip.id.height.saturating_add(1)));
         match source {
-            // A resume is needed when nothing becomes final.
+            // A resume is for a ledger on which nothing becomes final, so it must not wait for finality.
             Source::Resume => Ok(()),
             Source::Raft(group) if group != tip.next_group() => Err(Refusal::OtherGroup),
             Source::Fetched(digest) if proven != Some(digest) => Err(Refusal::Unproven),
@@ -223,8 +226,9 @@ impl Replica {
         if header.group.epoch < chain.tip().group.epoch {
             return Ok(Verdict::Outdated);
         }
-        // Do not trust the voters that a header claims. They are known only if the header is executed, or a
-        // final block opened its group.
+        // Do not trust the voters that the header claims. Take them from the block that introduced the
+        // header's configuration. That block must be executed here, and be either final or the proven block
+        // itself.
         let opener = chain.header(header.group.opened_by.height).filter(|opener| {
             opener.next_group() == header.group
                 && (header.group <= self.last_final().next_group() || opener.id == header.id)
@@ -244,8 +248,8 @@ impl Replica {
         }
         let conflict = proof.blocks().find(|block| conflicts(chain, *block));
         if let Some(conflict) = conflict {
-            // A sealed block has every voter's signature, so no conflict with it halts the peer. Otherwise
-            // the keys of any former quorum could halt the ledger.
+            // A sealed block has every voter's signature, so a conflict with a sealed block does not halt the
+            // peer. Otherwise, whoever holds the keys of a former quorum could halt the ledger.
             if conflict.height > self.sealed_height() {
                 self.halt.get_or_insert(Halt::Conflict(header.id));
             }
@@ -262,8 +266,8 @@ impl Replica {
         Verdict::Accepted
     }
 
-    /// Retires the key for good. The administrator may release its signature on a resume once the signer file
-    /// records the retirement.
+    /// Retires the signing key, so that it never signs again. The administrator may hand out its signature on
+    /// a resume only after the signer file records the retirement.
     ///
     /// # Errors
     /// `reported` is not the highest block that the key has signed. Nothing changes then.
@@ -320,8 +324,8 @@ impl Replica {
         self.stored.sealed_height = self.sealed_height().max(sealed.unwrap_or(0));
     }
 
-    /// Returns the next signing action. Every block from the final one up is signed, so that all voters sign
-    /// the same headers. One sync of the signer file covers all executed blocks.
+    /// Returns the next signing action. Every block from the newest final one upwards is signed, so that all
+    /// voters sign the same headers. One sync of the signer file covers all executed blocks.
     fn sign_next(&self, chain: &impl Chain) -> Option<Action> {
         let file = self.signer_file();
         let heights =
@@ -339,8 +343,8 @@ impl Replica {
     }
 
     fn next_certificate(&self, chain: &impl Chain) -> Option<QuorumCertificate> {
-        // Use this peer's executed header, because only it is sure to name the configuration that the block
-        // introduces.
+        // Use this peer's own header, not the proof's. Only an executed header is sure to name the
+        // configuration that the block introduces.
         let proven = self
             .target
             .as_ref()
@@ -355,10 +359,10 @@ impl Replica {
         proven.or_else(|| self.tally.certificate(chain))
     }
 
-    /// Returns the next action for joining the current Raft group. It may be performed before the other
-    /// actions.
+    /// Returns the next action for joining the current Raft group. This action may be performed before the
+    /// other actions.
     ///
-    /// A voter creates a group's storage, notes the group in its signer file, and only then votes. It never
+    /// A voter creates a group's storage, records the group in its signer file, and only then votes. It never
     /// joins an earlier group again.
     pub fn join_group(&self) -> Option<Action> {
         let (file, group) = (self.signer_file(), self.last_final().next_group());
@@ -369,8 +373,8 @@ impl Replica {
         if self.stored.group < Some(group) {
             return Some(Action::CreateGroup(group));
         }
-        // The storage may be a later group's, if a crash interrupted joining that group and the ledger was
-        // restored since. Then do not join.
+        // If a crash interrupted joining a later group, and the ledger was restored afterwards, then the
+        // storage belongs to that later group. Do not join in that case.
         let is_created = self.stored.group == Some(group);
         is_created.then_some(Action::SyncSignerFile(SignerFile {
             group: Some(group),

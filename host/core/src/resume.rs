@@ -1,20 +1,20 @@
-//! Chooses the block from which a ledger goes on after a fork, a liar or lost disks.
+//! Chooses the base: the block from which a ledger goes on after a fork, a lying peer or lost disks.
 //!
-//! Walk up the reported chains. Where they part, follow the branch that alone has a quorum certificate, or
-//! has one of the highest epoch. If none has one, follow the branch that most signers have signed. Stop at a
-//! tie.
+//! Each signer of the resume reports its peer's chain, and we follow these chains upwards. Where they
+//! diverge, we take the branch that has a quorum certificate of the highest epoch. If no branch has a
+//! certificate, we take the branch that most signers have signed. We stop at a tie.
 //!
-//! A final block has a quorum's signatures, and a resume has those of two thirds of the actors. So some
-//! signer reports every final block. Without a fork, the base is therefore at or above it. The exception is a
-//! change of the configuration that only one signer has, without its quorum certificate: the others cannot
-//! check it.
+//! A final block has a quorum's signatures, and a resume needs two thirds of the actors. These sets overlap,
+//! so at least one signer reports each final block. Without a fork, the base is therefore at or above every
+//! final block. The exception is a configuration change that only one signer has, without its quorum
+//! certificate: the other signers cannot check that change.
 
 use crate::Policy;
 use crate::chain::{BlockId, Header};
 use crate::configuration::Configuration;
 use std::collections::BTreeMap;
 
-/// The state of its peer that one signer of a resume reports.
+/// What one signer of a resume reports about its own peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Report {
     /// The highest block that the peer's key has signed. `None` if there is none, or the signer file is lost.
@@ -43,7 +43,7 @@ pub enum ResumeError {
         /// How many of the base's voters must sign.
         required: usize,
     },
-    /// The key has signed a higher block than its report names.
+    /// The signing key has signed a higher block than the one in its peer's report.
     #[error("this peer has signed another block since its report: begin the resume again")]
     OutdatedReport,
 }
@@ -97,12 +97,12 @@ impl Node {
     }
 }
 
-/// Chooses the base of a resume from its signers' reports, by actor. `header` finds the reported blocks and
-/// their ancestors.
+/// Chooses the base of a resume from its signers' reports, which are keyed by actor. `header` looks up the
+/// reported blocks and their ancestors.
 ///
 /// Two thirds of the base's voters must sign. If the base changes the configuration, two thirds of the new
-/// voters must sign: they could have made later blocks final alone. The old voters are then not needed if the
-/// base is final.
+/// voters must sign, because they could have made later blocks final on their own. If such a base is final,
+/// the old voters need not sign.
 ///
 /// # Errors
 /// A block is unknown, or the signers are too few.
@@ -118,8 +118,8 @@ pub fn choose_base(
     Ok(base)
 }
 
-/// Finds the base by resolving blocks from the highest down to the last common one. At most two blocks per
-/// report are held in memory.
+/// Finds the base by visiting the reported blocks and their ancestors, from the highest block down to the
+/// last common one. At most two blocks per report are held in memory.
 fn walk(
     reports: &BTreeMap<String, Report>,
     header: impl Fn(BlockId) -> Option<Header>,

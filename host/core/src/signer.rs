@@ -1,4 +1,4 @@
-//! The signing rule.
+//! The signer file, and the rule that a key signs only one chain.
 
 use crate::chain::{BlockId, Chain, Group};
 
@@ -15,10 +15,11 @@ pub struct SignerFile {
 }
 
 impl SignerFile {
-    /// Returns whether the key may sign `block`: both it and the highest signed block must be on the peer's
-    /// chain.
+    /// Returns whether the key may sign `block`. Both `block` and the highest signed block must be on the
+    /// peer's chain.
     ///
-    /// One signature for each height would not be enough, because a signature vouches for all ancestors.
+    /// It would not be enough to sign at most one block per height, because a signature also vouches for all
+    /// of the block's ancestors.
     pub(crate) fn permits(&self, chain: &impl Chain, block: BlockId) -> bool {
         chain.contains(block) && self.signed.is_none_or(|signed| chain.contains(signed))
     }

@@ -7,11 +7,11 @@ use crate::configuration::Key;
 use e2l_ledger::Digest;
 use std::collections::BTreeMap;
 
-/// How far above the final block signatures are kept. Another peer's final block, and so its window, may be
-/// higher than this one's.
+/// Signatures are kept for this many heights above the newest final block. Another peer may know a higher
+/// final block than this peer does, and sign up to [`WINDOW`] blocks above that one.
 const LOOKAHEAD: u64 = 2 * WINDOW;
 
-/// The signatures that a peer has received. It keeps at most [`LOOKAHEAD`] for each voter of the present and
+/// The signatures that a peer has received. At most [`LOOKAHEAD`] are kept for each voter of the current or
 /// the next configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Tally {
@@ -26,8 +26,8 @@ fn is_counted(tip: &Header, key: &Key) -> bool {
 }
 
 impl Tally {
-    /// Records a signature. Of a key's two signatures for one height, it keeps the one on this peer's chain,
-    /// or else the first.
+    /// Records a signature. If a key signs two blocks at one height, keeps the signature that matches this
+    /// peer's chain, or else the first one.
     pub(crate) fn add(&mut self, chain: &impl Chain, final_height: u64, key: Key, block: BlockId) {
         if !is_counted(&chain.tip(), &key) || block.height > final_height.saturating_add(LOOKAHEAD) {
             return;
@@ -91,7 +91,7 @@ impl Tally {
     pub(crate) fn sealed_height(&self, chain: &impl Chain, last_final: &Header) -> Option<u64> {
         let keys = last_final.configuration.voters.values();
         let height = keys.map(|key| self.reached.get(key).copied()).min()??;
-        // Below a change of the configuration there may be other voters.
+        // If the configuration has changed since `height`, that block may have had other voters.
         (chain.header(height)?.group == last_final.group).then_some(height)
     }
 }

@@ -42,7 +42,7 @@ pub enum ExecutionError {
         /// Digest of the file.
         found: Digest,
     },
-    /// An active contract does not pass admission on this peer.
+    /// This peer's execution engine refuses to load an active contract.
     #[error("chaincode `{name}` is active and is refused by this peer's engine: {source}")]
     Admission {
         /// Name of the contract.

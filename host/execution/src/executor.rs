@@ -42,8 +42,8 @@ impl Execution {
     }
 }
 
-/// Executes block proposals; a peer has one. It holds only caches: compiled contracts, and parts of the
-/// newest state.
+/// Executes block proposals. A peer has one executor. It holds only caches: compiled contracts, and parts of
+/// the newest state.
 pub struct Executor {
     chaincodes: ContractCache,
     signatures: Arc<SignatureCache>,
@@ -138,7 +138,8 @@ impl Executor {
         if let Some(next) = &next_config {
             self.chaincodes.retain(next);
         }
-        // After a change of the contracts, the scan index may hold keys that nothing scans any more.
+        // If the contracts have changed, drop the caches: the index for range scans may hold keys that no
+        // contract scans any more.
         if next_config
             .as_ref()
             .is_none_or(|next| next.chaincodes == config.chaincodes)

@@ -11,8 +11,8 @@
 //! governance proposals in force. A failed transaction is a result in the block. An [`ExecutionError`] is
 //! this peer's own failure, and yields no block.
 //!
-//! Each room uses only the earlier ones: `contracts`, `state`, `governance`, `query`, `block`. `executor.rs`
-//! puts them together.
+//! Each module uses only the earlier ones: `contracts`, `state`, `governance`, `query`, `block`.
+//! `executor.rs` puts them together.
 //!
 //! ```
 //! use e2l_execution::{ExecutionError, Executor};

@@ -1,7 +1,7 @@
 //! Runs the peer as a process: threads, identity, ports and shutdown.
 //!
-//! This is in the library and not in `main.rs`, because async code is compiled in the crate that polls it.
-//! The program would compile the whole peer a second time.
+//! Async code is compiled in the crate that polls it. If this module were in `main.rs` instead of the
+//! library, the whole peer would be compiled a second time.
 
 use crate::base::{PeerOptions, read_genesis};
 use crate::peer::Peer;
@@ -70,7 +70,7 @@ fn thread_names() -> impl Fn() -> String + Send + Sync + 'static {
 }
 
 async fn run(options: &PeerOptions, mut stop: impl Future<Output = ()> + Unpin) -> Result<()> {
-    // A peer that restores its ledger may take hours to start.
+    // A peer that restores its ledger may take hours to start, so it must be possible to stop it meanwhile.
     let (peer, incoming) = tokio::select! {
         started = start(options) => started?,
         () = &mut stop => return Ok(()),
@@ -108,7 +108,8 @@ async fn start(options: &PeerOptions) -> Result<(Peer, TlsIncoming)> {
     if let Some(why) = peer.restoring() {
         tracing::error!(%why, "this peer's ledger is restored from the other peers; it serves nothing until then");
     }
-    // Start certificate rotation now, because a restore or a join can outlast the certificate.
+    // Start certificate rotation now, because the certificate may expire while the peer restores its ledger
+    // or joins the network.
     peer.chain.process.spawn(rotate(peer.peers.clone(), source));
     peer.connect().await?;
     peer.start().await?;

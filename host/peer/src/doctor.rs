@@ -1,5 +1,5 @@
-//! The command `e2l-peer doctor`, which checks a peer's setup. It changes nothing, and may run while the peer
-//! does.
+//! The command `e2l-peer doctor`, which checks a peer's setup. It changes nothing, and can be used while the
+//! peer is running.
 
 use crate::base::{PeerOptions, data_dir};
 use crate::enrolment::load_authority;

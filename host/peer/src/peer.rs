@@ -1,4 +1,4 @@
-//! Assembles the rooms into a [`Peer`], and starts their tasks.
+//! Assembles the rooms (the top-level modules) into a [`Peer`], and starts their tasks.
 
 use crate::api::{AdministrationApi, LedgerApi, PeeringApi};
 use crate::base::{ComponentDirectory, PeerOptions, Platform, ScrubOptions, data_dir, read_genesis};
@@ -97,7 +97,9 @@ impl Peer {
         let moved = resume.iter().flat_map(InstalledResume::peers);
         let moved = Vec::from_iter(moved.chain(options.moved.iter().cloned()));
         let resume = resume.filter(|resume| !resume.is_done(&chain));
-        // If this check fails, another release may take over. A resume is executed on its base, final or not.
+        // If the execution engine does not match, another `e2l-peer` program may take over. A pending resume
+        // needs the engine of the executed configuration, because it runs on its base whether or not the base
+        // is final.
         chain.engine.check(&*match resume {
             Some(_) => chain.agreement.executed_config(),
             None => chain.config(),
@@ -134,7 +136,7 @@ impl Peer {
             integrity,
             log,
             damage_reports: Some(damage_reports),
-            // A resume fetches the blocks itself.
+            // No restore is needed before a resume, which fetches the missing blocks itself.
             restoring: restoring.filter(|_| resume.is_none()),
             resume,
             is_resumed,
@@ -183,7 +185,7 @@ impl Peer {
         let raft_id = tokio::select! {
             biased;
             raft_id = self.catch_up(restoring) => raft_id?,
-            // A halted peer executes no more blocks.
+            // A halted peer executes no more blocks, so it would never catch up.
             () = self.chain.agreement.until(|agreement| agreement.is_halted()) => bail!(self.chain.why_halted().unwrap_or_default()),
             why = self.until_failed() => bail!(why),
         };
@@ -220,7 +222,8 @@ impl Peer {
         Ok(())
     }
 
-    /// Restores the ledger if needed, and fetches blocks until this peer is admitted. Returns its Raft id.
+    /// Restores the ledger if needed, and fetches blocks until the configuration includes this peer. Returns
+    /// its Raft id.
     async fn catch_up(&self, restoring: Option<String>) -> Result<u64> {
         if let Some(why) = restoring {
             restore(&self.peers, &self.log, why).await?;
@@ -346,8 +349,8 @@ fn check_key_in(config: &NetworkConfig, me: &Member, key: PublicKey, options: &P
     }
 }
 
-/// Logs an error if this peer's certificate is not trusted. That is not fatal: a newer configuration that
-/// this peer lacks may trust it.
+/// Logs an error if this peer's certificate is not trusted. That is not fatal: the network may have a newer
+/// configuration that trusts the certificate.
 fn warn_if_not_trusted(chain: &Chain) {
     let signer = chain.me.signer();
     if let Err(error) = signer

@@ -39,7 +39,7 @@ struct Arguments {
 }
 
 impl Arguments {
-    /// Returns the command-line options to pass on to a release that takes over.
+    /// Returns the command-line options to pass on if another `e2l-peer` program takes over.
     fn lasting(&self) -> Vec<OsString> {
         let config = self.config.iter();
         let mut options = Vec::from_iter(config.flat_map(|file| ["--config".into(), file.into()]));

@@ -19,8 +19,9 @@ use tokio::time::Instant;
 
 /// Pause before the installed releases are checked again.
 const PAUSE: Duration = Duration::from_secs(30);
-/// Longest wait for the other voters before an installed release takes over, counted from the change. A voter
-/// that is down or lies delays the ledger by that much.
+/// If the release with the new execution engine is installed, it takes over at most this long after the
+/// change, even if other voters lack the block. A voter that is down or lies can delay the ledger by this
+/// much.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause between two checks of the other voters' endorsements.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -56,8 +57,8 @@ fn report(intake: &Intake, releases: &[PathBuf]) -> Result<(), String> {
         }
     });
     let engines = known.next(engines);
-    // Keep at most one request waiting: a leader can withhold requests, and more would crowd out this actor's
-    // administrators.
+    // Keep at most one such request in the pool. If a leader withholds them, they would pile up and crowd out
+    // the requests of this actor's administrators.
     let waiting = intake
         .pool
         .waiting(|pooled| pooled.envelope.sender() == chain.me.member());
@@ -71,12 +72,12 @@ fn report(intake: &Intake, releases: &[PathBuf]) -> Result<(), String> {
     taken.map(|_| ()).map_err(|refused| refused.message)
 }
 
-/// Waits until this peer may stop for another execution engine. Returns at once if the network requires no
-/// other.
+/// Waits until this peer may stop so that another execution engine can take over. Returns at once if the
+/// network requires no other engine.
 ///
-/// A leader can give the block that changes the engine to this peer alone. If this peer stopped then, the
-/// leader could give the others a conflicting block. So it waits until all other voters or two of them have
-/// the block. A single holder could be the liar.
+/// A lying leader can send the block that changes the engine to this peer alone. If this peer stopped at
+/// once, the leader could give the other peers a conflicting block. So this peer waits until two other voters
+/// have the block, or all of them if there are fewer. One is not enough, because it could be the liar.
 pub async fn until_change_is_handed_on(chain: &Chain, releases: Vec<PathBuf>) {
     let Some((demanded, replaced_at)) = chain.engine.demanded().cloned().zip(chain.engine.replaced_at())
     else {
@@ -99,7 +100,8 @@ pub async fn until_change_is_handed_on(chain: &Chain, releases: Vec<PathBuf>) {
              that release, and restart this peer"
         ));
     }
-    // Without that release, stopping gains nothing.
+    // If the release with the new engine is not installed, stopping gains nothing, so wait without a
+    // deadline.
     let latest = is_installed.then(|| replaced_at + HANDOVER_TIMEOUT);
     while !is_handed_on() && latest.is_none_or(|latest| Instant::now() < latest) {
         tokio::time::sleep(POLL_INTERVAL).await;

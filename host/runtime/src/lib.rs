@@ -10,8 +10,8 @@
 //! [`CallLimits`], and reaches the ledger only through a [`HostState`]. Its [`Outcome`] is the same on every
 //! peer with the same [`engine_profile`]. A [`RuntimeError`] is this machine's failure instead.
 //!
-//! `admission` and `host` are independent rooms, and `engine` uses both. All three build on `limits.rs` and
-//! `profile.rs`.
+//! The modules `admission` and `host` are independent, and `engine` uses both. All three build on `limits.rs`
+//! and `profile.rs`.
 //!
 //! ```
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -25,8 +25,8 @@ pub struct StaticLimits {
     pub function_work: u64,
     /// Estimated compilation work for all functions together, in the units of `function_work`.
     pub work: u64,
-    /// Sum of the weights of all instructions. It bounds the compilation time and the size of the compiled
-    /// code.
+    /// Number of instructions in all functions, where an instruction counts 0, 1 or 4 times, depending on how
+    /// costly it is to compile. This bounds the compilation time and the size of the compiled code.
     pub weight: u64,
     /// Bytes of all functions' bodies.
     pub code_bytes: u64,
@@ -40,13 +40,13 @@ pub struct StaticLimits {
     pub table_elements: u64,
     /// Globals of all modules.
     pub globals: u32,
-    /// Globals that one function sets. Compiling takes cubic time in their number. Rust sets only the stack
-    /// pointer.
+    /// Globals that one function sets. Compilation time is cubic in their number. Code compiled from Rust
+    /// sets only one, the stack pointer.
     pub set_globals: u32,
     /// Functions that all modules import. A loop that calls them takes quadratic time to compile.
     pub imported_functions: u32,
-    /// Functions that are lowered after the first one is lifted. Lowering a lifted function needs an adapter,
-    /// on which the compiler can panic.
+    /// Functions that are lowered (made callable by core code) after the first function is lifted (made
+    /// callable from outside). Lowering a lifted function needs an adapter, on which the compiler can panic.
     pub late_lowerings: u32,
 }
 
@@ -77,9 +77,9 @@ impl Default for StaticLimits {
 }
 
 impl StaticLimits {
-    /// Returns the limits for a component that is already on the ledger. Those that an engine profile may
-    /// tighten are lifted: an active contract would otherwise stop the ledger when the engine profile
-    /// changes.
+    /// Returns the limits for a component that is already on the ledger. The limits that a new engine profile
+    /// may tighten are switched off. Otherwise an active contract could fail the new limits, and stop the
+    /// ledger.
     pub fn of_accepted() -> Self {
         Self {
             set_globals: u32::MAX,

@@ -7,11 +7,12 @@ use wasmtime::{Config, OptLevel, Strategy};
 /// Version of wasmtime, as pinned in the workspace.
 const ENGINE: &str = "wasmtime 48.0.8";
 
-/// Native stack that compiled code may use, bytes. Fixed, because the depth at which a recursion ends is part
-/// of a transaction's result; it depends on the processor architecture too, so the profile names that.
+/// Native stack that compiled code may use, in bytes. It is fixed, because the depth at which a recursion
+/// overflows affects a transaction's result. That depth also depends on the processor architecture, so the
+/// engine profile includes the architecture.
 ///
-/// Keep it small. The engine checks no fuel after a call returns, so all frames on the stack can finish
-/// unchecked.
+/// Keep the stack small. The engine does not check fuel when a function returns, so every function on the
+/// stack can run to its end unchecked.
 const MAX_WASM_STACK: usize = 512 << 10;
 
 /// Stack that a thread needs to run contracts, bytes: what compiled code may use, and room for the host.
@@ -28,11 +29,12 @@ pub(crate) const FUEL_PER_HOST_CALL: u64 = 500;
 
 /// Fuel per `scan`, for the database's iterator.
 pub(crate) const FUEL_PER_SCAN: u64 = 15_000;
-/// Fuel for the fresh instance in which a call is repeated. Making one takes about 80 microseconds.
+/// Extra fuel when a call must be repeated in a fresh instance. Creating an instance takes about 80
+/// microseconds.
 pub(crate) const FUEL_PER_REPETITION: u64 = 500_000;
 
-/// Memory that an instance gets for free, bytes. Each further byte costs [`FUEL_PER_BYTE`] once, because the
-/// system has to map and clear it. Rust's contracts start with about 1 MiB.
+/// Memory that an instance gets for free, in bytes. Each further byte costs [`FUEL_PER_BYTE`] once, because
+/// the system has to map and clear it. Contracts written in Rust start with about 1 MiB.
 pub(crate) const FREE_MEMORY_BYTES: usize = 2 << 20;
 
 /// The compilation target: the baseline processor of the architecture. Stack frame sizes, and so the depth at
@@ -66,7 +68,8 @@ pub struct EngineDescription {
     pub configuration_digest: [u8; 32],
 }
 
-/// Describes the settings of [`config`] for the profile's digest. Any change there must change this text.
+/// Describes the settings of [`config`], as input to the engine profile's digest. Whoever changes `config`
+/// must change this text too.
 fn settings() -> String {
     let CallLimits {
         memory_bytes,
@@ -122,12 +125,13 @@ pub(crate) fn config() -> Result<Config, wasmtime::Error> {
         .wasm_multi_memory(false)
         .wasm_wide_arithmetic(false)
         .memory_init_cow(true)
-        // Two bytes of data that lie far apart must not become megabytes of compiled code.
+        // Limit the prebuilt memory image. Otherwise two bytes of data at distant addresses could make it
+        // megabytes large.
         .memory_guaranteed_dense_image_size(1 << 20)
-        // One function at a time: how much memory compiling takes must not depend on the number of
+        // Compile one function at a time, so that the compiler's memory use does not depend on the number of
         // processors.
         .parallel_compilation(false)
-        // Contracts are small: address space is reserved for what they may use, not for 4 GiB each.
+        // Reserve address space only for the memory that a contract may use, instead of 4 GiB for each.
         .memory_reservation(256 << 20)
         .memory_guard_size(64 << 10);
     Ok(config)

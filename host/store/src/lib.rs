@@ -9,8 +9,8 @@
 //! error that names the record and the remedy; it is never reported as absence. After a failed write or sync
 //! a database refuses all writes, because the content of the disk is then unknown.
 //!
-//! Each room uses only the earlier ones: `disk`, `records`, `read`, `ledger`, `repair`. The Raft log and the
-//! signer file use only `disk`.
+//! Each module uses only the earlier ones: `disk`, `records`, `read`, `ledger`, `repair`. The Raft log and
+//! the signer file use only `disk`.
 //!
 //! ```
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {

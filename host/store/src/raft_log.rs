@@ -15,11 +15,11 @@ const ENTRIES: &str = "entries";
 const META: &str = "meta";
 const VOTE: &str = "vote";
 const COMMITTED: &str = "committed";
-/// Last purged index and the caller's marker.
+/// Key of the last purged index, which is stored with that entry's encoded log id.
 const PURGED: &str = "purged";
-/// First index of a log that was never purged.
+/// Key of the first index of a log that was never purged.
 const START: &str = "start";
-/// The Raft group whose entries these are.
+/// Key of the Raft group that the entries belong to.
 const GROUP: &str = "group";
 
 /// Durable storage of Raft's vote and entries. A cheap handle; all clones share one database.
@@ -77,7 +77,8 @@ impl RaftLog {
     /// The log cannot be opened or is corrupt. The error names the record and the remedy.
     pub fn open(dir: &Path) -> Result<Self, StoreError> {
         let mut options = durable_options();
-        // Bound the write-ahead logs: the rarely flushed `meta` column would keep them all alive.
+        // Limit the write-ahead logs' total size. Otherwise the rarely flushed `meta` column would keep
+        // RocksDB from deleting any of them.
         options.set_max_total_wal_size(16 << 20);
         options.set_max_background_jobs(2);
         let cache = Cache::new_lru_cache(4 << 20);
@@ -102,7 +103,7 @@ impl RaftLog {
             Some(index) => Some(index.saturating_add(1)),
             None => self.start()?,
         };
-        // Below the marker there may be leftovers of a purge that was not compacted yet.
+        // Start after the purged index. Purged entries below it may linger until RocksDB compacts them.
         let mut iterator = self.iterator(u64::MAX)?;
         iterator.seek(expected.unwrap_or(0).to_be_bytes());
         let mut entries: Option<(u64, u64)> = None;
@@ -161,10 +162,11 @@ impl RaftLog {
         self.0.database.write(batch, sync)
     }
 
-    /// The vote, if one was ever saved.
+    /// Returns Raft's stored vote, if one was ever saved.
     ///
     /// # Errors
-    /// A vote that cannot be read is an error, never "no vote": voting twice in one term elects two leaders.
+    /// The vote cannot be read. This is never reported as "no vote", because a node that votes twice in one
+    /// term could elect two leaders.
     pub fn vote(&self) -> Result<Option<Vec<u8>>, StoreError> {
         self.0.database.get_named(META, VOTE)
     }
@@ -177,7 +179,7 @@ impl RaftLog {
         self.save(VOTE, vote, true)
     }
 
-    /// The Raft group whose entries these are; `None` for a new log.
+    /// Returns the Raft group that the entries belong to; `None` for a new log.
     ///
     /// # Errors
     /// The record is corrupt or cannot be read.
@@ -348,9 +350,10 @@ impl RaftLog {
         Ok(())
     }
 
-    /// Removes all entries up to and including `index`, which may lie beyond the last one, and stores
-    /// `marker` (the purged log id), atomically; durable on return. Nothing happens at or below an earlier
-    /// purge.
+    /// Atomically removes all entries up to and including `index`, and stores `marker`, the encoded log id of
+    /// entry `index`. Durable on return.
+    ///
+    /// `index` may lie beyond the last entry. Nothing happens if the log is already purged that far.
     ///
     /// # Errors
     /// This or an earlier write failed.
@@ -368,7 +371,8 @@ impl RaftLog {
         let mut content = index.to_be_bytes().to_vec();
         content.extend_from_slice(marker);
         database.put_named(&mut batch, META, PURGED, &content)?;
-        // Sync the marker before deleting files, or a crash could leave a hole after the older marker.
+        // Sync the new marker before deleting files. Otherwise a crash could leave the old marker, with the
+        // entries after it missing.
         database.write(batch, true)?;
         bounds.purged = Some(index);
         bounds.entries = bounds
@@ -387,8 +391,8 @@ impl RaftLog {
         Ok(())
     }
 
-    /// Removes all entries. The next one must have the index after `index`, even if the log was purged
-    /// further. `marker` is stored as by [`purge_to`](Self::purge_to). Atomic, and durable on return.
+    /// Removes all entries, and makes the log continue at `index + 1`, even if it was purged beyond `index`.
+    /// `marker` is stored as by [`purge_to`](Self::purge_to). Atomic, and durable on return.
     ///
     /// # Errors
     /// This or an earlier write failed.
@@ -405,7 +409,8 @@ impl RaftLog {
         Ok(())
     }
 
-    /// The last purged index and the marker that was stored with it.
+    /// Returns the last purged index, and the `marker` that was passed to [`purge_to`](Self::purge_to) with
+    /// it.
     ///
     /// # Errors
     /// A record is corrupt or cannot be read.

@@ -1,9 +1,9 @@
-//! The signer file: what a peer's signing key has promised. It lies outside both databases, so it survives
-//! their loss.
+//! The signer file: the highest block that a peer's signing key has signed, and the Raft group that the peer
+//! votes in. The file lies outside both databases, so it survives their loss.
 //!
-//! It is created empty together with the key, so a missing one was lost. It has one record, which is
-//! overwritten in place. The record is smaller than a sector, so a crash leaves the old or the new one.
-//! PostgreSQL keeps `pg_control` in the same way.
+//! The file is created empty together with the key, so a missing file means that it was lost. It has one
+//! record, which is overwritten in place. The record is smaller than a disk sector, so a crash leaves either
+//! the old or the new record. PostgreSQL keeps `pg_control` in the same way.
 
 use crate::disk::checksum::{verify_checksum, with_checksum};
 use crate::disk::counters::note_sync;
@@ -22,10 +22,10 @@ const SECTOR_BYTES: u64 = 512;
 const REMEDY: &str =
     "so this peer does not know what its key has signed: replace the peer with `e2l peer replace`";
 
-/// Epoch, and height and digest of the opening block.
+/// A stored Raft [`Group`]: its epoch, and the height and digest of the block that opened it.
 pub(crate) type GroupRecord = (u64, u64, Digest);
-/// Version, key, signed block, group, and whether the key is retired. Its size is fixed, so zeros stand for
-/// "none".
+/// The file's record: format version, signing key, highest signed block, Raft group, and whether the key is
+/// retired. The record's size is fixed, so zeros stand for "none".
 type Record = (u8, PublicKey, (u64, Digest), GroupRecord, bool);
 
 /// The open signer file of one key.
@@ -38,11 +38,11 @@ pub struct SignerStore {
 }
 
 impl SignerStore {
-    /// Opens the signer file in a data directory. The caller must have the ledger open, whose lock covers
-    /// this file too.
+    /// Opens the signer file in a data directory. The caller must have the ledger open, because the ledger's
+    /// lock also protects this file.
     ///
     /// # Errors
-    /// It is missing or damaged, cannot be read, has an unknown version, or belongs to another key.
+    /// The file is missing or damaged, cannot be read, has an unknown version, or belongs to another key.
     pub fn open(data_dir: &Path, key: PublicKey) -> Result<Self, StoreError> {
         let (path, mut bytes) = (data_dir.join(NAME), Vec::new());
         let opened = File::options().read(true).write(true).open(&path);
@@ -68,7 +68,8 @@ impl SignerStore {
     /// Overwrites the file's content. Durable on return.
     ///
     /// # Errors
-    /// The file cannot be written or synced. The key must not act on the new content then.
+    /// The file cannot be written or synced. The peer must then not sign or vote on the basis of the new
+    /// content.
     pub fn save(&mut self, content: SignerFile) -> Result<(), StoreError> {
         self.write(content).map_err(|error| failed(&self.path, &error))?;
         self.content = content;

@@ -12,7 +12,7 @@
 //! [`Coverage`] finds which of an issuer's tariffs bill a container, and [`reconcile()`] compares another
 //! system's bill with a statement. Money is counted in [`Exact`] fractions, and each line is rounded once.
 //!
-//! Each room uses only those before it: `statement`, `tariff`, `pricing`, `biller`, `reconcile`, `file`.
+//! Each module uses only those before it: `statement`, `tariff`, `pricing`, `biller`, `reconcile`, `file`.
 //!
 //! This verifies a bill without a peer:
 //!

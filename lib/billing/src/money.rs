@@ -40,7 +40,7 @@ pub fn parse(text: &str) -> Option<Exact> {
     Some(Exact::new(number, ten(u32::try_from(fraction.len()).ok()?)))
 }
 
-/// Parses a number of a statement: a decimal number or a fraction. Any other text yields 0.
+/// Parses a number as statements write it: a decimal number or a fraction. Any other text yields 0.
 pub fn number(text: &str) -> Exact {
     parse(text)
         .or_else(|| text.parse().ok())
@@ -105,8 +105,8 @@ pub fn exact(number: &Exact) -> String {
     }
 }
 
-/// Rounds the text of a decimal or a fraction to at most `decimals` decimal places, for display. Other text
-/// is returned unchanged.
+/// Rounds a decimal or a fraction, given as text, to at most `decimals` decimal places, for display. Text
+/// that is not a number is returned unchanged.
 pub fn shortened(number: &str, decimals: u8) -> String {
     let Some(exact) = parse(number).or_else(|| number.parse().ok()) else {
         return number.to_owned();

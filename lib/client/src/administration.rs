@@ -1,4 +1,5 @@
-//! A client of the `Administration` service. Only the own actor's peer offers it, so there is no failover.
+//! A client of the `Administration` service. A peer offers this service only to its own actor's members, so
+//! there is no failover.
 
 use e2l_ledger::Certificate;
 use e2l_transport::wire::{self, administration_client};
@@ -7,8 +8,8 @@ use futures::stream::{self, Stream};
 use std::time::Duration;
 use tonic::{Response, Status};
 
-/// Longest wait for an answer, or for a backup's next piece. A peer flushes its database before the first
-/// piece.
+/// Longest wait for an answer, or for the next chunk of a backup. It is long because a peer flushes its
+/// database before the first chunk.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client of one peer's `Administration` service: tokens, enrolment and backups. It connects at the first
@@ -32,8 +33,8 @@ impl AdministrationClient {
         self.target.refusal().is_some()
     }
 
-    /// Requests a collector's certificate for an Ed25519 public key. `previous` is an earlier certificate,
-    /// which proves that this key already holds the name.
+    /// Requests a collector's certificate for an Ed25519 public key. `previous` is an earlier certificate for
+    /// this key, which proves that the collector's name already belongs to the key.
     pub async fn enrol(
         &self,
         key: &[u8],

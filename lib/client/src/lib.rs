@@ -41,6 +41,7 @@ pub use peers::introduction::{Introduction, introduce};
 pub use peers::link::PeerAddress;
 pub use peers::options::ClientOptions;
 
-/// How far a leader can date a block before its batches without an alarm, in nanoseconds: five minutes.
-/// Readers that select blocks by time look back this far.
+/// How far a leader can backdate a block without causing an alarm, in nanoseconds: five minutes. It is
+/// measured from the creation of the block's batches. Readers that select blocks by time start this much
+/// earlier.
 pub const UNNOTICED_BACKDATING_NANO: i64 = 300_000_000_000;

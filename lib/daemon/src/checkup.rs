@@ -1,5 +1,5 @@
-//! Diagnostic checks that the `doctor` commands share. The report has one finding for each topic, with its
-//! next step.
+//! Diagnostic checks that the `doctor` commands share. The report has one finding for each topic. A finding
+//! about a problem says how to fix it.
 
 use e2l_client::{ClientOptions, Introduction, LedgerClient, PeerAddress};
 use e2l_identity::{EndsIn, ExpectedPeer, Expiry, Identity, client_config, introduction_config, unix_now};
@@ -22,7 +22,7 @@ const WIDTH: usize = 80;
 const INDENT: usize = 20;
 /// A disk with fewer free bytes gets a warning.
 const LOW_DISK_BYTES: u64 = 1 << 30;
-/// A clock that differs by more seconds gets a warning.
+/// A clock that differs from a peer's by more than this many seconds gets a warning.
 const CLOCK_TOLERANCE_S: f64 = 1.0;
 
 /// The error for a daemon's directory that is not writable.
@@ -131,7 +131,8 @@ impl Checkup {
         }
     }
 
-    /// Checks that the listening address of `setting` is free. It may be in use if the daemon `is_running`.
+    /// Checks that the listening address of `setting` is free. If the daemon `is_running`, an address in use
+    /// passes too.
     pub fn check_port(&mut self, setting: &str, address: &str, is_running: bool) {
         match TcpListener::bind(address) {
             Ok(_) => self.pass("port", format!("{address} is free")),
@@ -172,8 +173,8 @@ impl Checkup {
         let answers = join_all(PeerAddress::voters(&config, None).into_iter().map(async |peer| {
             let ask = async {
                 let one = client.with_peers(vec![peer.clone()])?;
-                // The first call only connects. The second measures the clock, assumed to be read halfway
-                // through the round trip.
+                // The first call only sets up the connection. The second measures the clock offset, assuming
+                // that the peer reads its clock halfway through the round trip.
                 one.status().await?;
                 let (before, status, after) = (now_seconds(), one.status().await?, now_seconds());
                 Ok::<_, ClientError>((

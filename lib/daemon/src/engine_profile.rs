@@ -32,7 +32,8 @@ pub fn engine_of(program: &Path) -> io::Result<EngineProfile> {
         std::thread::sleep(TICK);
     }
     let mut said = String::new();
-    // The output has a few hundred bytes, so it fitted into the pipe's buffer.
+    // Reading only after the exit is safe: the output is a few hundred bytes, and fits into the pipe's
+    // buffer.
     if let Some(output) = child.stdout.take() {
         output.take(4096).read_to_string(&mut said)?;
     }

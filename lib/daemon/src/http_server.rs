@@ -13,11 +13,13 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-/// Most bytes of a request's header. A browser sends the cookies of all servers on 127.0.0.1.
+/// Most bytes of a request's header. The limit is generous, because a browser sends the cookies of all
+/// servers on 127.0.0.1.
 const MAX_HEADER_BYTES: usize = 64 << 10;
 /// A connection is closed if the header of its next request is not complete after this time.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Most open connections; further ones wait. A peer needs its file descriptors for its database.
+/// Most open connections; further ones wait. The limit leaves a peer enough file descriptors for its
+/// database.
 const MAX_CONNECTIONS: usize = 128;
 
 /// Answers requests with these routes. It never returns. Dropping the future closes all its connections.
@@ -34,8 +36,8 @@ pub async fn serve_http(mut listener: TcpListener, routes: Router) -> Infallible
         }
         // axum's `accept` logs an error, pauses, and tries again.
         let (stream, _) = Listener::accept(&mut listener).await;
-        // Without this, the end of an answer waits for the caller's delayed acknowledgement. If it fails, the
-        // answer is only slower.
+        // Without `TCP_NODELAY`, the end of a response waits for the client's delayed ACK. An error is
+        // ignored, because it only makes responses slower.
         drop(stream.set_nodelay(true));
         let service = TowerToHyperService::new(routes.clone());
         connections.spawn(http.serve_connection(TokioIo::new(stream), service));

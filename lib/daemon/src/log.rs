@@ -31,7 +31,8 @@ const OF_REPEATS: Rate = Rate {
     burst: 5,
     pause: Duration::from_secs(600),
 };
-/// The limit for all lines from one call site. A malicious peer can make each of them different.
+/// The limit for all lines from one call site. It is needed because a malicious peer can vary the lines'
+/// text, and so evade the limit for repeats.
 const OF_CALL_SITE: Rate = Rate {
     burst: 500,
     pause: Duration::from_secs(10),
@@ -136,7 +137,8 @@ where
         let mut left_out = 0;
         if *event.metadata().level() <= Level::INFO {
             let kind = kind(event.metadata().target(), &line);
-            // Events of the `log` crate share one call site for each level.
+            // The metadata's address identifies the call site. Lines from the `log` crate share one address
+            // for each level.
             let site = std::ptr::from_ref(event.metadata()).addr() as u64;
             let mut limits = self.limits.lock().unwrap_or_else(PoisonError::into_inner);
             let Some(before) = limits.admit(kind, site, Instant::now()) else {

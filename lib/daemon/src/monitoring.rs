@@ -57,7 +57,7 @@ pub trait Monitored: Send + Sync + 'static {
 }
 
 /// Serves `/metrics` and `/healthz` in the background, if an address is set. `/healthz` returns 200, or 503
-/// with the reason, followed by the notes.
+/// with the reason. Either response ends with the lines of [`Monitored::notes`].
 ///
 /// # Errors
 /// The address cannot be used.
@@ -88,7 +88,7 @@ pub fn ask_health(options: &MetricsOptions) -> Result<String, String> {
         .listen
         .ok_or("health is not served: set `metrics.listen`, such as 127.0.0.1:9464")?;
     let ask = || {
-        // Linux takes the unspecified address for loopback.
+        // On Linux, connecting to the unspecified address, such as 0.0.0.0, reaches loopback.
         let mut stream = TcpStream::connect_timeout(&address, HEALTH_TIMEOUT)?;
         stream.set_read_timeout(Some(HEALTH_TIMEOUT))?;
         stream.write_all(b"GET /healthz HTTP/1.0\r\n\r\n")?;

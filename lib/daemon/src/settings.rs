@@ -1,7 +1,7 @@
-//! A daemon's settings: its defaults, changed by a TOML file, changed by environment variables.
+//! A daemon's settings. A TOML file overrides the defaults, and environment variables override the file.
 //!
-//! A variable is named by the daemon's prefix and the setting, in capitals and with `_` for the dot:
-//! `E2L_PEER_METRICS_LISTEN`. Its value is plain text, or TOML where the setting is a number, a boolean or a
+//! A variable's name is the daemon's prefix and the setting's name, in capitals and with `_` for the dot:
+//! `E2L_PEER_METRICS_LISTEN`. Its value is plain text, or TOML if the setting is a number, a boolean or a
 //! list.
 
 use serde::de::DeserializeOwned;
@@ -31,13 +31,13 @@ pub enum SettingsError {
     },
 }
 
-/// Reads the settings of the daemon `peer` or `collector`. Without a named file it reads `DAEMON.toml` in the
-/// current directory, if there is one. Also returns the directory at which relative paths start. Every field
-/// of `T` must have a default.
+/// Reads the settings of the daemon `peer` or `collector`. If `file` is `None`, reads `peer.toml` or
+/// `collector.toml` in the current directory, if it exists. Also returns the base directory for relative
+/// paths. Every field of `T` must have a default.
 ///
 /// # Errors
-/// The file cannot be read. It, or a variable with the daemon's prefix, has an unknown setting or a wrong
-/// value.
+/// The file cannot be read. Or the file, or a variable with the daemon's prefix, has an unknown setting or an
+/// invalid value.
 pub fn load_settings<T: DeserializeOwned>(
     daemon: &str,
     file: Option<&Path>,
@@ -52,7 +52,8 @@ pub fn load_settings<T: DeserializeOwned>(
     let variables = std::env::vars_os().map(|(name, value)| (lossy(name), lossy(value)));
     let prefix = format!("E2L_{}_", daemon.to_uppercase());
     let settings = merge(&path, &text, &prefix, variables.collect())?;
-    // Messages name files by these paths, and a service's current directory is not obvious.
+    // Make the base directory absolute: error messages show paths that start with it, and a service's current
+    // directory is not obvious.
     let path = std::path::absolute(&path).unwrap_or(path);
     Ok((settings, path.parent().unwrap_or(&path).to_owned()))
 }
@@ -67,7 +68,7 @@ fn merge<T: DeserializeOwned>(
         place: path.display().to_string(),
         message: error.to_string().trim_end().to_owned(),
     };
-    // Errors about the text itself name the line.
+    // Deserialise the text before merging any variables, so that errors in the file have line numbers.
     let mut settings = toml::from_str(text).map_err(invalid)?;
     let mut table: Table = text.parse().map_err(invalid)?;
     for (name, value) in variables {
@@ -86,14 +87,15 @@ fn merge<T: DeserializeOwned>(
     Ok(settings)
 }
 
-/// `CONFIG` names the file. Kubernetes sets `E2L_PEER_SERVICE_HOST`, `E2L_PEER_PORT` and the like for a
-/// Service named `e2l-peer`.
+/// Returns whether a variable with the daemon's prefix is a setting. `CONFIG` is not: it names the settings
+/// file. Nor are the variables that Kubernetes sets for a Service named `e2l-peer`, such as
+/// `E2L_PEER_SERVICE_HOST` and `E2L_PEER_PORT`.
 fn is_setting(key: &str) -> bool {
     key != "CONFIG" && !key.split('_').any(|word| word == "SERVICE" || word == "PORT")
 }
 
-/// Sets one value. Only `T` knows whether `key` begins with a section, and whether the value is text. So each
-/// reading is tried.
+/// Sets one value from a variable. The first word of `key` may or may not be a section, and `text` may be a
+/// plain string or TOML. So each combination is tried until one deserialises as `T`.
 fn set<T: DeserializeOwned>(table: &Table, key: &str, text: &str) -> Result<(T, Table), String> {
     let mut why = "there is no such setting".to_owned();
     let places = [

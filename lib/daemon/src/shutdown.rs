@@ -7,13 +7,13 @@ use std::thread;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 
-/// A signal handler that respects an inherited "ignore". `nohup` ignores SIGHUP, and shells ignore SIGINT for
-/// background jobs, so that the process survives those signals.
+/// A signal handler that is not installed if the process has inherited the signal as ignored. `nohup` ignores
+/// SIGHUP, and shells ignore SIGINT for background jobs, so that the process survives those signals.
 pub struct CaughtSignal(Option<Signal>);
 
 impl CaughtSignal {
     /// Installs the handler, unless the signal is ignored. Only the first call for a signal in a process can
-    /// detect that.
+    /// detect an ignored signal.
     ///
     /// # Errors
     /// The handler cannot be installed.

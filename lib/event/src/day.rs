@@ -9,22 +9,22 @@ const SINCE_MARCH_0: u32 = 719_468;
 /// Days in 400 years, after which the Gregorian calendar repeats.
 const ERA: u32 = 146_097;
 
-/// A UTC day, from 1970-01-01 on. Its text form is `2026-12-19`.
+/// A UTC day, not before 1970-01-01. Its text form is `2026-12-19`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Day(u32);
 
 impl Day {
     /// Returns the day of a time in nanoseconds since the Unix epoch. A negative time gives 1970-01-01.
     pub fn of(time_nano: i64) -> Self {
-        // The quotient is at most 106,751, so only a negative one fails.
+        // The quotient is at most 106,751, so the conversion fails only for a negative time.
         Self(u32::try_from(time_nano / NANOS).unwrap_or_default())
     }
 
-    /// Returns the day under which an event is filed: the event's own day, but at most the day after its
-    /// block's.
+    /// Returns the day in whose log an event is stored: the event's own day, but at most one day after the
+    /// day of its block.
     ///
-    /// The cap keeps a clock that is far ahead from opening logs for future days. The one day of slack lets a
-    /// clock that is slightly ahead file events around midnight correctly.
+    /// Without this cap, a collector whose clock is far ahead would create logs for future days. The extra
+    /// day is for a clock that is slightly ahead, whose events just after midnight still get their own day.
     pub fn filed(time_nano: i64, block_time_nano: i64) -> Self {
         Self::of(time_nano).min(Self(Self::of(block_time_nano).0 + 1))
     }

@@ -100,13 +100,14 @@ pub struct Facts {
     pub exit_code: Option<i64>,
     /// Whether the kernel killed the container for lack of memory.
     pub oom_killed: Option<bool>,
-    /// The container's limits and reservations from this event on. `None` if they were not read.
+    /// The container's limits and reservations, which apply from the time of this event. `None` if they were
+    /// not read.
     pub resources: Option<Resources>,
 }
 
 /// A container's CPU and memory limits and reservations, which bills are computed from.
 ///
-/// `None` means the container engine's default: no limit, and the same weight as other containers.
+/// `None` means the container engine's default: no limit, or the default `cpu_shares`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize)]
 pub struct Resources {
     /// CPU limit, in billionths of a CPU.
@@ -141,8 +142,8 @@ pub struct Event {
     pub action: String,
     /// Id of the event's [`Subject`]. The name is Docker's, and unrelated to the network's actors.
     pub actor_id: String,
-    /// Labels, and attributes that the container engine adds. A label can overwrite such an attribute, so
-    /// bills must not rely on them.
+    /// The labels, mixed with attributes that the container engine adds. A label can overwrite such an
+    /// attribute, so bills must not rely on the container engine's attributes.
     pub attributes: BTreeMap<String, String>,
     /// Docker's scope of the event: `local` or `swarm`.
     pub scope: String,
@@ -191,7 +192,8 @@ impl fmt::Display for EventError {
 
 impl std::error::Error for EventError {}
 
-/// Maximum length of `Action`, in bytes. Health checks put a command line into it, which collectors redact.
+/// Maximum length of `Action`, in bytes. The action of a health check includes a command line, but collectors
+/// redact that.
 const MAX_ACTION: usize = 1024;
 
 impl Event {

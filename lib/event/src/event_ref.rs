@@ -126,8 +126,8 @@ struct Scan<'a> {
     bytes: &'a [u8],
     at: usize,
     /// Length of the prefix of `bytes` that is known to be ASCII, a multiple of 16. Strings within the prefix
-    /// need no UTF-8 check. It usually covers most of an event, and one pass is far cheaper than a check of
-    /// each string.
+    /// need no UTF-8 check. The prefix usually covers most of an event, and finding it in one pass is far
+    /// cheaper than checking each string.
     ascii: usize,
 }
 

@@ -10,8 +10,9 @@ pub const MAX_VALUE: usize = 512;
 /// Action of the inferred event that records a container's labels again: after the actors have changed the
 /// recorded label keys, or after [`RELABEL_EVERY`].
 pub const RELABEL_ACTION: &str = "labels";
-/// Age at which a collector records a running container's labels again: one week, in nanoseconds. The
-/// contract then indexes the container again, so that the tail of an index has all running containers.
+/// A collector records a running container's labels again after this time: one week, in nanoseconds. The
+/// contract then indexes the container again, so that readers find all running containers near the end of an
+/// index.
 pub const RELABEL_EVERY: i64 = 7 * 86_400_000_000_000;
 
 /// Label with the name of a Compose project.
@@ -20,7 +21,7 @@ pub const COMPOSE_PROJECT: &str = "com.docker.compose.project";
 pub const COMPOSE_SERVICE: &str = "com.docker.compose.service";
 /// Label with the name of a Swarm stack.
 pub const STACK: &str = "com.docker.stack.namespace";
-/// Label with the name of a Swarm service. Within a stack, that name is `STACK_SERVICE`.
+/// Label with the name of a Swarm service. Within a stack, that name has the form `<stack>_<service>`.
 pub const SWARM_SERVICE: &str = "com.docker.swarm.service.name";
 /// Label with the id of a Swarm service.
 pub const SWARM_SERVICE_ID: &str = "com.docker.swarm.service.id";
@@ -52,7 +53,7 @@ pub const PLACEMENT: [&str; 7] = [
     WORKLOAD,
 ];
 
-/// Further labels of orchestrators that every network records.
+/// Labels of Compose, Swarm and Kubernetes that every network records, besides those in [`PLACEMENT`].
 const ORCHESTRATORS: [&str; 8] = [
     "com.docker.compose.container-number",
     "com.docker.compose.oneoff",
@@ -90,8 +91,8 @@ pub fn is_always_recorded(name: &str) -> bool {
     !is_label(name) || PLACEMENT.contains(&name) || ORCHESTRATORS.contains(&name)
 }
 
-/// Whether an attribute matches the network's list of recorded labels. Each entry is an exact key, or a
-/// prefix followed by `*`, which matches only labels.
+/// Whether an attribute matches the network's list of recorded labels. An entry is an exact key, or a prefix
+/// followed by `*`. A prefix matches only [labels](is_label), not other attributes.
 pub fn is_agreed<'a>(list: impl IntoIterator<Item = &'a String>, name: &str) -> bool {
     list.into_iter().any(|entry| match entry.strip_suffix('*') {
         Some(prefix) => name.starts_with(prefix) && name.len() <= MAX_KEY && is_label(name),
@@ -169,7 +170,8 @@ impl<'a> Placement<'a> {
             .map_or_else(|| name.to_owned(), |project| format!("{project}/{name}"))
     }
 
-    /// Whether the container belongs to a pod: `shop/db-0`, or `db-0` in any namespace.
+    /// Whether the container belongs to the pod `name`. `shop/db-0` names a pod in one namespace; `db-0`
+    /// matches in any namespace.
     pub fn is_pod(self, name: &str) -> bool {
         match name.rsplit_once('/') {
             Some((namespace, pod)) => (self.project, self.pod) == (Some(namespace), Some(pod)),
@@ -177,8 +179,8 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// Whether the container belongs to a service: `shop/db`, `db` in any project, or the Swarm's name
-    /// `shop_db`.
+    /// Whether the container belongs to the service `name`. `shop/db` names a service in one project, `db`
+    /// matches in any project, and `shop_db` is a Swarm service's full name.
     pub fn is_service(self, name: &str) -> bool {
         match name.rsplit_once('/') {
             Some((project, service)) => (self.project, self.service) == (Some(project), Some(service)),

@@ -9,8 +9,8 @@ use crate::subject::{Subject, short};
 
 /// Name of the log that lists every actor that has recorded an event, in the order of their first events.
 pub const ACTORS: &[u8] = b"actors";
-/// Maximum length of a value in an index's name, in bytes. Longer values are truncated, and may share an
-/// index.
+/// Maximum bytes of a value, such as an image name, that become part of an index's name. Longer values are
+/// truncated, so several may share an index.
 pub const MAX_INDEXED: usize = 256;
 
 const CONTAINER: &str = "container";
@@ -145,8 +145,8 @@ impl<'a> Recording<'a> {
     }
 }
 
-/// Maximum size of the value under a [`heartbeat_key`], in bytes. An honest heartbeat has about 600, and a
-/// peer reads those of all collectors for one answer.
+/// Maximum size of the value under a [`heartbeat_key`], in bytes. An honest heartbeat has about 600 bytes.
+/// The limit is needed because a peer reads the heartbeats of all collectors to answer one request.
 pub const MAX_HEARTBEAT: usize = 4096;
 
 /// Returns the state key of a collector's newest heartbeat. The value is the block time (i64, big-endian)
@@ -155,8 +155,8 @@ pub fn heartbeat_key(actor: &str, collector: &str) -> Vec<u8> {
     join(&["heartbeat", actor, collector])
 }
 
-/// Names the log of a history's [`Stretch`](crate::Stretch)es of routine events. `history` is the name of the
-/// history's log.
+/// Names the log that says where a history has only routine events, such as health checks or heartbeats. Each
+/// entry is a [`Stretch`](crate::Stretch). `history` is the name of the history's log.
 pub fn routine(history: &[u8]) -> Vec<u8> {
     [b"routine/", history].concat()
 }
@@ -173,8 +173,8 @@ pub fn of_day(actor: &str, day: Day) -> Vec<u8> {
     [b"day/", actor.as_bytes(), b"/", &day.text()].concat()
 }
 
-/// Names the log that has one entry for each history of a container or service. The entry is appended by the
-/// transaction that begins the history, so its sender identifies the history.
+/// Names the log that shows who has recorded the container or service `id`. The transaction that begins a
+/// history appends one entry, so the entry's sender identifies that history.
 pub fn recorded(id: &str) -> Vec<u8> {
     join(&["recorded", id])
 }

@@ -90,7 +90,7 @@ report! {
         to: Option<i64>,
         /// How many events are affected.
         events: Option<u64>,
-        /// The action of the one event that the gap replaces.
+        /// If the gap is recorded in place of a single event, that event's action.
         action: Option<String>,
     }
 }
@@ -179,7 +179,7 @@ report! {
         component: Option<String>,
         /// BLAKE3 hash of the collector's executable.
         executable: Option<String>,
-        /// A human-readable list of the alarms that keep the collector from recording everything.
+        /// The alarms that currently keep the collector from recording everything, as a human-readable list.
         troubles: Option<String>,
         /// Number of spooled events that are not final yet.
         spooled: Option<u64>,
@@ -193,23 +193,25 @@ report! {
         gaps: Option<u64>,
         /// Number of events that the collector has inferred.
         inferred: Option<u64>,
-        /// The time up to which the record of every known container is complete, apart from gaps.
+        /// The time up to which the collector has recorded all events of its known containers, except within
+        /// reported gaps.
         watched_nano: Option<i64>,
         /// When the collector's certificate expires, in Unix seconds. Present only once renewal is due.
         certificate_expires: Option<i64>,
-        /// The open runs whose end the collector may have missed.
+        /// Runs that are recorded as still going on, but whose end the collector may have missed.
         unconfirmed: Vec<UnconfirmedRun>,
     }
 }
 
 report! {
-    /// One part of a collector's periodic list of the containers that have a process.
+    /// One part of a collector's periodic list of running and paused containers.
     Inventory = "inventory" {
         /// The containers of this part.
         containers: Vec<RunningContainer>,
         /// Ids of the paused containers, in the first inventory after the collector's start.
         paused: Vec<String>,
-        /// Ids of the paused containers in later inventories. Readers may skip those inventories.
+        /// Ids of the paused containers, in all inventories but the first after the collector's start. Unlike
+        /// `paused`, this field does not keep readers from skipping the inventory.
         still_paused: Vec<String>,
         /// Number of this part, from 1.
         part: Option<u64>,
@@ -217,12 +219,12 @@ report! {
         parts: Option<u64>,
         /// Total number of containers in all parts.
         alive: Option<u64>,
-        /// Number of containers that changed while the collector compared its record with the container
-        /// engine.
+        /// Number of containers that changed while the collector was comparing its recorded state with the
+        /// container engine's.
         unsettled: Option<u64>,
         /// Seconds until the next inventory.
         every_s: Option<u64>,
-        /// The open runs whose end the collector may have missed.
+        /// Runs that are recorded as still going on, but whose end the collector may have missed.
         unconfirmed: Vec<UnconfirmedRun>,
     }
 }
@@ -286,7 +288,8 @@ impl FromStr for RunningContainer {
     }
 }
 
-/// An open run whose end the collector may have missed. In text: `SINCE:ID`.
+/// A run that is recorded as still going on, but whose end the collector may have missed. In text:
+/// `SINCE:ID`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnconfirmedRun {
     /// When the container was last known to run.

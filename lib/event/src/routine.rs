@@ -10,7 +10,7 @@ use crate::report::{Heartbeat, Inventory};
 use crate::subject::Subject;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Whether an action is a health check's result or a step of an `exec`.
+/// Whether an action is a health check's result, or the creation, start or end of an `exec`.
 pub fn is_probe(action: &str) -> bool {
     ["exec_create", "exec_start", "exec_die", "health_status"]
         .iter()
@@ -19,8 +19,9 @@ pub fn is_probe(action: &str) -> bool {
 }
 
 impl EventRef<'_> {
-    /// Whether the event is routine. An inventory that names a paused container is not: it may be the only
-    /// record of the pause.
+    /// Whether the event only shows that its subject is alive, so that readers may skip it: a health check,
+    /// `exec`, heartbeat or inventory. An inventory with a `paused` list is not routine, because it may be
+    /// the only record of the pause.
     pub fn is_routine(&self) -> bool {
         let is_pause = |(name, value): (&str, &str)| name == "paused" && !value.is_empty();
         self.observation != Observation::Gap
@@ -35,7 +36,8 @@ impl EventRef<'_> {
     }
 }
 
-/// Consecutive routine events of one history, whose times do not decrease.
+/// A series of consecutive routine events in one history, such as health checks or heartbeats, which readers
+/// may skip. The events' times do not decrease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Stretch {
     /// Position of the first event in the history.

@@ -1,4 +1,4 @@
-//! An event's subject, recognised by the form of its id.
+//! The container, service or collector that an event is about, recognised by the form of its id.
 
 /// Length of a Docker or Podman container id, in hexadecimal digits.
 const CONTAINER_ID: usize = 64;

@@ -1,4 +1,4 @@
-//! A glance accepts just what decoding and checking accept.
+//! `EventRef::of` accepts exactly the bytes that `Event::decode` and `Event::check` accept.
 #![allow(clippy::unwrap_used)]
 
 use e2l_event::{Event, EventError, EventKind, EventRef, Facts, Observation, Resources, made_up_id};
@@ -125,7 +125,7 @@ fn attributes_stand_in_one_order_only() {
     let bytes = event.encode();
     let place = |name: &[u8]| bytes.windows(name.len()).position(|found| found == name).unwrap();
     let mut swapped = bytes.clone();
-    // `exitCode` after `image`, of which the first letter decides.
+    // Rename `exitCode` to `jxitCode`, which sorts after the next attribute, `image`.
     swapped[place(b"exitCode")] = b'j';
     assert_eq!(glanced(&swapped), None);
     assert_eq!(decoded(&swapped), None);

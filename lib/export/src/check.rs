@@ -18,8 +18,8 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
-/// Checks that every file is unchanged, and that the block is final. If the export has proofs, it also
-/// checks that the rows are those of the ledger.
+/// Checks that every file is unchanged, and that the manifest's block is final. If the export has proofs,
+/// also checks that the rows match the ledger.
 ///
 /// `directory` holds the manifest. `progress` is called after each file with the number of files checked.
 ///
@@ -65,7 +65,7 @@ pub fn verify(
     }
     let changes = futures::executor::block_on(read_changes(directory, genesis))?;
     for (number, file) in (1..).zip(&manifest.files) {
-        // Nothing outside of the export is read, whatever the manifest says.
+        // The manifest is untrusted, so refuse paths that lead out of the export's directory.
         let path = Path::new(&file.path);
         if path
             .components()
@@ -121,10 +121,11 @@ fn data_files(directory: &Path) -> Result<BTreeSet<PathBuf>> {
     Ok(found)
 }
 
-/// Computes a file again from the export's proofs, and compares it with the manifest. `changes` comes from [`read_changes`].
+/// Recomputes one day's file from the export's proofs, and compares the result with the manifest. `changes`
+/// comes from [`read_changes`].
 ///
 /// # Errors
-/// A proof is missing, false or older than the manifest's block; the rows differ.
+/// A proof is missing, invalid or older than the manifest's block, or the rows differ.
 async fn verify_day(export: &Path, manifest: &Manifest, file: &DayFile, changes: &Anchor) -> Result<()> {
     const NEXT_STEP: &str =
         "do not rely on it: ask for the whole export, and use the release of e2l that wrote it";
@@ -135,7 +136,8 @@ async fn verify_day(export: &Path, manifest: &Manifest, file: &DayFile, changes:
     if changes.newest_from() < file.configuration_from {
         return Err(refused(format!("files are missing in {PROOFS}/{CHANGES}")));
     }
-    // With a later configuration, a reading may need pages that were never fetched for this day.
+    // Use only the configurations that were known when the day was exported. With a later one, the
+    // computation could ask for proofs that the export does not contain.
     let anchor = Arc::new(changes.up_to(file.configuration_from));
     let [head, rows] = [HEAD, ROWS].map(|part| {
         let source = ExportSource::of_directory(proof_dir(export, day, part));
@@ -146,10 +148,13 @@ async fn verify_day(export: &Path, manifest: &Manifest, file: &DayFile, changes:
         let events = events_on(&head, manifest, day).await?;
         let gatherer = Gatherer::new(&rows, &manifest.chaincode, None, &|_, _, _| {});
         let count = write_day(&gatherer, manifest, day, again.reopen()?).await?;
-        // Old pages of events stay good while the day has no new events. Runs and usage also depend on other days.
+        // For the events table, old proofs of the rows stay valid until the day gets new events, so only the
+        // event count must be recent. Runs and usage also depend on other days, so their rows' proofs must be
+        // recent.
         let is_events = manifest.rows_of == Table::Events;
         check_age(if is_events { &head } else { &rows }, manifest.height())?;
-        // Otherwise the exporter could have a day judged by an old configuration, whose keys it holds.
+        // The day's configurations must cover the manifest's block. Otherwise the exporter could forge the
+        // day's proofs with the keys of an outdated configuration.
         if let Some(proof) = manifest.as_of_proof() {
             anchor.config_of(&proof.header).map_err(Unproven::from)?;
         }

@@ -1,4 +1,5 @@
-//! The manifest of an export: its files with their digests, and the block as of which they are complete.
+//! The manifest of an export. It lists the files with their digests, and names the block up to which the
+//! files are complete.
 
 use crate::columns::{FileFormat, Table};
 use crate::error::{ExportError, Result};
@@ -29,7 +30,8 @@ pub enum ManifestKind {
     Export,
 }
 
-/// The description of an export: its files with their digests, and the block as of which they are complete.
+/// The description of an export: its files with their digests, and the block up to which the files are
+/// complete.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Manifest {
@@ -47,12 +49,12 @@ pub struct Manifest {
     pub format: FileFormat,
     /// Whether the export has the proofs of its rows.
     pub proofs: bool,
-    /// The only actor or collector whose recordings the rows have, as `ACTOR` or `ACTOR/NAME`. Without it they have everybody's.
+    /// If set, the rows cover only what this actor (`ACTOR`) or collector (`ACTOR/NAME`) has recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recorded_by: Option<String>,
     /// One data file for each day, in ascending order.
     pub files: Vec<DayFile>,
-    /// The finality proof of the block as of which the files are complete.
+    /// The finality proof of the block up to which the files are complete.
     pub as_of: Option<ProofFile>,
 }
 
@@ -72,12 +74,12 @@ pub struct DayFile {
     pub blake3: Digest,
     /// The number of events that the ledger had for this day.
     pub events: u64,
-    /// Whether the next export may keep the file. An event of any later day can change a day's runs and usage, so these are only kept
-    /// when an interrupted export goes on.
+    /// Whether the next update may reuse the file. Later events can change an earlier day's runs and usage,
+    /// so files of those tables are reused only when an interrupted update continues.
     pub settled: bool,
     /// The version of the rules by which the rows were computed: [`RULES`].
     pub rules: u32,
-    /// First height of the newest configuration that was known when the day's proofs were fetched.
+    /// The height from which the newest known configuration applied when the day's proofs were fetched.
     pub configuration_from: u64,
 }
 
@@ -135,7 +137,7 @@ impl Manifest {
         stretches.map(words).collect()
     }
 
-    /// Returns the names of the logs that hold a day's events: one for each exported actor.
+    /// Returns the names of the ledger's event logs for a day. Each exported actor has one such log.
     pub fn day_logs(&self, anchor: &Anchor, day: Day) -> Vec<Vec<u8>> {
         let actors = actors_of(anchor).into_iter();
         let exported =
@@ -191,7 +193,8 @@ impl Manifest {
             )
         };
         let given = strict_json::parse(text).map_err(malformed)?;
-        // The version is read first, because a later one has fields that this release does not know.
+        // Check the version first: a later version may have unknown fields, which would give a misleading
+        // error.
         if let Some(version) = given["version"]
             .as_u64()
             .filter(|version| *version != u64::from(VERSION))
@@ -215,7 +218,8 @@ impl Manifest {
             .map_err(|error| ExportError::unusable(error, "report this as a defect"))?;
         let path = directory.join(MANIFEST);
         let replace = || {
-            // Whoever may read the rows must be able to read this too: the umask decides.
+            // Leave the mode to the umask, so that whoever can read the data files can also read the
+            // manifest.
             let mut file = tempfile::Builder::new()
                 .permissions(PermissionsExt::from_mode(0o666))
                 .tempfile_in(directory)?;

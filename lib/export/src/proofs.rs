@@ -1,4 +1,5 @@
-//! The proofs of an export. They are the peers' answers, one file each, from which anybody can compute the rows again.
+//! The proofs of an export: the peers' answers, each in its own file. From them, anybody can recompute the
+//! rows.
 
 use crate::error::{ExportError, Result};
 use crate::manifest::Manifest;
@@ -21,7 +22,8 @@ pub const EXTENSION: &str = "proof";
 pub const ROWS: &str = "rows";
 /// The subdirectory of a day's proofs that proves its number of events. Every update of the export renews it.
 pub const HEAD: &str = "head";
-/// The directory for the changes of the configuration. All days share it, because one actor alone can add many changes.
+/// The subdirectory for the proofs of configuration changes. All days share one copy, because a single actor
+/// can cause many changes.
 pub const CHANGES: &str = "changes";
 
 /// Returns the directory of one part ([`ROWS`] or [`HEAD`]) of a day's proofs.
@@ -29,7 +31,7 @@ pub fn proof_dir(export: &Path, day: Day, part: &str) -> PathBuf {
     export.join(PROOFS).join(day.to_string()).join(part)
 }
 
-/// A [`Source`] that answers from a directory, from peers, or from both. With both, the peers' pages are
+/// A [`Source`] that answers from a directory, from peers, or from both. With both, the peers' answers are
 /// stored in the directory.
 pub struct ExportSource {
     directory: Option<PathBuf>,
@@ -37,7 +39,7 @@ pub struct ExportSource {
 }
 
 impl ExportSource {
-    /// Asks the peers. If a directory is given, their pages are written to it.
+    /// Creates a source that asks the peers. If a directory is given, the answers are stored there.
     pub fn of_peers(peers: LedgerClient, directory: Option<&Staged>) -> Self {
         Self {
             directory: directory.map(Staged::path),
@@ -74,8 +76,9 @@ impl ExportSource {
         }
     }
 
-    /// Stores and returns the first answer to each question. The ledger grows meanwhile, and the rows must
-    /// follow from the stored answers.
+    /// Stores `answer`, unless an answer to `question` is stored already, and returns the stored one. The
+    /// ledger grows during an export, so answers can differ, and the rows must be computed from the stored
+    /// ones.
     fn keep(&self, question: &str, answer: Bytes) -> Result<Bytes> {
         if let Some(first) = self.read(question)? {
             return Ok(first);
@@ -132,11 +135,11 @@ fn change_questions(after: u64) -> impl Iterator<Item = String> {
     (0_u64..).map(move |number| format!("change {number} after {after}"))
 }
 
-/// Replaces the export's changes of the configuration by those that `anchor` has verified.
+/// Replaces the export's proofs of configuration changes with those that `anchor` has verified.
 ///
 /// # Errors
-/// `anchor` lacks a configuration up to the height `needed`, or a file cannot be written. The former changes
-/// then stay.
+/// `anchor` lacks a configuration up to the height `needed`, or a file cannot be written. The old proofs are
+/// then kept.
 pub fn write_changes(export: &Path, anchor: &Anchor, needed: u64) -> Result<()> {
     if anchor.newest_from() < needed {
         return Err(ExportError::incomplete(
@@ -190,7 +193,7 @@ pub async fn events_on(verifier: &Verifier<ExportSource>, manifest: &Manifest, d
     Ok(count)
 }
 
-/// Checks that all answers so far were given as of `height` or later.
+/// Checks that every answer that `verifier` has received reflects the ledger at `height` or later.
 ///
 /// # Errors
 /// An answer is older, so it may lack events.

@@ -1,4 +1,5 @@
-//! New proofs are written beside the old ones. An update that fails then leaves the export as it was.
+//! A staging directory for new proofs. The old proofs are replaced only on success, so a failed update leaves
+//! the export unchanged.
 
 use crate::error::{ExportError, Result};
 use std::io::ErrorKind;
@@ -22,8 +23,8 @@ impl Staged {
         Ok(staged)
     }
 
-    /// Returns the staging directory. Its name is fixed, so that the next export removes what a killed one
-    /// has left.
+    /// Returns the staging directory. Its name is fixed, so that if the process is killed, the next export
+    /// finds and removes the leftovers.
     pub fn path(&self) -> PathBuf {
         self.target.with_extension("new")
     }

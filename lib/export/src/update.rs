@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 
-/// The most days from long before the genesis that are exported without `--since`.
+/// Without `--since`, at most this many days with events are exported from over a month before the genesis.
 const EARLY_DAYS: usize = 100;
 
 /// The options of one [`Export::update`].
@@ -29,7 +29,7 @@ pub struct UpdateOptions<'a> {
     pub until: Option<Day>,
     /// A cache of verified logs. Exports with proofs do not use it.
     pub shelf: Option<&'a dyn VerifiedCache>,
-    /// Receives notes for the user.
+    /// Receives informational messages for the user.
     pub note: &'a dyn Fn(&str),
 }
 
@@ -129,12 +129,14 @@ fn lock(directory: &Path) -> Result<File> {
     }
 }
 
-/// Checks that the peer's ledger continues the one that was exported before. An older one would overwrite good files.
+/// Checks that the peer's ledger extends the ledger that was exported before. Otherwise good files would be
+/// overwritten with outdated rows.
 async fn check_continues(verifier: &Verifier, manifest: &Manifest) -> Result<()> {
     let Some(proof) = manifest.as_of_proof() else {
         return Ok(());
     };
-    // Files can be newer than the manifest's block, so a resume may have abandoned their rows even if it has kept that block.
+    // Refuse after any resume. Files can be newer than the manifest's block, so their rows may come from
+    // dropped blocks even if the resume has kept the manifest's block.
     let (anchor, epoch) = (verifier.anchor(), verifier.anchor().newest().epoch);
     let then = manifest.as_of.as_ref().and_then(|file| file.verify(anchor).ok());
     if then.is_some_and(|then| then.newest().epoch < epoch) {
@@ -158,13 +160,14 @@ async fn check_continues(verifier: &Verifier, manifest: &Manifest) -> Result<()>
 /// The state of one update.
 struct Update<'a> {
     verifier: &'a Verifier,
-    /// Reads all days of an export without proofs, so that each collector's history is read once.
+    /// In an export without proofs, all days share this gatherer, so that each collector's history is read
+    /// once.
     shared: &'a Gatherer<'a, ExportSource>,
     chaincode: &'a str,
     table: Table,
     options: &'a UpdateOptions<'a>,
     directory: &'a Path,
-    /// How many configurations were known when the changes were last written.
+    /// How many configurations were known when `write_changes` last wrote their proofs.
     written_configs: Cell<usize>,
 }
 
@@ -176,24 +179,27 @@ impl Update<'_> {
             .await?
             .into_keys()
             .collect();
-        // This answer sets the height for all later ones. An old one would take the export back in time.
+        // The first answer sets the minimum height for all later answers. If it were older than the manifest,
+        // the export would go back in time.
         check_age(self.verifier, manifest.height())?;
         let days = self.days(&with_events);
-        // The changes come first, so the export fails before it touches any day if a peer hides a change.
+        // Write the configuration changes first: if a peer hides one, the update fails before it touches any
+        // day.
         self.write_changes(manifest)?;
         let files = manifest.files.drain(..).map(|file| (file.day.clone(), file));
         let mut files: BTreeMap<String, DayFile> = files.collect();
-        // Files of an earlier export are valid only as of its block, until they are compared with the ledger
-        // again.
+        // The files of an earlier update that are not yet compared with the ledger. While any remain, the
+        // manifest keeps its old block.
         let mut unchecked: BTreeSet<String> = files.keys().cloned().collect();
         let day_count = days.len() as u64;
         let (mut written, mut had_rows) = (0, true);
-        // One start with a clock at 1970 must not make everybody write 20,000 files.
+        // Days without events get a usage file only from this day on. Otherwise one container start with a
+        // clock set to 1970 would cause 20,000 files.
         let filled_from = self.options.since.unwrap_or(self.before_genesis());
         for (number, day) in (1..).zip(days) {
             progress(number, day_count);
             let known = files.get(&day.to_string());
-            // A container also runs on a day without events.
+            // If containers ran on the previous day, they may have usage on this day even without events.
             let goes_on = self.table == Table::Usage && had_rows && day >= filled_from;
             if !(with_events.contains(&day) || goes_on || known.is_some()) {
                 continue;
@@ -219,8 +225,8 @@ impl Update<'_> {
         Ok(written)
     }
 
-    /// Writes the changes of the configuration, if the export has proofs and this run has not written them all. Call it before
-    /// replacing proofs that depend on them.
+    /// If the export has proofs, writes those of the configuration changes, unless this update has written
+    /// them all. Call this before replacing a day's proofs, which depend on the changes.
     fn write_changes(&self, manifest: &Manifest) -> Result<()> {
         let anchor = self.verifier.anchor();
         if !manifest.proofs || self.written_configs.replace(anchor.count()) == anchor.count() {
@@ -265,7 +271,8 @@ impl Update<'_> {
         first
     }
 
-    /// Writes the manifest. `are_current` says that this export has compared all files with the ledger.
+    /// Writes the manifest. Its block advances only if `are_current`, that is, if this update has compared
+    /// all files with the ledger.
     fn save(
         &self,
         manifest: &mut Manifest,
@@ -290,7 +297,7 @@ impl Update<'_> {
         manifest.proofs.then(stage).transpose()
     }
 
-    /// Returns a verifier that stores the fetched pages in `directory`.
+    /// Returns a verifier that stores the peers' answers in `directory`.
     fn reader(&self, directory: Option<&Staged>) -> e2l_reader::Verifier<ExportSource> {
         self.verifier
             .of(ExportSource::of_peers(self.verifier.source().clone(), directory))
@@ -303,7 +310,8 @@ impl Update<'_> {
         let events = events_on(&head, manifest, day).await?;
         check_age(&head, self.height())?;
         let file = match known {
-            // After an update of single days, a file can be newer than the manifest's block.
+            // Compare the counts as well as the heights: if an earlier update covered only some days, their
+            // files are newer than the manifest's block.
             Some(known) if events < known.events => return Err(too_few(day, events, known.events)),
             Some(known) if known.settled && known.events == events => {
                 self.write_changes(manifest)?;
@@ -330,7 +338,8 @@ impl Update<'_> {
         let place = self.directory.join(&path);
         let parent = place.parent().unwrap_or(self.directory);
         std::fs::create_dir_all(parent).map_err(|error| ExportError::file("create", parent, error))?;
-        // The file is deleted on failure. Its name is fixed, so that the next export overwrites what a killed one has left.
+        // The temporary file is deleted on failure. Its name is fixed, so that if the process is killed, the
+        // next export overwrites it.
         let temporary = tempfile::TempPath::try_from_path(self.directory.join("_unfinished"))?;
         let file = File::create(&temporary).map_err(|error| ExportError::file("write", &temporary, error))?;
         let staged = self.stage(manifest, day, ROWS)?;
@@ -342,8 +351,8 @@ impl Update<'_> {
         } else {
             self.write_rows(self.shared, manifest, day, file).await?
         };
-        // The rows may be from an older block than the count. Later updates would mistake such a file for
-        // complete.
+        // If the rows were read at an older block than the event count, some are missing. Later updates
+        // compare only the count, and would take the file for complete.
         if self.table == Table::Events && rows < events {
             return Err(too_few(day, rows, events));
         }

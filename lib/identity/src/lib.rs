@@ -8,9 +8,9 @@
 //!                     SPIFFE agent ──┴─► Identity ─► CurrentIdentity ─► signatures, TLS
 //! ```
 //!
-//! Each room uses only those above it.
+//! Each module uses only those above it in this table.
 //!
-//! | room | main items |
+//! | module | main items |
 //! |---|---|
 //! | `keys` | [`Identity`], [`read_signing_key`], [`write_secret`] |
 //! | `issuing` | [`Authority`], [`Token`], [`create_network`] |

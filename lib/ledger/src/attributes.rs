@@ -1,13 +1,14 @@
 //! Names of the event attributes that collectors add. No label can set them.
 
-/// Attribute that lists where an event's attributes contradict the container's inspection.
+/// Attribute that lists where an event's attributes contradict the result of inspecting the container.
 pub const CONFLICT: &str = "event2ledger.conflict";
 
 /// Attribute with the number of the container's labels that the event omits.
 pub const LABELS_LEFT_OUT: &str = "event2ledger.labels_left_out";
 
-/// Attribute that identifies the list of recorded labels which the event uses, by the height from which that
-/// list applies. Omitted for the genesis's list, and for containers that are described already.
+/// Attribute that says which version of the configuration's label list has selected the event's labels. The
+/// value is the height from which that version applies. Omitted for the genesis's version, and if the
+/// container's labels were recorded before.
 pub const LABELS_FROM: &str = "event2ledger.labels_from";
 
 /// Attribute that is present if the image's labels could not be read. The event may then include labels that
@@ -28,8 +29,8 @@ pub const REFUSED: &str = "event2ledger.refused";
 /// Readers order the event at that position.
 pub const REFUSED_AT: &str = "event2ledger.refused_at";
 
-/// Attribute that marks an event of a throttled container. The value is the number of the container's events
-/// that were skipped just before this one.
+/// Attribute that is present while the collector records only some of a container's events, to save quota or
+/// spool space. The value is the number of the container's events that were skipped just before this one.
 pub const THROTTLED: &str = "event2ledger.throttled";
 
 /// Attribute with the number of times that Kubernetes had restarted the container before this run.

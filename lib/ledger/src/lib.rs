@@ -9,9 +9,9 @@
 //!         signs       orders            executes         endorses      verifies
 //! ```
 //!
-//! Each room uses only those above it. The items of the first six are exported from the crate's root.
+//! Each module uses only those above it in this table. The crate's root exports the items of the first six.
 //!
-//! | room | main types |
+//! | module | main types |
 //! |---|---|
 //! | `encoding` | [`Canonical`], [`Digest`], [`InclusionProof`] |
 //! | `pki` | [`Member`], [`Certificate`], [`Signature`], [`SigningKey`] |
@@ -21,7 +21,7 @@
 //! | `block` | [`SignedProposal`], [`Block`], [`Vote`], [`Genesis`] |
 //! | [`governance`] | governance proposals, their votes, and resumes |
 //! | [`proof`] | the trust anchor, and all proofs that start from it |
-//! | [`swarm`] | checks of Swarm labels against managers' reports; uses no other room |
+//! | [`swarm`] | checks of Swarm labels against managers' reports; uses no other module |
 //!
 //! # Example
 //!

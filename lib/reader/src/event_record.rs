@@ -41,10 +41,10 @@ pub struct EventRecord {
     pub sequence: u64,
     /// How the collector learned of the event: `observed`, `inferred` or `gap`.
     pub observed: &'static str,
-    /// The result of inspecting the container, if the collector did. Unlike attributes, labels cannot forge
-    /// it.
+    /// The result of inspecting the container, if the collector has inspected it. A container's labels can
+    /// forge `attributes`, but not these facts.
     pub facts: Option<Facts>,
-    /// The attributes that the collector's inspection has contradicted; `None` if there are none.
+    /// The attributes that contradict the result of inspecting the container; `None` if there are none.
     pub conflict: Option<String>,
     /// Whether the container is the Swarm task that its labels claim: `confirmed`, `contradicted` or
     /// `unconfirmed`. Readers derive this; it is not stored in the event. `None` if there is no claim, or it
@@ -52,7 +52,7 @@ pub struct EventRecord {
     pub swarm: Option<&'static str>,
     /// The explanation of the verdict in `swarm`.
     pub swarm_why: Option<String>,
-    /// Whether the event's time differs from its block's time by more than the collection window.
+    /// Whether the event's time differs from its block's time by more than the limit `collection_window_ms`.
     pub late: bool,
     /// The block's time minus the event's time, in milliseconds.
     pub delay_ms: i64,
@@ -60,7 +60,7 @@ pub struct EventRecord {
     pub sender: String,
     /// The sender's actor.
     pub actor: String,
-    /// `final`, or `sealed` when every voting actor of its height has endorsed it.
+    /// `final`, or `sealed` if all voters have endorsed the event's block.
     pub finality: &'static str,
     /// The actors that are known to have endorsed the event's block, or a later block of the same chain.
     pub endorsed_by: Vec<String>,
@@ -231,10 +231,11 @@ impl EventRecord {
     }
 }
 
-/// Returns whether an event lies outside its block's collection window, and the delay from event to block in
-/// milliseconds. The delay is negative if the container engine's clock was ahead.
+/// Returns whether an event is late, and the delay from event to block in milliseconds. The delay is negative
+/// if the container engine's clock was ahead. An event is late if the delay, in either direction, exceeds
+/// `limits.collection_window_ms`.
 ///
-/// Both arguments are nanoseconds since the Unix epoch.
+/// Both times are nanoseconds since the Unix epoch.
 pub fn lateness(time_nano: i64, block_time_nano: i64, limits: &Limits) -> (bool, i64) {
     let delay_ms = block_time_nano.saturating_sub(time_nano) / 1_000_000;
     (delay_ms.unsigned_abs() > limits.collection_window_ms, delay_ms)

@@ -5,8 +5,9 @@ pub fn actor_of(member: &str) -> &str {
     member.split_once('/').map_or(member, |(actor, _)| actor)
 }
 
-/// Returns whether `recorder` matches `wanted`. Each is `ACTOR` or `ACTOR/NAME`, and an actor matches all its
-/// collectors in both directions. That is needed because a service's history belongs to a whole actor.
+/// Returns whether `recorder` matches `wanted`. Each is `ACTOR` or `ACTOR/NAME`. A plain `ACTOR` on either
+/// side matches all of that actor's collectors. `recorder` can be a plain actor because a service's history
+/// belongs to a whole actor.
 pub fn is_by(wanted: &str, recorder: &str) -> bool {
     wanted == recorder || actor_of(wanted) == recorder || wanted == actor_of(recorder)
 }

@@ -20,10 +20,11 @@ use serde_json::{Value, json};
 pub enum ProofKind {
     /// A transaction is on the ledger, with a given result.
     Receipt,
-    /// A list of events is the complete history of a container, service or collector, by one recorder.
+    /// A list of events is the complete history of a container, service or collector, as one collector or
+    /// actor has recorded it.
     History,
-    /// A list of collectors is everyone who has recorded a container or service. It is empty if the id is not
-    /// on the ledger.
+    /// A list names all collectors that have recorded a container or service. The list is empty if that id is
+    /// not on the ledger.
     Recordings,
     /// A member has signed two contradictory messages.
     Evidence,
@@ -68,7 +69,7 @@ pub enum FileError {
     /// A proof is invalid.
     #[error(transparent)]
     Proof(#[from] ProofError),
-    /// The pages do not form one complete log of the expected kind.
+    /// The proven ranges of entries (pages) do not form one complete log of the expected kind.
     #[error("its pages do not make one whole list: {0}")]
     Pages(String),
     /// The log could never have had entries, so proving it empty means nothing.
@@ -119,7 +120,7 @@ impl ProofFile {
         Self::new(ProofKind::Receipt, network, receipt_claim(proven), [receipt])
     }
 
-    /// Creates the proof file of a history, from all pages of its log.
+    /// Creates the proof file of a history. `pages` must prove all entries of the history's log.
     ///
     /// # Errors
     /// A proof is invalid, or the pages are not a complete history.
@@ -128,10 +129,11 @@ impl ProofFile {
         Ok(Self::new(ProofKind::History, network, claim, pages))
     }
 
-    /// Creates the proof file that lists who has recorded an id, from all pages of that list.
+    /// Creates the proof file that lists who has recorded a container or service. `pages` must prove all
+    /// entries of that list.
     ///
     /// # Errors
-    /// A proof is invalid, or the pages are not such a list, or are incomplete.
+    /// A proof is invalid, or the pages are incomplete or belong to another kind of log.
     pub fn of_recordings(
         network: Digest,
         pages: &[LogPageProof],
@@ -194,7 +196,7 @@ impl ProofFile {
 
     /// Returns the height up to which a verifier must know the configurations.
     fn height(&self, anchor: &Anchor) -> Result<u64, FileError> {
-        // A resume block is certified under the configuration that begins at the next height.
+        // A resume's block is endorsed by the voters of the configuration that begins at the next height.
         let needed = |proof: &FinalHeaderProof| {
             let certified = proof.certified_header().height;
             certified.saturating_add(u64::from(anchor.resumes_at(certified)))
@@ -211,8 +213,8 @@ impl ProofFile {
         })
     }
 
-    /// Verifies that the proofs show exactly the file's claim, trusting only the genesis of `genesis`.
-    /// Returns a new anchor with that genesis and the file's configuration changes.
+    /// Verifies that the proofs show exactly the file's claim. Only the genesis is taken from the anchor
+    /// `genesis`. Returns a new anchor with that genesis and the file's configuration changes.
     ///
     /// # Errors
     /// The first check that fails: version, network, configuration changes, proofs, and then the claim.
@@ -374,8 +376,8 @@ pub fn difference<'a>(claimed: &'a Value, proven: &'a Value) -> Option<(String, 
     part.or_else(|| Some((String::new(), claimed, proven)))
 }
 
-/// Returns the claim that a receipt proves. The sender of a refused envelope is not proven, and is called
-/// `claimed_sender`.
+/// Returns the JSON that describes what a receipt proves. If the envelope was refused, its sender is not
+/// proven, and the field is named `claimed_sender`.
 pub fn receipt_claim(proven: &VerifiedTransaction) -> Value {
     let block = &proven.block;
     let call = proven.call.as_ref().map(|call| {
@@ -414,8 +416,9 @@ pub fn receipt_claim(proven: &VerifiedTransaction) -> Value {
     })
 }
 
-/// Verifies the pages of a history, and returns their claim. The log must belong to a full id. An empty
-/// history is accepted only for an actor of the network.
+/// Verifies the pages of a history, and returns the JSON that describes what they prove. The log's name must
+/// contain a complete id, not a prefix. An empty history is accepted only if the recording actor belongs to
+/// the network.
 fn history_claim(pages: &[LogPageProof], anchor: &Anchor) -> Result<Value, FileError> {
     let whole = WholeLog::of(pages, anchor)?;
     let history = Recording::of_log(whole.log)
@@ -461,7 +464,7 @@ fn recordings_claim(pages: &[LogPageProof], anchor: &Anchor) -> Result<Value, Fi
     Ok(claim)
 }
 
-/// Adds to a claim the block as of which it holds, and that block's endorsers.
+/// Adds to a claim the block at which it was proven, and that block's endorsers.
 fn add_block(claim: &mut Value, block: &FinalHeader) {
     claim["as_of_height"] = json!(block.header.height);
     claim["as_of_time_nano"] = json!(block.header.time_nano);
@@ -474,7 +477,7 @@ fn unfit(why: &str) -> FileError {
     FileError::Pages(why.to_owned())
 }
 
-/// All entries of a log, and the block as of which they are complete.
+/// All entries that a log has at `block`.
 struct WholeLog<'a> {
     chaincode: &'a str,
     log: &'a [u8],

@@ -39,8 +39,8 @@ fn same_form<T: Serialize>(read: T, given: &Value) -> Result<T, Error> {
     }
 }
 
-/// Deserialises any JSON value, for serde's `deserialize_with`. `Value`'s own deserialiser treats one key as
-/// an internal marker, and anybody can give a container a label with that key.
+/// Deserialises any JSON value, for serde's `deserialize_with`. `Value`'s own deserialiser is not used,
+/// because it treats a certain object key as an internal marker, and a container's label could have that key.
 ///
 /// # Errors
 /// The input is not JSON, or an object has a duplicate key.

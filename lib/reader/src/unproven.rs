@@ -16,7 +16,7 @@ pub enum Unproven {
     /// The proof is valid, but does not answer the request.
     #[error("the peer's proof does not match the request; it proves {0}")]
     OtherSubject(String),
-    /// An entry is not an event: the log belongs to another contract.
+    /// A log entry is not an event, so the log does not belong to the events contract.
     #[error("a log entry is not an event: {0}")]
     NoEvent(#[from] EventError),
     /// A final block belongs to a different chain than the checkpoint: a quorum has signed both chains.
@@ -36,15 +36,16 @@ pub enum Unproven {
     /// The source, such as a file of recorded answers, lacks the named item.
     #[error("the proofs do not include {0}")]
     Missing(String),
-    /// A log page is proven against an older block than an earlier answer, so newer entries could be missing.
+    /// Log entries are proven at an older block than an earlier answer was, so newer entries could be
+    /// missing.
     #[error(
         "the peer answers as of height {shown}, but height {newest} is needed: what was appended in \
          between would be missing"
     )]
     Older {
-        /// Height of the block that the page is proven against.
+        /// Height of the block at which the entries are proven.
         shown: u64,
-        /// The height that the page should have reached.
+        /// The lowest acceptable height.
         newest: u64,
     },
     /// The answer is outdated: the reader already knows a newer final block.
@@ -55,7 +56,7 @@ pub enum Unproven {
         /// Height that is known to be final.
         known: u64,
     },
-    /// The final block at this height does not link to the neighbouring final block.
+    /// The final block at this height is not hash-linked to the final block just above or below it.
     #[error(
         "block {0} does not follow the block that was shown beside it: the peers show two ledgers, and some keys \
          have signed both, or a resume has abandoned one"

@@ -78,7 +78,8 @@ pub fn quoted(error: impl Display) -> String {
 
 /// Replaces harmful characters in JSON by equivalent `\u` escapes, so that it is safe to print to a terminal.
 pub fn sanitise_json(json: &str) -> Cow<'_, str> {
-    // The serialiser has already escaped ASCII control characters in strings. The remaining ones are layout.
+    // ASCII control characters need no escaping here: the serialiser has escaped those inside strings, and
+    // the rest are whitespace between values.
     let is_harmful = |c: char| c >= '\u{7f}' && is_harmful(c);
     if !json.chars().any(is_harmful) {
         return Cow::Borrowed(json);
@@ -117,7 +118,8 @@ pub fn fit(text: &str, width: usize) -> Cow<'_, str> {
     Cow::Owned(cut)
 }
 
-/// Cuts a name to `width` columns in its middle, because names of one service differ at their ends.
+/// Shortens a name to `width` columns by removing its middle. The end is kept, because that is where the
+/// names of one service's containers differ.
 pub fn fit_name(name: &str, width: usize) -> Cow<'_, str> {
     if display_width(name) <= width {
         return Cow::Borrowed(name);
@@ -143,8 +145,8 @@ pub fn shell_quote(word: impl AsRef<OsStr>) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
-/// Returns the first twelve characters of a container's or service's id, as Docker shows it. Ids of
-/// collectors and of containerd stay whole, because their prefixes could be other ids.
+/// Returns the first twelve characters of a container's or service's id, as Docker shows it. An id with a
+/// slash (a collector's, or from containerd) is not shortened, because its prefix could be another valid id.
 pub fn short_id(id: &str) -> &str {
     if id.contains('/') {
         return id;

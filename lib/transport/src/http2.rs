@@ -1,9 +1,9 @@
-//! Carries gRPC's bodies over HTTP/2 streams, for both the calling and the serving side.
+//! Carries gRPC's bodies over HTTP/2 streams, for both clients and servers.
 //!
-//! tonic's own transport cannot bound what a malicious other side makes it keep. It queues unread frames
-//! together with the buffers that they were read into, and it forgets a message once that is queued for
-//! sending. These modules use the `h2` library directly, so that every byte that waits belongs to a call, and
-//! is dropped with it (docs/decisions/0018-grpc-on-h2.md).
+//! tonic's own transport cannot bound the memory that a malicious client or server makes it use. It queues
+//! unread frames together with the buffers that they were read into, and it stops tracking a message once the
+//! message is queued for sending. These modules use the `h2` library directly, so that every buffered byte
+//! belongs to a call, and is dropped with that call (docs/decisions/0018-grpc-on-h2.md).
 
 mod frame_rules;
 mod frames;
@@ -22,8 +22,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
-/// Pause between two pings. Each side closes a connection that has been silent for too long, so an idle one
-/// needs them.
+/// Interval between HTTP/2 pings. Pings keep an idle connection open, because each side closes a connection
+/// that has been silent for too long.
 pub(crate) const PING_PAUSE: Duration = Duration::from_secs(5);
 /// Most calls that one connection has open.
 pub(crate) const MAX_STREAMS: u32 = 128;
@@ -36,7 +36,8 @@ pub(crate) const MAX_KEPT_STREAMS: usize = 512;
 /// The flow-control window for streams that carry whole blocks over high-latency links, in bytes.
 pub(crate) const LARGE_WINDOW: u32 = 4 << 20;
 
-/// Pings the other side until the connection fails. It never returns: the connection reports its own end.
+/// Pings the other side until the connection fails. This never returns, because the caller learns of the
+/// failure from the connection itself.
 pub(crate) async fn keep_alive(pings: Option<PingPong>) {
     if let Some(mut pings) = pings {
         loop {
@@ -49,8 +50,8 @@ pub(crate) async fn keep_alive(pings: Option<PingPong>) {
     std::future::pending().await
 }
 
-/// Converts a failure of a stream or connection into a status. It has an error source, unlike a status
-/// received from the other side.
+/// Converts a failure of a stream or connection into a gRPC status. The status has an error source, which
+/// distinguishes it from a status sent by the other side.
 pub(crate) fn broken(error: h2::Error) -> Status {
     // Drop a GOAWAY frame's debug text, which the other side controls.
     let error = error.reason().map_or(error, h2::Error::from);

@@ -14,8 +14,8 @@ pub struct Interval {
 }
 
 impl Interval {
-    /// Creates an interval. It is empty if `to` is before `from`, which happens because a container engine's
-    /// clocks differ slightly.
+    /// Creates an interval. If `to` is before `from`, the interval is empty. That can happen because a
+    /// container engine's clocks differ slightly.
     pub fn new(from: i64, to: i64) -> Self {
         Self {
             from,
@@ -95,16 +95,16 @@ pub fn time_of(day: Day) -> Interval {
     Interval::new(from, from.saturating_add(DAY))
 }
 
-/// Returns the latest time at which an event in a block may count: a day after the block. Both are
+/// Returns the latest event time that is accepted for a block: one day after the block's time. Both are
 /// nanoseconds since the Unix epoch.
 ///
-/// An event's own time can be ahead, because its host's clock can be wrong. But the block's time is no exact
-/// bound either: a leader can backdate a block by up to half a day before peers refuse it.
+/// An event's own time can be ahead, because its host's clock can be wrong. But the block's time is not an
+/// exact bound either: a leader can backdate a block by up to half a day before peers refuse it.
 pub(crate) fn latest_nano(block_time_nano: i64) -> i64 {
     block_time_nano.saturating_add(DAY)
 }
 
-/// Caps the time of a probe at [`latest_nano`]. Other events are returned unchanged.
+/// Caps the time of a health check or `exec` event at [`latest_nano`]. Other events are returned unchanged.
 pub(crate) fn limit_probe(mut event: Event, block_time_nano: i64) -> Event {
     if is_probe(&event.action) {
         event.time_nano = event.time_nano.min(latest_nano(block_time_nano));

@@ -7,11 +7,11 @@
 //!                           its collector's reports
 //! ```
 //!
-//! A *recording* is one collector's events of one container. Where events leave usage open, a quantity is a
-//! [`Range`], and a [`Uncertainty`] gives the reason. [`Lookup`] resolves names and id prefixes, and [`SwarmCheck`]
-//! checks whether containers are the Swarm tasks that their labels claim.
+//! A *recording* is one collector's events of one container. Where usage is uncertain, a quantity is a
+//! [`Range`], and an [`Uncertainty`] gives the reason. [`Lookup`] resolves names and id prefixes, and
+//! [`SwarmCheck`] checks whether containers are the Swarm tasks that their labels claim.
 //!
-//! Each room uses only those before it: `collector`, `runs`, `metering`, `recording`, `days`, `gather`,
+//! Each module uses only those before it: `collector`, `runs`, `metering`, `recording`, `days`, `gather`,
 //! `swarm`.
 //!
 //! Nothing here uses a clock, a disk or a network, so the same code runs in `e2l` and in a browser. All times

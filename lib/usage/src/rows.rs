@@ -65,7 +65,8 @@ pub fn run_fields() -> Vec<&'static str> {
     [CONTAINER_FIELDS, OWN_RUN_FIELDS].concat()
 }
 
-/// Converts a run to a JSON object. An open run is shown as ending at its collector's last report.
+/// Converts a run to a JSON object. A run that has not ended is shown as ending at its collector's last
+/// report.
 pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
     let (end, exit_code, killed) = match run.end {
         End::Open => ("open", None, false),
@@ -94,11 +95,11 @@ pub fn run_object(container: &Container, watch: &Watch, run: &Run) -> Value {
 
 /// Maximum size of the labels that each row of a container repeats, in bytes.
 const MAX_LABEL_BYTES: usize = 32 << 10;
-/// The bytes that each label counts for, in addition to its key and value.
+/// The bytes that each label adds towards [`MAX_LABEL_BYTES`], in addition to its key and value.
 const LABEL_OVERHEAD: usize = 64;
 
-/// Returns the fields that describe a container and its collector. Every row repeats them, so texts are cut
-/// after 512 bytes, and `labels` is null above 32 KiB.
+/// Returns the fields that describe a container and its collector. Every row repeats these fields, so their
+/// size is limited: texts are cut after 512 bytes, and `labels` is null if the labels exceed 32 KiB.
 pub fn container_fields(container: &Container, watch: &Watch) -> Map<String, Value> {
     let (placement, cut) = (container.placement(), |text: Option<&str>| {
         Value::from(text.map(beginning))
@@ -130,8 +131,8 @@ fn labels_object<'a>(labels: impl Iterator<Item = (&'a str, &'a str)>) -> Value 
     object.into()
 }
 
-/// Converts measured usage to JSON fields. Of a range, the plain field has the lowest value, and the one
-/// ending in `_most` the highest.
+/// Converts measured usage to JSON fields. Each range becomes two fields: `NAME` with the lowest value, and
+/// `NAME_most` with the highest.
 pub fn measured_fields(used: &Measured) -> Map<String, Value> {
     let seconds = |amount: u128| Value::from(decimal(amount, 9));
     let exits = used.exits.iter();

@@ -11,8 +11,8 @@ const MAX_TEXT_BYTES: usize = 512;
 
 /// Replaces a text longer than [`MAX_TEXT_BYTES`] by its beginning and its digest.
 ///
-/// Different texts stay different: the digest tells long texts apart, and their shortened form is longer than
-/// any short text.
+/// Different texts stay different: the digest tells long texts apart, and a shortened text is still longer
+/// than any text that is kept unchanged.
 pub fn shortened(text: &str) -> Cow<'_, str> {
     if text.len() <= MAX_TEXT_BYTES {
         return Cow::Borrowed(text);

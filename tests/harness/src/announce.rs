@@ -1,4 +1,4 @@
-//! Votes told to a peer in one message.
+//! Sends endorsements to a peer in a single `Announce` message.
 
 use e2l_transport::Channel;
 use e2l_transport::wire::peering_client::PeeringClient;
@@ -6,10 +6,10 @@ use e2l_transport::wire::{AnnounceReply, AnnounceRequest};
 use futures::stream;
 use tonic::Status;
 
-/// Tells a peer votes, once, and returns its answer.
+/// Sends one announcement of endorsements to a peer, and returns the peer's answer.
 ///
 /// # Errors
-/// It refuses them.
+/// The peer refuses the announcement, or does not answer.
 pub async fn announce(
     stub: &mut PeeringClient<Channel>,
     request: AnnounceRequest,

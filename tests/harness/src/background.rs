@@ -1,4 +1,4 @@
-//! Any program in the background, with what it prints.
+//! Runs a program in the background, and captures its output.
 
 use crate::network::wait_until;
 use nix::sys::signal::{Signal, killpg};
@@ -8,17 +8,19 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tempfile::NamedTempFile;
 
-/// Longest wait for a text, or for the end. A script may load images and found a network meanwhile.
+/// Longest wait for a program's output or exit. It is long because a script may first load images and found a
+/// network.
 const TIMEOUT: Duration = Duration::from_secs(240);
 
-/// Dropping it kills the program and its children. A failing test shows their output.
+/// A program that runs in the background. Dropping it kills the program and its children, and prints the end
+/// of their output if the test is failing.
 pub struct Background {
     child: Child,
     output: NamedTempFile,
 }
 
 impl Background {
-    /// Starts it, in a process group of its own.
+    /// Starts the command in its own process group.
     pub fn start(command: &mut Command) -> Self {
         let output = NamedTempFile::new().expect("a temporary file");
         let file = || output.as_file().try_clone().expect("a descriptor");
@@ -31,15 +33,15 @@ impl Background {
         Self { child, output }
     }
 
-    /// Its standard output and standard error so far.
+    /// Returns the program's standard output and standard error so far.
     pub fn output(&self) -> String {
         String::from_utf8_lossy(&std::fs::read(self.output.path()).expect("its output")).into_owned()
     }
 
-    /// Waits until it has printed this.
+    /// Waits until the program has printed `text`.
     ///
     /// # Panics
-    /// It ends before, or takes too long.
+    /// The program exits first, or takes too long.
     pub fn wait_for(&mut self, text: &str) {
         wait_until(&format!("it prints `{text}`"), TIMEOUT, || {
             let ended = self.child.try_wait().expect("its status");
@@ -52,10 +54,10 @@ impl Background {
         });
     }
 
-    /// Waits until a daemon has failed, and returns the one line that says why.
+    /// Waits until a daemon exits with code 1, and returns its one-line error message.
     ///
     /// # Panics
-    /// It goes on, succeeds, or says more than that and its log.
+    /// The daemon keeps running, exits with another code, or prints anything but log lines and one error.
     pub fn failure(mut self) -> String {
         let status = wait_until("it ends", TIMEOUT, || self.child.try_wait().expect("its status"));
         assert_eq!(status.code(), Some(1));
@@ -72,7 +74,8 @@ impl Background {
 
 impl Drop for Background {
     fn drop(&mut self) {
-        // The group's id is not given again before its leader is waited for.
+        // Kill the process group only while its leader is not reaped. After that, the group's id could be
+        // reused.
         if matches!(self.child.try_wait(), Ok(None)) {
             let _ = killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGKILL);
             let _ = self.child.wait();

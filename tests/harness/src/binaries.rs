@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// A binary of the workspace, beside the test's own executable.
+/// Returns the path of a workspace binary that was built with the same profile as the running test.
 ///
 /// # Panics
-/// It has not been built.
+/// The binary has not been built.
 pub fn binary(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("a test has an executable");
     let path = test
@@ -22,7 +22,8 @@ pub fn binary(name: &str) -> PathBuf {
     path
 }
 
-/// The peer that test networks run: `e2l-test-peer` if `scripts/suites.sh` has named a cache for it, else `e2l-peer`.
+/// Returns the peer program for test networks: `e2l-test-peer` if `scripts/suites.sh` has set a cache
+/// directory for compiled contracts, else `e2l-peer`.
 pub(crate) fn peer_binary() -> PathBuf {
     match std::env::var_os("E2L_TEST_CODE_CACHE") {
         Some(_) => binary("e2l-test-peer"),
@@ -47,7 +48,7 @@ pub fn billing_component() -> &'static Path {
     &BUILT.get_or_init(|| Component::built("chaincode/billing")).1
 }
 
-/// The next version of the events contract, built once for all test programs.
+/// Version 2 of the events contract, for upgrade tests. It is built once for all test programs.
 pub fn next_component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();
     &BUILT
@@ -55,7 +56,7 @@ pub fn next_component() -> &'static Path {
         .1
 }
 
-/// A contract whose preparation never ends.
+/// A contract that never finishes building its state, and so never becomes active.
 pub fn endless_component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();
     &BUILT
@@ -63,13 +64,14 @@ pub fn endless_component() -> &'static Path {
         .1
 }
 
-/// What collectors record by, as this repository has it, built once for all test programs.
+/// This repository's collector component, which decides what collectors record. It is built once for all test
+/// programs.
 pub fn collector_component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();
     &BUILT.get_or_init(|| Component::built("chaincode/collector")).1
 }
 
-/// Another one: it leaves out `kill`, and the attribute `com.docker.swarm.task.id`.
+/// A collector component that omits `kill` events and the attribute `com.docker.swarm.task.id`.
 pub fn strict_collector_component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();
     &BUILT
@@ -77,7 +79,7 @@ pub fn strict_collector_component() -> &'static Path {
         .1
 }
 
-/// One that gives no answer about most events.
+/// A collector component that fails on most events.
 pub fn failing_collector_component() -> &'static Path {
     static BUILT: OnceLock<Component> = OnceLock::new();
     &BUILT
@@ -85,7 +87,7 @@ pub fn failing_collector_component() -> &'static Path {
         .1
 }
 
-/// A component in a file of a directory of its own.
+/// The path of a built component, and the temporary directory that holds it.
 struct Component(#[allow(dead_code)] tempfile::TempDir, PathBuf);
 
 impl Component {

@@ -1,4 +1,4 @@
-//! The one builder of test networks.
+//! The builder for all test networks.
 
 use crate::binaries::{binary, component};
 use crate::network::{Network, free_addresses};
@@ -18,7 +18,7 @@ pub struct NetworkBuilder {
 }
 
 impl Network {
-    /// Begins the description of a network.
+    /// Returns a builder with the default settings.
     pub fn builder() -> NetworkBuilder {
         NetworkBuilder {
             addresses: free_addresses().into(),
@@ -29,14 +29,16 @@ impl Network {
         }
     }
 
-    /// Starts the default network, in which the provider has this many collectors. No collector runs yet.
+    /// Starts the default network, with files for `collectors` collectors of the provider. No collector runs
+    /// yet.
     pub fn start(collectors: usize) -> Self {
         Self::builder().collectors(collectors).start()
     }
 }
 
 impl NetworkBuilder {
-    /// Sets the peers' addresses in the genesis. There is one founder for each, and at most three.
+    /// Sets the peers' addresses in the genesis. Each address gets one founding actor; at most three are
+    /// allowed.
     pub fn addresses(mut self, addresses: &[String]) -> Self {
         self.addresses = addresses.to_vec();
         self
@@ -60,7 +62,7 @@ impl NetworkBuilder {
         self
     }
 
-    /// Lets the actors agree on these label keys.
+    /// Adds these container label keys to the genesis, as `e2l network init --label` does.
     pub fn labels(self, keys: &[&str]) -> Self {
         self.arguments(&Vec::from_iter(keys.iter().flat_map(|key| ["--label", key])))
     }
@@ -90,7 +92,8 @@ impl NetworkBuilder {
                 .args(["--collectors", &format!("provider={}", self.collectors)])
                 .arg("--chaincode")
                 .arg(&self.contract)
-                // Tests wait for their events, so the leader does not gather any.
+                // Tests wait for each of their events, so the leader should propose blocks without waiting
+                // for more.
                 .args(["--limit", "block_timeout_ms=0"])
                 .args(&self.arguments),
         );

@@ -1,4 +1,4 @@
-//! A collector that the test speaks for.
+//! A simulated collector that a test controls directly.
 
 use crate::events::now_nano;
 use crate::members::Members;
@@ -12,13 +12,13 @@ use e2l_ledger::{BatchHeader, Call, Canonical, Digest, Envelope, Member, SignedB
 use e2l_transport::{ClientError, wire};
 use std::sync::Arc;
 
-/// Signs batches with a collector's identity, and keeps their chain. Does nothing on its own: no spool, no
-/// repetition.
+/// Signs batches with a collector's identity, and links each batch to the previous one. Unlike a real
+/// collector, it has no spool and never resends a batch by itself.
 #[derive(Clone)]
 pub struct TestCollector {
-    /// Its identity.
+    /// The collector's certificate and key.
     pub identity: Arc<Identity>,
-    /// A client in its name.
+    /// A client that authenticates as this collector.
     pub client: LedgerClient,
     network: Digest,
     incarnation: u64,
@@ -28,7 +28,7 @@ pub struct TestCollector {
 }
 
 impl TestCollector {
-    /// One that has submitted nothing yet.
+    /// Creates a collector that has submitted nothing yet.
     pub fn new(identity: Arc<Identity>, client: LedgerClient, network: Digest) -> Self {
         Self {
             identity,
@@ -41,10 +41,11 @@ impl TestCollector {
         }
     }
 
-    /// A new one, whose certificate its actor issues. It speaks to that actor's peer alone.
+    /// Issues a new collector certificate of `actor`, and returns a collector that submits only to that
+    /// actor's peer.
     ///
     /// # Errors
-    /// It cannot be issued.
+    /// The certificate cannot be issued.
     pub fn issued(network: &Network, members: &Members, actor: &str, name: &str) -> Result<Self> {
         let home = network.root().join(format!("{name}-{actor}"));
         let out = home.to_str().context("a path in UTF-8")?;
@@ -66,10 +67,10 @@ impl TestCollector {
         Ok(Self::new(Arc::new(identity), client, members.digest()))
     }
 
-    /// The same, going on where the ledger has it.
+    /// Makes this collector continue after its last batch on the ledger.
     ///
     /// # Errors
-    /// No peer says where that is.
+    /// No peer reports the last batch.
     pub async fn resumed(mut self) -> Result<Self> {
         let head = self.client.sender_head(None).await?;
         if head.incarnation > 0 {
@@ -79,17 +80,17 @@ impl TestCollector {
         Ok(self)
     }
 
-    /// Who it is.
+    /// Returns the member that the collector's certificate names.
     pub fn member(&self) -> Member {
         self.identity.certificate().member().clone()
     }
 
-    /// A call of `createEvent`; numbers the event.
+    /// Gives `event` the next sequence number, and wraps it in a `createEvent` call to the events contract.
     pub fn create_event(&mut self, event: Event) -> Call {
         self.create_event_with("eventdb", event)
     }
 
-    /// The same of another chaincode.
+    /// Like [`create_event`](Self::create_event), but calls the contract `chaincode`.
     pub fn create_event_with(&mut self, chaincode: &str, mut event: Event) -> Call {
         self.events += 1;
         event.sequence = self.events;
@@ -100,7 +101,8 @@ impl TestCollector {
         }
     }
 
-    /// The header of its next batch. The collector stands where it stood: see [`TestCollector::advance`].
+    /// Returns the header for the next batch. The batch number does not advance until
+    /// [`TestCollector::advance`] is called.
     pub fn header(&self, calls: &[Call]) -> BatchHeader {
         BatchHeader {
             network: self.network,
@@ -116,45 +118,45 @@ impl TestCollector {
         }
     }
 
-    /// Signs whatever it is given.
+    /// Signs a batch without checking that `header` matches `calls`.
     pub fn sign(&self, header: BatchHeader, calls: Vec<Call>) -> SignedBatch {
         SignedBatch::sign(header, calls, &*self.identity)
     }
 
-    /// Goes on after a batch.
+    /// Makes the next batch follow the batch with this header.
     pub fn advance(&mut self, header: &BatchHeader) {
         self.incarnation = header.incarnation;
         self.sequence = header.sequence;
         self.previous = header.digest();
     }
 
-    /// The next batch over calls; the one after will follow it.
+    /// Signs `calls` as the next batch, and advances the batch number.
     pub fn batch_of(&mut self, calls: Vec<Call>) -> SignedBatch {
         let header = self.header(&calls);
         self.advance(&header);
         self.sign(header, calls)
     }
 
-    /// The next batch over events.
+    /// Signs `events` as the next batch, and advances the batch number.
     pub fn batch(&mut self, events: Vec<Event>) -> SignedBatch {
         let calls = events.into_iter().map(|event| self.create_event(event)).collect();
         self.batch_of(calls)
     }
 
-    /// Canonical bytes of a batch, as they are submitted.
+    /// Encodes a batch as the envelope that is submitted to a peer.
     pub fn encode(batch: SignedBatch) -> Bytes {
         Envelope::Batch(batch).encode().into()
     }
 
-    /// Submits the next batch over events and waits until it is final.
+    /// Submits `events` as the next batch, and waits until the batch is final.
     ///
     /// # Errors
-    /// It is refused, or its outcome is unknown.
+    /// The batch is refused, or its outcome is unknown.
     pub async fn submit(&mut self, events: Vec<Event>) -> Result<wire::Final, ClientError> {
         self.submit_to("eventdb", events).await
     }
 
-    /// The same to another chaincode.
+    /// Like [`submit`](Self::submit), but calls the contract `chaincode`.
     ///
     /// # Errors
     /// As [`TestCollector::submit`].
@@ -172,11 +174,11 @@ impl TestCollector {
     }
 }
 
-/// Records an event with a chaincode, as the provider's collector of this number, which nobody else may be meanwhile. Waits until
-/// it is final.
+/// Submits an event to the contract `chaincode` as the provider's `collector-NUMBER`, and waits until the
+/// event is final. Nothing else may use that collector's identity meanwhile.
 ///
 /// # Panics
-/// It is refused, or rejected by the contract.
+/// A peer refuses the batch, or the contract rejects the event.
 pub fn record(network: &Network, number: usize, chaincode: &str, event: Event) {
     let members = Members::of(network).expect("its members");
     let submit = async {
@@ -185,7 +187,7 @@ pub fn record(network: &Network, number: usize, chaincode: &str, event: Event) {
         ensure!(done.codes.as_ref() == [0], "it has the codes {:?}", done.codes);
         anyhow::Ok(())
     };
-    // Also where the caller is in a runtime of its own.
+    // Use a separate thread, because `block_on` panics if the caller is already inside a Tokio runtime.
     let recorded = std::thread::scope(|scope| {
         let thread = scope.spawn(|| {
             let runtime = tokio::runtime::Runtime::new().expect("a runtime");

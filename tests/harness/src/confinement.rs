@@ -1,14 +1,15 @@
-//! A process with as little as a collector needs.
+//! Runs a process with only the privileges that a collector needs.
 
 use crate::engine_host::system;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::Path;
 use std::process::Command;
 
-/// `nobody`.
+/// The user id and group id of `nobody`.
 const USER: u32 = 65534;
-/// Of all that it sees only `$1` can be written, which is tried in `$3`; then it becomes a user in the socket's group `$2`,
-/// for good, and runs the rest.
+/// Makes every mount read-only except the directory `$1`, and checks that the directory `$3` cannot be
+/// written. Then runs the remaining arguments as `nobody`, with the extra group `$2` and no way to regain
+/// privileges.
 const SCRIPT: &str = r#"
 set -e
 mount --make-rprivate /
@@ -25,11 +26,11 @@ shift 3
 exec setpriv --reuid 65534 --regid 65534 --groups "$group" --no-new-privs --bounding-set=-all --inh-caps=-all "$@"
 "#;
 
-/// A command that becomes the one that it is given, as a user who owns `home` and may open `socket` by its group, on file
-/// systems of which only `spool` can be written. Needs root.
+/// Returns a wrapper command, to which the caller appends a program and its arguments. The program runs as
+/// `nobody`, who owns `home` and is in the group of `socket`. Only `spool` is writable. Needs root.
 ///
 /// # Panics
-/// Owner and permissions of the files cannot be changed.
+/// The files' owner or permissions cannot be changed.
 pub fn confined(home: &Path, spool: &Path, socket: &Path) -> Command {
     std::fs::create_dir_all(spool).expect("a spool");
     give_away(home, socket);
@@ -40,13 +41,14 @@ pub fn confined(home: &Path, spool: &Path, socket: &Path) -> Command {
     command
 }
 
-/// Makes `home` that user's, and lets it come there and to the socket. Needs root.
+/// Makes `nobody` the owner of `home`, and lets that user traverse the directories above `home` and `socket`.
+/// Needs root.
 ///
 /// # Panics
-/// Owner and permissions of the files cannot be changed.
+/// The files' owner or permissions cannot be changed.
 pub fn give_away(home: &Path, socket: &Path) {
     own(home);
-    // Only directories that tests have made.
+    // Change only directories that tests have created, which are inside the temporary directory.
     let ours = |path: &&Path| path.starts_with(std::env::temp_dir()) && **path != std::env::temp_dir();
     for path in home.ancestors().chain(socket.ancestors().skip(1)).filter(ours) {
         let mode = std::fs::metadata(path).expect("it is there").permissions().mode();

@@ -1,4 +1,4 @@
-//! A containerd of its own, without an engine above it.
+//! Runs a private containerd for a test, without Docker or Kubernetes on top.
 
 use crate::daemon::{Daemon, TIMEOUT, why_not};
 use crate::docker::skip;
@@ -10,25 +10,26 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Name of its image.
+/// The name of the test image.
 const IMAGE: &str = "docker.io/library/e2l-containerd:1";
-/// Namespace of its containers.
+/// The containerd namespace of the test's containers.
 const NAMESPACE: &str = "e2l";
-/// Namespace of a Docker Engine's containers, which are not read.
+/// The containerd namespace of Docker's containers, which collectors ignore.
 const DOCKERS: &str = "moby";
-/// How it is started.
+/// The shell command that starts containerd. `$1` is its directory.
 const COMMAND: &str = "containerd --config \"$1/config.toml\" --root \"$1/root\" --state \"$1/state\" \
     --address \"$1/containerd.sock\"";
-/// Without what waits for Kubernetes.
+/// containerd's settings. They disable the CRI plugin, which only Kubernetes needs.
 const CONFIGURATION: &str = "version = 2\ndisabled_plugins = [\"io.containerd.grpc.v1.cri\"]\n";
 
-/// Dropping it ends it and its containers.
+/// A private containerd. Dropping it kills containerd and its containers.
 pub struct ContainerdEngine {
     daemon: Daemon,
 }
 
 impl ContainerdEngine {
-    /// Starts one, with an image; `None` after counting `test` as skipped where this machine cannot have one.
+    /// Starts containerd and imports the test image. If this machine cannot run containerd, records `test` as
+    /// skipped and returns `None`.
     pub fn start(test: &str) -> Option<Self> {
         if let Some(reason) = why_not(&["containerd", "ctr", "runc"]) {
             skip(test, &reason);
@@ -44,7 +45,7 @@ impl ContainerdEngine {
         Some(engine)
     }
 
-    /// Creates a container with this id, as the ledger spells it.
+    /// Creates a container. `id` is its id on the ledger: `NAMESPACE/NAME`.
     pub fn create_as(&self, id: &str, labels: &[&str], command: &[&str]) {
         let labels: Vec<&str> = labels.iter().flat_map(|label| ["--label", *label]).collect();
         self.own(
@@ -58,7 +59,7 @@ impl ContainerdEngine {
         );
     }
 
-    /// Creates a container that is too large for containerd to send.
+    /// Creates a container with so many labels that its description exceeds containerd's message size limit.
     pub fn create_oversized(&self) {
         self.own(&["container", "create", IMAGE, "0", "/bin/sh"]);
         for round in 0..13 {
@@ -67,7 +68,7 @@ impl ContainerdEngine {
             let arguments = ["container", "label", "0"]
                 .into_iter()
                 .chain(labels.iter().map(String::as_str));
-            // The last answers are too large already.
+            // Ignore failures: in the last rounds, containerd's responses already exceed the size limit.
             self.try_ctr(NAMESPACE, &Vec::from_iter(arguments));
         }
         assert!(!self.try_ctr(NAMESPACE, &["container", "ls"]).status.success());
@@ -99,7 +100,7 @@ impl ContainerdEngine {
         self.ctr(NAMESPACE, arguments)
     }
 
-    /// Process and status of a container's task.
+    /// Returns the process id and status of a container's task (containerd's term for its running process).
     fn task(&self, id: &str) -> Option<(i64, String)> {
         let list = self.own(&["tasks", "ls"]);
         let mut lines = list
@@ -125,7 +126,7 @@ impl ContainerdEngine {
     }
 }
 
-/// Its id in its namespace.
+/// Converts a container's id on the ledger to its id in containerd, by removing the namespace.
 fn name(id: &str) -> &str {
     id.strip_prefix(NAMESPACE)
         .and_then(|id| id.strip_prefix('/'))
@@ -156,7 +157,8 @@ impl TestEngine for ContainerdEngine {
     }
 
     fn create(&self, labels: &[&str], command: &[&str]) -> String {
-        // The runtime keeps its containers under one directory, whoever asks it to run them.
+        // The id must be unique across tests, because all containerd instances share the container runtime's
+        // state directory.
         static CREATED: AtomicU64 = AtomicU64::new(0);
         let number = CREATED.fetch_add(1, Ordering::Relaxed);
         let id = format!("{NAMESPACE}/c{}-{number}", std::process::id());
@@ -166,7 +168,7 @@ impl TestEngine for ContainerdEngine {
 
     fn start(&self, id: &str) {
         if self.task(id).is_some() {
-            // It complains of the code that the task ended with.
+            // Ignore the result: `ctr` fails if the task had a non-zero exit code.
             self.try_ctr(NAMESPACE, &["tasks", "rm", name(id)]);
         }
         self.own(&["tasks", "start", "--detach", "--null-io", name(id)]);
@@ -228,7 +230,7 @@ impl TestEngine for ContainerdEngine {
         })
     }
 
-    /// A container as a Docker Engine would keep it.
+    /// Creates a container in Docker's namespace.
     fn do_something_else(&self) {
         self.import(DOCKERS);
         self.ctr(
@@ -247,7 +249,7 @@ impl TestEngine for ContainerdEngine {
     }
 }
 
-/// An archive as `docker save` makes them.
+/// Writes the test image to `image/docker.tar`, in the format of `docker save`.
 fn write_image(directory: &Path) {
     let root = directory.join("image");
     std::fs::create_dir(&root).expect("a directory");

@@ -1,4 +1,4 @@
-//! A daemon that can be killed and started again while what it started lives on.
+//! Runs a container engine's daemon so that it can be killed and restarted while its containers keep running.
 
 use crate::engine_host::system;
 use crate::network::wait_until;
@@ -10,11 +10,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// Longest wait for it to serve or to end.
+/// Longest wait for a daemon to start serving or to exit.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A program in a process tree, mounts and network of its own, whose first process starts it again when it has died, unless it
-/// is told not to. Dropping it ends everything in that tree.
+/// A daemon in its own PID, mount and network namespaces. The first process there is a shell that restarts
+/// the daemon when it dies, except after [`kill`](Self::kill). Dropping this value kills all processes in the
+/// namespaces.
 pub(crate) struct Daemon {
     directory: tempfile::TempDir,
     mark: &'static str,
@@ -22,8 +23,9 @@ pub(crate) struct Daemon {
 }
 
 impl Daemon {
-    /// Starts one. `prepare` fills its directory, which is `$1` in `command`, a line of shell; `mark` is part of its command
-    /// line, and of no other process that the tree's first one starts.
+    /// Starts a daemon with the shell command `command`, in which `$1` is a temporary directory that
+    /// `prepare` fills first. `mark` identifies the daemon's process: it must occur in the daemon's command
+    /// line, and in that of no other child of the supervising shell.
     pub(crate) fn start(mark: &'static str, command: &str, prepare: impl FnOnce(&Path)) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         prepare(directory.path());
@@ -33,20 +35,21 @@ impl Daemon {
             mark,
             tree,
         };
-        // Before, the tree has no first process, or one that does not see its own processes yet.
+        // Until the daemon runs, the namespaces may have no first process yet, or `/proc` may not be mounted
+        // in them.
         wait_until("it runs", TIMEOUT, || daemon.process());
         daemon
     }
 
-    /// Its directory.
+    /// Returns the daemon's temporary directory.
     pub(crate) fn path(&self) -> &Path {
         self.directory.path()
     }
 
-    /// Kills it, and nothing else; it is not started again yet.
+    /// Kills only the daemon's process. It stays down until [`go_on`](Self::go_on) is called.
     ///
     /// # Panics
-    /// It does not run.
+    /// The daemon is not running.
     pub(crate) fn kill(&self) {
         std::fs::write(self.hold(), "").expect("a file");
         let process = self.process().expect("it runs");
@@ -54,15 +57,15 @@ impl Daemon {
         wait_until("it is gone", TIMEOUT, || self.process().is_none().then_some(()));
     }
 
-    /// Lets it be started again.
+    /// Lets the supervising shell restart the daemon after [`kill`](Self::kill).
     ///
     /// # Panics
-    /// It was not killed.
+    /// The daemon was not killed.
     pub(crate) fn go_on(&self) {
         std::fs::remove_file(self.hold()).expect("it was killed");
     }
 
-    /// A command that sees the processes, mounts and network of the tree.
+    /// Returns a command that runs `program` in the daemon's PID, mount and network namespaces.
     pub(crate) fn inside(&self, program: &str) -> Command {
         let tree = self.first_process().expect("the tree runs");
         let mut command = system("nsenter");
@@ -77,7 +80,7 @@ impl Daemon {
         command
     }
 
-    /// Kills a process of the tree. `pid` is its number there.
+    /// Kills the process that has the id `pid` in the daemon's PID namespace.
     ///
     /// # Panics
     /// There is no such process.
@@ -94,7 +97,7 @@ impl Daemon {
         self.path().join("hold")
     }
 
-    /// The shell that starts it.
+    /// Returns the process id of the shell that starts and restarts the daemon.
     fn first_process(&self) -> Option<Pid> {
         children(Pid::from_raw(self.tree.id().cast_signed()))
             .first()
@@ -102,7 +105,7 @@ impl Daemon {
     }
 
     fn process(&self) -> Option<Pid> {
-        // That of a zombie is empty.
+        // A zombie's command line is empty, so a dead daemon never matches.
         let line = |pid: &Pid| std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
         let is_it = |pid: &Pid| {
             String::from_utf8_lossy(&line(pid))
@@ -123,7 +126,7 @@ impl Drop for Daemon {
                 .iter()
                 .for_each(|line| eprintln!("{line}"));
         }
-        // The first process of the tree goes, and with it the tree.
+        // This kills the first process of the PID namespace, and the kernel then kills all others in it.
         let _ = self.tree.kill();
         let _ = self.tree.wait();
     }
@@ -147,7 +150,7 @@ fn spawn(directory: &Path, command: &str) -> Child {
             "--pdeathsig",
             "KILL",
             "unshare",
-            // An engine would remove what another has set up.
+            // In a shared network namespace, one container engine would remove another's network setup.
             "--net",
             "--mount",
             "--pid",
@@ -163,7 +166,8 @@ fn spawn(directory: &Path, command: &str) -> Child {
         .expect("setpriv runs")
 }
 
-/// What this machine lacks for one; `programs` are those that it needs besides.
+/// Returns why this machine cannot run a [`Daemon`], or `None` if it can. `programs` are further programs
+/// that must be installed.
 pub(crate) fn why_not(programs: &[&str]) -> Option<String> {
     let own = std::fs::metadata("/proc/self").map(|process| process.uid());
     if own.ok() != Some(0) {

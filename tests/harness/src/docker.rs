@@ -4,10 +4,10 @@ use crate::image::image_archive;
 use std::io::Write;
 use std::process::Command;
 
-/// Counts a test that cannot run here; in CI (`E2L_REQUIRE_DOCKER=1`) that is a failure.
+/// Records that a test is skipped because it cannot run on this machine.
 ///
 /// # Panics
-/// The engine is required.
+/// `E2L_REQUIRE_DOCKER` is set, as in CI, where no test may be skipped.
 pub fn skip(test: &str, reason: &str) {
     assert!(
         std::env::var_os("E2L_REQUIRE_DOCKER").is_none(),
@@ -21,13 +21,14 @@ pub fn skip(test: &str, reason: &str) {
     }
 }
 
-/// An engine with an image that needs no registry; dropping it removes image and containers.
+/// The machine's Docker Engine, with a locally built test image. Dropping this value removes the image and
+/// its containers.
 pub struct Docker {
     image: String,
 }
 
 impl Docker {
-    /// The engine that is reachable, if one is.
+    /// Imports the test image into the machine's Docker Engine. Returns `None` if Docker does not answer.
     pub fn reachable() -> Option<Self> {
         let version = Command::new("docker")
             .args(["version", "--format", "{{.Server.Version}}"])
@@ -42,12 +43,12 @@ impl Docker {
         Some(docker)
     }
 
-    /// The image.
+    /// Returns the test image's name.
     pub fn image(&self) -> &str {
         &self.image
     }
 
-    /// Runs `docker`; it must succeed. Returns what it printed.
+    /// Runs `docker`, and returns its standard output. Panics if the command fails.
     pub fn run(&self, arguments: &[&str]) -> String {
         let output = Command::new("docker")
             .args(arguments)

@@ -1,4 +1,4 @@
-//! The command `docker` on an engine with Docker's interface.
+//! Runs the `docker` command against any container engine that has Docker's API.
 
 use crate::network::wait_until;
 use crate::test_engine::ContainerState;
@@ -11,13 +11,13 @@ use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// Longest wait for an engine to know what it did.
+/// Longest wait for a container engine to report a container's new state.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Names that were given.
+/// The number of renames so far, which makes each new container name unique.
 static RENAMED: AtomicU64 = AtomicU64::new(0);
 
-/// The command on one engine.
+/// The `docker` command for the container engine at `socket`.
 pub(crate) struct DockerCli<'a> {
     pub(crate) socket: &'a Path,
     pub(crate) image: &'a str,
@@ -60,14 +60,14 @@ impl DockerCli<'_> {
         });
     }
 
-    /// Makes it emit so many events as fast as it can: renames of a container.
+    /// Renames a container `times` times, so that the container engine emits a burst of events.
     ///
     /// # Panics
-    /// It refuses.
+    /// The container engine refuses a rename.
     pub(crate) fn rename_again_and_again(&self, id: &str, times: usize) {
         let mut stream = UnixStream::connect(self.socket).expect("the engine serves");
         for _ in 0..times {
-            // Another container may still have the last name of an earlier burst.
+            // Never reuse a name: another container may still have its last name from an earlier burst.
             let number = RENAMED.fetch_add(1, Ordering::Relaxed);
             let request = format!(
                 "POST /containers/{id}/rename?name=burst{number} HTTP/1.1\r\nHost: e\r\nContent-Length: 0\r\n\r\n"

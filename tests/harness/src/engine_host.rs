@@ -1,5 +1,5 @@
-//! A host with a container engine of its own: a Docker Engine that shares no network, name, process tree or
-//! mount with the machine's.
+//! A simulated host with its own Docker Engine. It shares no network, host name, processes or mounts with
+//! this machine.
 
 use crate::image::image_archive;
 use crate::recording::Recording;
@@ -10,26 +10,28 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-/// Longest wait for an engine to serve, or to end.
+/// Longest wait for a Docker Engine to start serving or to exit.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Longest time one `docker` command may take, seconds.
 const COMMAND_SECONDS: &str = "180";
 
-/// A namespace, an engine in it, and a directory for both. Dropping it ends the engine and all its containers,
-/// and removes the namespace.
+/// A simulated host: a network namespace, a Docker Engine in it, and a directory for their files. Dropping it
+/// stops Docker and all its containers, and removes the namespace.
 pub struct EngineHost {
     name: String,
     address: String,
     directory: PathBuf,
-    /// `unshare`; the engine is its only child, and the first process of its tree: with it goes everything.
+    /// The `unshare` process. Its only child is `dockerd`, the first process of a PID namespace, so all
+    /// containers die when `dockerd` does.
     engine: Option<Child>,
 }
 
 impl EngineHost {
-    /// A host on the bridge, at an address with its prefix's length, and its engine, which may not serve yet.
+    /// Creates a host on the network bridge `bridge`, and starts its Docker Engine without waiting until it
+    /// serves. `address` is in CIDR notation.
     ///
     /// # Errors
-    /// This machine does not let us: why.
+    /// A message that says why this machine cannot run the host.
     pub(crate) fn start(name: &str, bridge: &str, address: &str, directory: &Path) -> Result<Self, String> {
         std::fs::create_dir(directory).map_err(|error| error.to_string())?;
         let mut host = Self {
@@ -39,7 +41,7 @@ impl EngineHost {
             engine: None,
         };
         let cable = format!("{name}v");
-        // No default route: a registry is out of reach, and looking for an image there fails at once.
+        // The host gets no default route, so an attempt to pull an image from a registry fails immediately.
         for line in [
             format!("netns add {name}"),
             format!("link add {cable} type veth peer name eth0 netns {name}"),
@@ -55,10 +57,12 @@ impl EngineHost {
     }
 
     fn spawn_engine(&self) -> std::io::Result<Child> {
-        // The machine's configuration may set what the flags set, which the engine refuses.
+        // Use an empty settings file: `dockerd` refuses to start if the machine's file sets an option that a
+        // flag also sets.
         std::fs::write(self.directory.join("daemon.json"), "{}")?;
         let log = File::create(self.directory.join("log"))?;
-        // `ip netns exec` would hide the control groups. The engine ends with the test, however that ends.
+        // Use `nsenter`, because `ip netns exec` would hide the cgroups. `--pdeathsig` kills `dockerd` when
+        // the test ends, even by a crash.
         let script = "hostname \"$1\" && cd \"$2\" && exec nsenter --net=\"/run/netns/$1\" dockerd \
             --config-file \"$2/daemon.json\" --data-root \"$2/root\" --exec-root \"$2/exec\" \
             --pidfile \"$2/pid\" -H \"unix://$2/docker.sock\"";
@@ -88,10 +92,10 @@ impl EngineHost {
             .spawn()
     }
 
-    /// Waits until the engine serves.
+    /// Waits until the Docker Engine serves.
     ///
     /// # Errors
-    /// It ended, or does not serve in time: the end of its log.
+    /// Docker has exited, or does not serve in time. The message includes the last line of its log.
     pub(crate) fn wait_until_it_serves(&mut self) -> Result<(), String> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
@@ -114,22 +118,22 @@ impl EngineHost {
         log.lines().last().unwrap_or("it said nothing").to_owned()
     }
 
-    /// Its name, which is its node's in the Swarm.
+    /// Returns the host's name, which is also its node name in the Swarm.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Its address on the bridge.
+    /// Returns the host's IP address on the network bridge.
     pub fn address(&self) -> &str {
         &self.address
     }
 
-    /// The socket of its engine.
+    /// Returns the path of the socket of this host's Docker Engine.
     pub fn socket(&self) -> PathBuf {
         self.directory.join("docker.sock")
     }
 
-    /// The command `docker` on its engine.
+    /// Returns a `docker` command that talks to this host's Docker Engine.
     pub(crate) fn command(&self) -> Command {
         let mut command = Command::new("docker");
         command
@@ -138,7 +142,8 @@ impl EngineHost {
         command
     }
 
-    /// `bash` on this host. Its engine's socket is at the usual place there. What it starts ends with the engine.
+    /// Returns a command that runs `script` with `bash` on this host, where `/var/run/docker.sock` is the
+    /// host's own Docker socket. Processes that the script starts die with the host's Docker Engine.
     pub fn shell(&self, script: &str) -> Command {
         let mut command = system("nsenter");
         command.args([
@@ -159,7 +164,7 @@ impl EngineHost {
         command
     }
 
-    /// The engine's process, unless it has ended.
+    /// Returns the process id of `dockerd`, or an empty list if it has exited.
     fn engine_processes(&self) -> Vec<i32> {
         let id = self.engine.as_ref().map_or(0, Child::id);
         let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children"));
@@ -170,7 +175,7 @@ impl EngineHost {
             .collect()
     }
 
-    /// Runs `docker` on its engine, however that ends.
+    /// Runs `docker` against this host, without checking the exit status.
     fn docker(&self, arguments: &[&str]) -> Output {
         let docker = self.command();
         Command::new("timeout")
@@ -182,10 +187,10 @@ impl EngineHost {
             .expect("docker runs")
     }
 
-    /// Runs `docker` on its engine; it must succeed. Returns what it printed.
+    /// Runs `docker` against this host, and returns its standard output.
     ///
     /// # Panics
-    /// It does not succeed.
+    /// The command fails.
     pub fn run(&self, arguments: &[&str]) -> String {
         let output = self.docker(arguments);
         let errors = String::from_utf8_lossy(&output.stderr);
@@ -197,24 +202,24 @@ impl EngineHost {
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
 
-    /// Gives its engine an image of that name.
+    /// Imports the test image into this host's Docker Engine under the name `image`.
     pub(crate) fn import(&self, image: &str) {
         let root = tempfile::tempdir().expect("a temporary directory");
         let archive = image_archive(root.path());
         self.run(&["import", archive.to_str().expect("a path"), image]);
     }
 
-    /// Records what its engine emits, from the engine's start on.
+    /// Starts recording the events of this host's Docker Engine, including those since Docker started.
     pub fn record(&self) -> Recording {
         Recording::start(self.command(), &self.directory.join("recording.jsonl"))
     }
 
-    /// Number of its containers, running or not.
+    /// Returns the number of containers on this host, running or not.
     pub fn containers(&self) -> usize {
         self.run(&["ps", "-aq"]).lines().count()
     }
 
-    /// Asks the engine to end with its containers, so that it cleans up behind them.
+    /// Sends SIGTERM to the Docker Engine, so that it stops its containers and cleans up after them.
     pub(crate) fn ask_to_end(&self) {
         for engine in self.engine_processes() {
             let _ = kill(Pid::from_raw(engine), Signal::SIGTERM);
@@ -241,13 +246,13 @@ impl Drop for EngineHost {
             let _ = engine.kill();
             let _ = engine.wait();
         }
-        // The cable goes with the namespace. What is not there needs no removal.
+        // Deleting the namespace also deletes the veth pair. Ignore errors, because either may not exist.
         let _ = administer("ip", &format!("netns del {}", self.name));
         let _ = administer("ip", &format!("link del {}v", self.name));
     }
 }
 
-/// A command of the system's administrator; not every user's path leads to those.
+/// Returns a command whose `PATH` includes the `sbin` directories, which some users' `PATH` lacks.
 pub(crate) fn system(program: &str) -> Command {
     let path = std::env::var("PATH").unwrap_or_default();
     let mut command = Command::new(program);
@@ -255,10 +260,10 @@ pub(crate) fn system(program: &str) -> Command {
     command
 }
 
-/// Runs such a command.
+/// Runs a [`system`] command with the space-separated arguments in `line`.
 ///
 /// # Errors
-/// What it said.
+/// The command fails. The message includes its standard error.
 pub(crate) fn administer(program: &str, line: &str) -> Result<(), String> {
     let output = system(program)
         .args(line.split(' '))

@@ -1,4 +1,4 @@
-//! Events to submit.
+//! Builds events for tests to submit.
 
 use e2l_event::logs::Recording;
 use e2l_event::{Event, EventKind, Observation, made_up_id};
@@ -13,8 +13,8 @@ pub fn now_nano() -> i64 {
     i64::try_from(since.as_nanos()).expect("before the year 2262")
 }
 
-/// An event of a container of this name as an engine would emit it now; its id is [`made_up_id`] of the name. Its collector
-/// numbers it.
+/// Builds an event that happens now to the container with this name. The container's id is [`made_up_id`] of
+/// the name. The sequence number is 0 until a collector assigns one.
 pub fn event(container: &str, action: &str) -> Event {
     let now = now_nano();
     let attributes = [("image", "alpine:3.20"), ("name", container)];
@@ -36,7 +36,8 @@ pub fn event(container: &str, action: &str) -> Event {
     }
 }
 
-/// Name of the log with what the provider's `collector-1` has recorded of the container of this name.
+/// Returns the name of the events contract's log that holds a container's history, as recorded by the
+/// provider's `collector-1`. `container` is the container's name.
 pub fn log_of(container: &str) -> Vec<u8> {
     let history = Recording::Container {
         actor: "provider",

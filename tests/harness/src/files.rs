@@ -1,8 +1,9 @@
-//! Files of peers, for tests that keep older ones or edit copies.
+//! Copies peers' files, for tests that restore an older state or edit a copy.
 
 use std::path::Path;
 
-/// Copies a directory with all that is in it; `to` need not exist. Files may vanish meanwhile: a running peer merges and removes them.
+/// Copies a directory recursively; `to` need not exist. Files that vanish meanwhile are skipped, because a
+/// running peer compacts and deletes its database files.
 pub fn copy_dir(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {

@@ -1,21 +1,23 @@
-//! A host's clock that can be set, as a process sees it.
+//! Fakes the system clock of a child process.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-/// Preloaded into the process. Not libfaketime: it waits for the allocator while jemalloc waits for it.
+/// The source of a library that `LD_PRELOAD` loads into the process. libfaketime cannot be used, because it
+/// deadlocks with jemalloc.
 const SOURCE: &str = include_str!("host_clock.c");
 
-/// What a process that is started in [`HostClock::environment`] takes for its host's clock. Its steady clock goes on.
+/// A fake system clock for processes that are started with [`HostClock::environment`]. Their monotonic clock
+/// is not affected.
 pub struct HostClock {
     directory: tempfile::TempDir,
     setting: File,
 }
 
 impl HostClock {
-    /// One that is right.
+    /// Creates a clock that shows the true time.
     ///
     /// # Panics
     /// There is no C compiler.
@@ -37,14 +39,14 @@ impl HostClock {
         clock
     }
 
-    /// Sets it so many seconds ahead of the true time.
+    /// Sets the clock `seconds` ahead of the true time.
     pub fn set(&self, seconds: i64) {
-        // In place: the process has the file mapped.
+        // Overwrite the file in place, because the process has mapped it into memory.
         let written = self.setting.write_all_at(&seconds.to_ne_bytes(), 0);
         written.expect("it can be written");
     }
 
-    /// For the process.
+    /// Returns the environment variables that make a process use this clock.
     pub fn environment(&self) -> Vec<(&'static str, String)> {
         let ahead = self.directory.path().join("ahead");
         vec![

@@ -1,9 +1,9 @@
-//! An image that needs no registry.
+//! Builds a container image for tests locally, so that no registry is needed.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A label of the images of the Podman and containerd engines.
+/// The key and value of a label on the test images for Podman and containerd.
 pub const IMAGE_LABEL: (&str, &str) = ("vendor", "image");
 
 /// A static busybox, if one is installed.

@@ -1,27 +1,31 @@
-//! A real Kubernetes with one node, in namespaces of its own (`tests/harness/kubernetes/node.sh`).
+//! Runs a real single-node Kubernetes cluster in its own Linux namespaces
+//! (`tests/harness/kubernetes/node.sh`).
 
 use crate::{repository, said, succeed};
 use std::io::Write;
 use std::process::Command;
 use tempfile::TempDir;
 
-/// Dropping it ends all its processes, also those of [`shell`](Self::shell).
+/// A running Kubernetes node. Dropping it kills all its processes, including those started with
+/// [`shell`](Self::shell).
 pub struct KubernetesNode {
     directory: TempDir,
 }
 
 impl KubernetesNode {
-    /// The node's address. Only its own processes and pods can reach that.
+    /// The node's IP address, which only the node's own processes and pods can reach.
     pub const ADDRESS: &str = "10.77.0.1";
 
-    /// Starts it, with the image `localhost/busybox:1`. `None` after printing why Kubernetes cannot be installed here.
+    /// Starts the node, with the image `localhost/busybox:1`. If Kubernetes cannot be installed here, prints
+    /// why and returns `None`.
     pub fn start(test: &str) -> Option<Self> {
         let node = Self {
             directory: tempfile::tempdir_in("/var/tmp").expect("a temporary directory"),
         };
         let tools = node.script("tools").output().expect("bash runs");
         if !tools.status.success() {
-            // Not `skip`, which fails where Docker is required, and not `eprintln`, which the test runner hides.
+            // Write to stderr directly: `skip` would fail the test in CI, and the test runner hides
+            // `eprintln` output.
             let _ = writeln!(
                 std::io::stderr(),
                 "SKIPPED: {test}: Kubernetes cannot be installed: {}",
@@ -33,7 +37,8 @@ impl KubernetesNode {
         Some(node)
     }
 
-    /// A script that runs on the node, with `kubectl`, `helm` and `ctr`. It stops at the first error.
+    /// Returns a command that runs `script` on the node, where `kubectl`, `helm` and `ctr` are available. The
+    /// script stops at the first error.
     pub fn shell(&self, script: &str) -> Command {
         let mut command = self.script("exec");
         command.args(["bash", "-eo", "pipefail", "-c", script]);
@@ -50,7 +55,7 @@ impl KubernetesNode {
 
 impl Drop for KubernetesNode {
     fn drop(&mut self) {
-        // A failure here must not hide the test's own.
+        // Ignore errors, so that they do not hide the test's own failure.
         let _ = self.script("down").output();
     }
 }

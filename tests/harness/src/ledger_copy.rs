@@ -1,4 +1,4 @@
-//! Everything that one peer has.
+//! Downloads all blocks of one peer, so that tests can check and compare them.
 
 use crate::load::Receipt;
 use anyhow::{Context, Result, ensure};
@@ -8,24 +8,24 @@ use e2l_ledger::{Block, Canonical, Digest, ValidationCode};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::BTreeMap;
 
-/// Blocks read at once.
+/// The number of blocks that are fetched concurrently.
 const AT_ONCE: usize = 32;
 
 /// All blocks of a peer up to a height, byte for byte.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LedgerCopy {
-    /// Canonical bytes; block 1 first.
+    /// Each block's canonical encoding, starting with block 1.
     pub encoded: Vec<Bytes>,
-    /// The same, decoded.
+    /// The decoded blocks, starting with block 1.
     pub blocks: Vec<Block>,
 }
 
 impl LedgerCopy {
-    /// Reads blocks 1 to `height` from the peer of `client`, and checks that they form a chain from `genesis`
-    /// on.
+    /// Reads blocks 1 to `height` through `client`, and checks that they form a chain that starts at the
+    /// header digest `genesis`.
     ///
     /// # Errors
-    /// A block cannot be read, or does not fit.
+    /// A block cannot be read, is inconsistent, or does not follow the previous block.
     pub async fn read(client: &LedgerClient, genesis: Digest, height: u64) -> Result<Self> {
         let encoded: Vec<Bytes> = futures::stream::iter(1..=height)
             .map(|height| async move { Ok::<_, anyhow::Error>(client.block(height).await?.block) })
@@ -57,10 +57,10 @@ impl LedgerCopy {
         self.blocks.last().map(|block| block.header.state_root)
     }
 
-    /// Where each transaction is: height, index in its block, code.
+    /// Maps each transaction's id to its block height, its index in the block, and its validation code.
     ///
     /// # Errors
-    /// One is there twice.
+    /// A transaction occurs twice.
     pub fn transactions(&self) -> Result<BTreeMap<Digest, (u64, usize, ValidationCode)>> {
         let mut all = BTreeMap::new();
         for block in &self.blocks {
@@ -77,10 +77,11 @@ impl LedgerCopy {
         Ok(all)
     }
 
-    /// Checks that everything acknowledged is here, at the acknowledged place, valid, and once.
+    /// Checks that every transaction in `receipts` is valid, and occurs exactly once, at the position that
+    /// the peer acknowledged.
     ///
     /// # Errors
-    /// Names the first transaction that is not.
+    /// The error names the first transaction that fails the check.
     pub fn check_receipts(&self, receipts: &[Receipt]) -> Result<()> {
         let all = self.transactions()?;
         for receipt in receipts {

@@ -1,6 +1,6 @@
-//! Starts networks of real processes for the suites in `tests/`: the binaries a user runs, driven through the
-//! command line a user types ([`Network`]) or spoken to over the wire in their members' names ([`Members`]). A
-//! failed step ends the test with what the program said.
+//! Starts networks of real processes for the suites in `tests/`. A test drives the programs through the
+//! command line, as a user would ([`Network`]), or calls the peers over gRPC with the members' identities
+//! ([`Members`]). A failed step panics with the program's output.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod announce;

@@ -1,4 +1,4 @@
-//! Load that goes on through failures, as a collector's does.
+//! Generates load that continues through peer failures, as a real collector does.
 
 use crate::collector::TestCollector;
 use crate::events::event;
@@ -15,10 +15,10 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-/// Batches under way.
+/// The most batches that may be unanswered at once.
 const WINDOW: usize = 8;
 
-/// What a peer has acknowledged: these transactions are final at this place.
+/// A peer's acknowledgement that a batch's transactions are final, with their position in the ledger.
 #[derive(Debug, Clone)]
 pub struct Receipt {
     /// Ids of the batch's transactions, in order.
@@ -33,7 +33,7 @@ struct Unanswered {
     transactions: Vec<Digest>,
 }
 
-/// A collector under load in a task of its own.
+/// A simulated collector that keeps submitting batches in a background task.
 pub struct Load {
     stop: watch::Sender<bool>,
     acknowledged: watch::Receiver<usize>,
@@ -41,8 +41,8 @@ pub struct Load {
 }
 
 impl Load {
-    /// Submits batches of `events` events, a few at a time, until it is stopped or `batches` are
-    /// acknowledged. What is unanswered when a peer fails is sent again, byte for byte, to the next.
+    /// Submits batches of `events` events, a few at a time, until the load is stopped or `batches` batches
+    /// are acknowledged. If a peer fails, unanswered batches are resent unchanged to the next peer.
     pub fn start(collector: TestCollector, events: usize, batches: usize) -> Self {
         let (stop, stopped) = watch::channel(false);
         let (progress, acknowledged) = watch::channel(0);
@@ -66,7 +66,7 @@ impl Load {
     /// Waits until `more` further batches are acknowledged.
     ///
     /// # Errors
-    /// They are not in time, or the load has ended.
+    /// That takes too long, or the load ends first.
     pub async fn progress(&mut self, more: usize) -> Result<()> {
         let wanted = *self.acknowledged.borrow() + more;
         let reached = self.acknowledged.wait_for(|acknowledged| *acknowledged >= wanted);
@@ -125,7 +125,8 @@ impl Runner {
                 return Err(error).context(format!("{} makes no progress", self.collector.member()));
             }
             match error.downcast_ref::<ClientError>() {
-                // Everything after a batch that was sent back is sent back as a gap.
+                // After a peer refuses one batch, it refuses all later ones as a sequence gap. So send them
+                // again.
                 Some(ClientError::Refused {
                     reason: Reason::SequenceGap,
                     ..
@@ -138,7 +139,8 @@ impl Runner {
         Ok((self.collector, self.receipts))
     }
 
-    /// Makes a batch if there is room and more is wanted.
+    /// Creates the next batch, unless too many are unanswered or the load is finished. Returns whether it
+    /// created one.
     fn fill(&mut self) -> bool {
         if self.unanswered.len() >= WINDOW || self.made >= self.batches || *self.stopped.borrow() {
             return false;

@@ -1,5 +1,5 @@
-//! A peer with a valid certificate that forwards every read to an honest one and alters what comes back, and calls
-//! final what it tells nobody.
+//! A malicious peer with a valid certificate. It forwards reads to an honest peer and alters the answers. It
+//! reports submitted batches as final, but discards them.
 
 use crate::members::Members;
 use crate::stand_in::StandIn;
@@ -13,18 +13,20 @@ use std::sync::Arc;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Alters the canonical bytes of a proof, also of a value, a receipt, a block and then its proof, an event of a stream, or the answer to a
-/// query.
+/// A function that alters encoded data in a [`LyingPeer`]'s answers. It is called for each proof, state
+/// value, receipt, streamed event and query result. For a block, it is called first for the block and then
+/// for its proof.
 pub type Lie = Arc<dyn Fn(&mut Vec<u8>) + Send + Sync>;
 
-/// Stands in an actor's place, at its peer's address and with its peer's key. Dropping it ends it.
+/// A server that impersonates an actor's peer, with that peer's address and key, and alters its answers.
+/// Dropping it stops the server.
 pub struct LyingPeer {
     _server: StandIn,
 }
 
 impl LyingPeer {
-    /// In the place of an actor's peer, which must not run; knows the truth from `honest`'s peer. Outside of any
-    /// other runtime.
+    /// Starts the server in place of the peer of `actor`, which must not be running. The true answers come
+    /// from the peer of `honest`. Call this outside any Tokio runtime.
     ///
     /// # Errors
     /// The peer's identity or address cannot be used.
@@ -255,7 +257,7 @@ impl wire::ledger_server::Ledger for Lying {
             .changes
             .into_iter()
             .map(|change| self.alter(&change));
-        // A lie hides a change by clearing it.
+        // A `Lie` can hide a configuration change by emptying its bytes.
         let changes = altered.filter(|change| !change.is_empty()).collect();
         Ok(Response::new(wire::ConfigChangesReply { changes }))
     }
@@ -278,7 +280,8 @@ impl wire::ledger_server::Ledger for Lying {
         let key = e2l_ledger::StateKey::from_bytes(request.key.to_vec());
         let mut reply = self.truth.state_value(&key).await.map_err(failed)?;
         if request.newest {
-            // The newest value comes without a proof. If it is missing, the lie gets an empty value to alter.
+            // The newest value comes without a proof. If the key has no value, the `Lie` gets empty bytes to
+            // alter.
             reply.value = Some(self.alter(&reply.value.unwrap_or_default()));
         }
         Ok(Response::new(wire::GetStateReply {

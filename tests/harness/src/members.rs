@@ -1,4 +1,4 @@
-//! The members of a network, over the wire.
+//! Calls a test network's peers over gRPC, with its members' identities.
 
 use crate::collector::TestCollector;
 use crate::ledger_copy::LedgerCopy;
@@ -18,16 +18,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio_rustls::rustls::ClientConfig;
 
-/// How long a busy machine with two cores may take for what takes a healthy network a second.
+/// The timeout for steps that normally take a second. It allows for a busy machine with two cores.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How often a condition is looked at.
+/// The polling interval of [`eventually`].
 const TICK: Duration = Duration::from_millis(20);
 
-/// Looks until `look` gives a value, and returns it.
+/// Calls `look` repeatedly until it succeeds, and returns its value.
 ///
 /// # Errors
-/// It gave none within `max_wait`: says what was waited for and what the last look found instead.
+/// `look` has not succeeded within `max_wait`. The message includes `what` and the last error.
 pub async fn eventually<T, F>(what: &str, max_wait: Duration, mut look: impl FnMut() -> F) -> Result<T>
 where
     F: Future<Output = Result<T>>,
@@ -44,29 +44,30 @@ where
     }
 }
 
-/// Everyone's keys, and clients in their names. Of no use once the network's directory is gone.
+/// Loads the keys of a test network's members, and creates clients that authenticate as them. It needs the
+/// network's directory to exist.
 #[derive(Clone)]
 pub struct Members {
     root: PathBuf,
     genesis: Arc<GenesisFile>,
     config: Arc<InForce>,
-    /// What clients trust.
+    /// The configurations whose certificate authorities the clients trust.
     trusted: Arc<Anchor>,
 }
 
 impl Members {
-    /// The members of a network.
+    /// Opens the members of a network.
     ///
     /// # Errors
-    /// Its genesis cannot be read.
+    /// The network's genesis cannot be read.
     pub fn of(network: &Network) -> Result<Self> {
         Self::in_directory(network.root())
     }
 
-    /// The members of the network in a directory.
+    /// Opens the members of the network in the directory `root`.
     ///
     /// # Errors
-    /// Its genesis cannot be read.
+    /// The network's genesis cannot be read.
     pub fn in_directory(root: PathBuf) -> Result<Self> {
         let genesis: GenesisFile = serde_json::from_slice(&std::fs::read(root.join("genesis.json"))?)?;
         Ok(Self {
@@ -82,7 +83,7 @@ impl Members {
         &self.config
     }
 
-    /// What proofs are verified against.
+    /// Returns a new trust anchor for verifying proofs, which knows only the genesis.
     ///
     /// # Panics
     /// Not every actor has approved the genesis.
@@ -90,7 +91,7 @@ impl Members {
         Anchor::new(&self.genesis).expect("a genesis that holds")
     }
 
-    /// Hash of the genesis: what signatures name.
+    /// Returns the digest of the genesis, which identifies the network in signed messages.
     pub fn digest(&self) -> Digest {
         self.genesis.genesis.digest()
     }
@@ -105,37 +106,38 @@ impl Members {
         self.root.join("actors").join(actor).join(member)
     }
 
-    /// Where an actor's peer listens.
+    /// Returns the address of an actor's peer in the genesis.
     ///
     /// # Errors
-    /// There is none.
+    /// The actor has no peer in the genesis.
     pub fn address(&self, actor: &str) -> Result<String> {
         let known = self.config.actor(actor).and_then(|actor| actor.peer.as_ref());
         let peer = known.with_context(|| format!("actor {actor} has no peer"))?;
         Ok(peer.address.clone())
     }
 
-    /// A member's identity.
+    /// Loads a member's certificate and key.
     ///
     /// # Errors
-    /// There is none.
+    /// The files are missing or invalid.
     pub fn identity(&self, actor: &str, role: Role, name: &str) -> Result<Arc<Identity>> {
         let home = self.home(actor, name);
         let file = |end: &str| home.join(format!("{role}.{end}"));
         Ok(Arc::new(Identity::load(&file("pem"), &file("key"))?))
     }
 
-    /// The key with which an actor's peer signs headers.
+    /// Loads the key with which an actor's peer signs headers.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// The key file cannot be read.
     pub fn signing_key(&self, actor: &str) -> Result<SigningKey> {
         Ok(read_signing_key(
             &self.home(actor, "peer").join(SIGNING_KEY_FILE),
         )?)
     }
 
-    /// A quorum certificate for any header, as these actors of the genesis could make it together.
+    /// Signs any header with the signing keys of these founders, and returns the endorsements as a quorum
+    /// certificate.
     ///
     /// # Errors
     /// A key cannot be read.
@@ -150,7 +152,8 @@ impl Members {
         ))
     }
 
-    /// TLS in the name of an identity, of whatever network, towards the peers of this one.
+    /// Returns a TLS configuration that presents `identity` and trusts this network's peers. The identity may
+    /// belong to another network.
     ///
     /// # Errors
     /// TLS cannot use the identity.
@@ -158,15 +161,17 @@ impl Members {
         Ok(client_config(identity, self.trusted.clone(), ExpectedPeer::Any)?)
     }
 
-    /// Learns from an actor's peer how the configuration has changed: clients trust what it names from then on.
+    /// Fetches configuration changes from an actor's peer. Afterwards, clients trust the certificate
+    /// authorities of the new configuration.
     ///
     /// # Errors
-    /// It does not say, or does not prove it.
+    /// The peer does not answer, or its proofs are invalid.
     pub async fn learn(&self, actor: &str) -> Result<()> {
         self.learn_through(&self.reader(actor)?).await
     }
 
-    /// The same, through a client that is trusted already.
+    /// Like [`learn`](Self::learn), but fetches the changes through `client`, which must already be able to
+    /// connect.
     ///
     /// # Errors
     /// As [`Members::learn`].
@@ -175,8 +180,8 @@ impl Members {
         Ok(())
     }
 
-    /// A client in the name of an identity; asks the peer of `preferred` first and, while it is down, the
-    /// others.
+    /// Returns a client that authenticates as `identity`. It asks the peer of `preferred` first, and the
+    /// other peers while that one is down.
     ///
     /// # Errors
     /// TLS cannot use the identity.
@@ -190,7 +195,7 @@ impl Members {
         Ok(LedgerClient::new(peers, &self.tls(identity)?, options)?)
     }
 
-    /// A client of one peer alone, in the name of an identity.
+    /// Returns a client that authenticates as `identity`, and asks only the peer of `actor`.
     ///
     /// # Errors
     /// TLS cannot use the identity.
@@ -201,30 +206,33 @@ impl Members {
             .with_context(|| format!("actor {actor} has no peer"))
     }
 
-    /// The actor's client, which reads from that actor's peer alone.
+    /// Returns a client that authenticates as the actor's reader (role `client`), and asks only that actor's
+    /// peer.
     ///
     /// # Errors
-    /// Its identity cannot be read.
+    /// The reader's identity cannot be read.
     pub fn reader(&self, actor: &str) -> Result<LedgerClient> {
         self.only(&*self.identity(actor, Role::Client, "client")?, actor)
     }
 
-    /// The provider's collector of this number, which submits to `preferred`'s peer and, while that is down, to
-    /// the others. It must not have submitted before.
+    /// Returns a simulated collector with the identity of the provider's `collector-NUMBER`, which must not
+    /// have submitted before. It submits to the peer of `preferred`, and to the other peers while that one is
+    /// down.
     ///
     /// # Errors
-    /// Its identity cannot be read.
+    /// The collector's identity cannot be read.
     pub fn collector(&self, number: usize, preferred: &str) -> Result<TestCollector> {
         let identity = self.identity("provider", Role::Collector, &format!("collector-{number}"))?;
         let client = self.client(&identity, preferred)?;
         Ok(TestCollector::new(identity, client, self.digest()))
     }
 
-    /// Waits until the peers of `actors` stand at the same height, at least `height`, executed, final, and with
-    /// nothing waiting; returns it. Nothing may be submitted meanwhile.
+    /// Waits until the peers of `actors` are idle at one common height of at least `height`: every executed
+    /// block is final, and no envelope is waiting. Returns the common height. Nothing may be submitted
+    /// meanwhile.
     ///
     /// # Errors
-    /// They do not in time.
+    /// The peers do not get there in time.
     pub async fn settled(&self, actors: &[&str], height: u64) -> Result<u64> {
         let readers: Vec<_> = actors
             .iter()
@@ -250,11 +258,11 @@ impl Members {
         .await
     }
 
-    /// Settles, and checks that the peers of `actors` have the same ledger: the same bytes in every block, the
-    /// same state roots, no alarm. Returns it.
+    /// Waits until the peers of `actors` are [`settled`](Self::settled), and checks that they have identical
+    /// blocks and state roots, and no alarms. Returns the ledger.
     ///
     /// # Errors
-    /// They differ; says where.
+    /// A check fails. The message names the peer and the difference.
     pub async fn same_ledgers(&self, actors: &[&str], height: u64) -> Result<LedgerCopy> {
         let height = self.settled(actors, height).await?;
         let genesis = self.genesis.genesis.header().digest();
@@ -263,7 +271,8 @@ impl Members {
             let reader = self.reader(actor)?;
             let copy = LedgerCopy::read(&reader, genesis, height).await?;
             let status = reader.status().await?;
-            // That a liar was found, or a peer is away, is no alarm about the ledger.
+            // Ignore alarms about evidence against a member or about an absent peer: they do not indicate a
+            // wrong ledger.
             let alarms: Vec<_> = status
                 .alarms
                 .iter()
@@ -285,21 +294,21 @@ impl Members {
         first.context("no actor was named")
     }
 
-    /// All events that an actor's peer shows.
+    /// Returns all events that an actor's peer serves.
     ///
     /// # Errors
-    /// It does not answer.
+    /// The peer does not answer.
     pub async fn events(&self, actor: &str) -> Result<Vec<wire::LedgerEvent>> {
         let replies = self.reader(actor)?.events(wire::EventsRequest::default()).await?;
         let replies: Vec<wire::EventsReply> = replies.try_collect().await?;
         Ok(replies.into_iter().flat_map(|reply| reply.events).collect())
     }
 
-    /// What `getHistory` says at an actor's peer about the container of a name (see [`crate::event`]), as the provider's collector
-    /// of this number has recorded it.
+    /// Queries `getHistory` at an actor's peer for the events that the provider's `collector-NUMBER` has
+    /// recorded of a container. `container` is the name passed to [`crate::event`].
     ///
     /// # Errors
-    /// It does not answer.
+    /// The peer does not answer.
     pub async fn history(&self, actor: &str, container: &str, number: usize) -> Result<serde_json::Value> {
         let argument = serde_json::to_vec(&serde_json::json!({
             "id": made_up_id(container),

@@ -1,12 +1,12 @@
-//! What monitoring reads.
+//! Reads the daemons' HTTP endpoints for monitoring.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-/// Status and whole answer of a GET.
+/// Sends an HTTP GET, and returns the status code and the whole response, including headers.
 ///
 /// # Panics
-/// Nobody answers there.
+/// No server answers at `address`.
 pub fn http_get(address: &str, path: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(address).expect("it listens");
     write!(
@@ -20,10 +20,10 @@ pub fn http_get(address: &str, path: &str) -> (u16, String) {
     (status.parse().expect("a number"), answer)
 }
 
-/// The value of a metric, summed over its labels.
+/// Returns the value of the metric `name` in Prometheus text, summed over all label sets.
 ///
 /// # Panics
-/// It is not there.
+/// The text does not have the metric.
 pub fn metric(text: &str, name: &str) -> f64 {
     let lines = text
         .lines()

@@ -1,4 +1,4 @@
-//! A network of three actors, each peer a process.
+//! A test network of three actors, whose peers run as child processes.
 
 use crate::binaries::{binary, peer_binary};
 use crate::host_clock::HostClock;
@@ -15,14 +15,14 @@ use std::time::{Duration, Instant};
 
 const ACTORS: [&str; 3] = ["provider", "developer", "user"];
 
-/// What a peer says of itself.
+/// The status that a peer reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerView {
-    /// `leader`, `follower`, ...
+    /// The peer's Raft role, such as `leader` or `follower`.
     pub role: String,
     /// Final height.
     pub final_height: u64,
-    /// Transactions up to there.
+    /// The number of transactions up to the final height.
     pub transactions: u64,
     /// State root of the newest block.
     pub state_root: String,
@@ -37,10 +37,10 @@ pub fn process_memory(id: u32, field: &str) -> Option<u64> {
     Some(value.split_whitespace().next()?.parse::<u64>().ok()? << 10)
 }
 
-/// Polls until `condition` gives a value.
+/// Polls `condition` until it returns a value. `what` describes the condition in the panic message.
 ///
 /// # Panics
-/// It does not within the time.
+/// There is no value after `within`.
 pub fn wait_until<T>(what: &str, within: Duration, mut condition: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + within;
     loop {
@@ -52,14 +52,14 @@ pub fn wait_until<T>(what: &str, within: Duration, mut condition: impl FnMut() -
     }
 }
 
-/// Three actors on this machine. Dropping it kills what runs and removes the files.
+/// A test network of three actors on this machine. Dropping it kills the peers and removes the files.
 pub struct Network {
     directory: tempfile::TempDir,
     peers: BTreeMap<String, Child>,
 }
 
 impl Network {
-    /// Creates a network without files, which the test copies to [`root`](Self::root).
+    /// Creates a network without files. The test must put them into [`root`](Self::root).
     pub fn in_new_directory() -> Self {
         Self {
             directory: tempfile::tempdir().expect("a temporary directory"),
@@ -75,7 +75,7 @@ impl Network {
         self.wait_for_leader();
     }
 
-    /// Has an actor's peer listen elsewhere than the genesis says.
+    /// Makes an actor's peer listen at `address` instead of its address in the genesis.
     pub fn listen_at(&self, actor: &str, address: &str) {
         self.configure_peer(actor, |text| {
             let line = text.lines().find(|line| line.starts_with("listen = "));
@@ -83,7 +83,7 @@ impl Network {
         });
     }
 
-    /// Changes the text of a peer's configuration.
+    /// Rewrites the `peer.toml` of an actor's peer with `change`.
     pub fn configure_peer(&self, actor: &str, change: impl FnOnce(String) -> String) {
         let path = self.root().join("actors").join(actor).join("peer/peer.toml");
         let text = std::fs::read_to_string(&path).expect("a configuration");
@@ -113,28 +113,28 @@ impl Network {
         }
     }
 
-    /// Starts an actor's peer with arguments, and waits until it serves.
+    /// Starts an actor's peer with extra arguments, and waits until it serves.
     ///
     /// # Errors
-    /// It ends before; what it has logged since it was first started.
+    /// The peer exits first. The error is its whole log, including earlier runs.
     pub fn try_start_peer(&mut self, actor: &str, arguments: &[&str]) -> Result<(), String> {
         self.try_start_peer_in(actor, arguments, Vec::new())
     }
 
-    /// Starts an actor's peer on a host with this clock, and waits until it serves.
+    /// Starts an actor's peer with `clock` as its system clock, and waits until it serves.
     ///
     /// # Panics
-    /// It ends before.
+    /// The peer exits first.
     pub fn start_peer_with_clock(&mut self, actor: &str, clock: &HostClock) {
         if let Err(log) = self.try_start_peer_in(actor, &[], clock.environment()) {
             panic!("the peer of {actor} does not start:\n{log}");
         }
     }
 
-    /// Starts an actor's peer that logs elsewhere, and waits until it serves.
+    /// Starts an actor's peer with its log redirected to `log`, and waits until it serves.
     ///
     /// # Panics
-    /// It ends before.
+    /// The peer exits first.
     pub fn start_peer_logging_to(&mut self, actor: &str, log: Stdio) {
         let serves = self.run_peer(actor, &[], Vec::new(), log);
         assert!(serves, "the peer of {actor} does not start");
@@ -154,7 +154,7 @@ impl Network {
         Err(std::fs::read_to_string(path).unwrap_or_default())
     }
 
-    /// Returns true when the peer serves, and false if it ends before. Panics if it hangs.
+    /// Starts a peer. Returns true once it serves, or false if it exits first. Panics if it hangs.
     fn run_peer(
         &mut self,
         actor: &str,
@@ -198,13 +198,14 @@ impl Network {
         command.output().expect("e2l runs")
     }
 
-    /// The signing key in the directory of an actor's next peer.
+    /// Returns the path of the signing key for an actor's replacement peer.
     pub fn next_signing_key(&self, actor: &str) -> PathBuf {
         let next = self.root().join("actors").join(actor).join("next-peer");
         next.join(e2l_identity::SIGNING_KEY_FILE)
     }
 
-    /// Completes the next peer's directory, as docs/how-to/restore.md says, and puts it in the place of the replaced peer's.
+    /// Completes the directory of an actor's replacement peer, as docs/how-to/restore.md describes, and moves
+    /// it over the old peer's directory.
     pub fn replace_peer_files(&self, actor: &str, name: &str) {
         let home = self.root().join("actors").join(actor);
         let (old, new) = (home.join("peer"), home.join("next-peer"));
@@ -223,7 +224,8 @@ impl Network {
         std::fs::rename(new, old).expect("it can be moved");
     }
 
-    /// Replaces a founder's peer by one of this name at the same address. The old one is killed after the command, if it runs.
+    /// Replaces a founder's peer by a new peer called `name` at the same address, and starts the new peer. If
+    /// the old peer is running, it is killed after `e2l peer replace`.
     pub fn replace_and_start(&mut self, actor: &str, name: &str) {
         let address = crate::Members::of(self).and_then(|members| members.address(actor));
         assert_success(&self.replace_peer(actor, name, &address.expect("a founder")));
@@ -253,7 +255,7 @@ impl Network {
         std::fs::rename(data.join("ledger"), data.join("damaged/0-ledger")).expect("a ledger");
     }
 
-    /// Bytes of memory that an actor's peer has now.
+    /// Returns the resident memory of an actor's peer, in bytes.
     pub fn peer_memory(&self, actor: &str) -> u64 {
         process_memory(self.peer_process(actor), "VmRSS").expect("the peer runs")
     }
@@ -263,14 +265,14 @@ impl Network {
         self.peers.get(actor).expect("the peer runs").id()
     }
 
-    /// Ends an actor's peer as a power cut would.
+    /// Kills an actor's peer with SIGKILL, to simulate a crash.
     pub fn kill_peer(&mut self, actor: &str) {
         let mut child = self.peers.remove(actor).expect("the peer runs");
         child.kill().expect("it can be killed");
         child.wait().expect("it ends");
     }
 
-    /// Freezes an actor's peer with its connections open, or lets it run again.
+    /// Suspends an actor's peer with SIGSTOP, or resumes it if `frozen` is false. Its connections stay open.
     pub fn freeze_peer(&self, actor: &str, frozen: bool) {
         let signal = if frozen { Signal::SIGSTOP } else { Signal::SIGCONT };
         kill(Pid::from_raw(self.peers[actor].id().cast_signed()), signal).expect("it can be told");
@@ -295,12 +297,12 @@ impl Network {
         self.e2l_command(actor, arguments).output().expect("e2l runs")
     }
 
-    /// `e2l` for an actor, to be started.
+    /// Returns an `e2l` command for an actor, without running it.
     pub fn e2l_command(&self, actor: &str, arguments: &[&str]) -> Command {
         let mut command = Command::new(binary("e2l"));
         command.args(arguments).arg("--network").arg(self.root());
         command.args(["--actor", actor]);
-        // What it keeps goes with the network.
+        // Keep `e2l`'s cache in the network's directory, so that it is removed with the network.
         command.env("XDG_CACHE_HOME", self.root().join("cache"));
         command
     }
@@ -324,13 +326,14 @@ impl Network {
         serde_json::from_slice(&output.stdout).expect("JSON")
     }
 
-    /// The provider proposes with these arguments, and the others approve.
+    /// Passes a governance proposal: the provider runs `e2l` with `arguments` to propose it, and the other
+    /// actors approve.
     pub fn decide(&self, arguments: &[&str]) {
         let id = self.run(ACTORS[0], arguments);
         self.approve(&ACTORS[1..], &id);
     }
 
-    /// These actors approve a proposal in turn. Then the other peers get time to execute it.
+    /// Makes each of `actors` approve the governance proposal `id`, and then waits for all peers to catch up.
     pub fn approve(&self, actors: &[&str], id: &str) {
         for actor in actors {
             assert_eq!(self.run(actor, &["proposal", "approve", id]), id);
@@ -338,8 +341,9 @@ impl Network {
         self.let_peers_catch_up();
     }
 
-    /// Waits until each peer that answers has the highest final block. A change is final before the slowest peer has compiled its contract.
-    /// This gives up after 20 s without an error, because some tests cut a peer off.
+    /// Waits until every peer that answers has the highest final block. A configuration change can be final
+    /// before the slowest peer has compiled the new contract. Gives up silently after 20 s, because some
+    /// tests disconnect a peer.
     fn let_peers_catch_up(&self) {
         let final_heights = || {
             Vec::from_iter(
@@ -356,7 +360,8 @@ impl Network {
         }
     }
 
-    /// Puts a broken contract in force. Checks that the proposer and each approver are warned, and must skip the trial.
+    /// Deploys a broken contract. Checks that `e2l` first refuses to propose or approve it, because the
+    /// contract fails a trial call, and then overrides each refusal with `--allow=untried-contract`.
     pub fn deploy_broken(&self, component: &Path, name: &str) {
         let insist = |actor, arguments: &[&str]| {
             let refused = crate::said(&self.e2l(actor, arguments));
@@ -378,7 +383,8 @@ impl Network {
         self.let_peers_catch_up();
     }
 
-    /// What an actor's own peer says; `None` if there is no answer. If that peer refuses the actor's client, another peer may answer.
+    /// Returns the status of an actor's own peer, or `None` if there is no answer. If that peer refuses the
+    /// actor's client, the status may come from another peer.
     pub fn view(&self, actor: &str) -> Option<PeerView> {
         let output = self.e2l(actor, &["status", "peer", "-o", "json"]);
         if !output.status.success() {
@@ -395,7 +401,7 @@ impl Network {
         })
     }
 
-    /// Waits until a running peer leads, and names its actor.
+    /// Waits until a running peer is the leader, and returns its actor's name.
     pub fn wait_for_leader(&self) -> String {
         wait_until("a peer leads", Duration::from_secs(30), || {
             let mut running = self.peers.keys();
@@ -405,7 +411,8 @@ impl Network {
         })
     }
 
-    /// Waits until a height is final at every running peer. A write is answered before that.
+    /// Waits until `height` is final at every running peer. A write is acknowledged before all peers know
+    /// that it is final.
     pub fn wait_until_final(&self, height: u64) {
         for actor in self.peers.keys() {
             wait_until("the height is final everywhere", crate::TIMEOUT, || {
@@ -423,7 +430,7 @@ impl Network {
             || {
                 let views: Option<Vec<PeerView>> = self.peers.keys().map(|actor| self.view(actor)).collect();
                 let views = views?;
-                // Only a test that fails shows its output.
+                // Print the progress, which the test runner shows only if the test fails.
                 let counts = Vec::from_iter(views.iter().map(|view| (view.final_height, view.transactions)));
                 if shown.as_ref() != Some(&counts) {
                     println!(
@@ -440,7 +447,7 @@ impl Network {
         )
     }
 
-    /// Every event as an actor's peer has it, oldest first.
+    /// Returns all events from an actor's peer, oldest first.
     pub fn events(&self, actor: &str) -> Vec<Value> {
         let events = self.json(actor, &["events", "--limit", "1000000"]);
         events.as_array().expect("a list").clone()
@@ -453,27 +460,28 @@ impl Network {
             .join(format!("collector-{number}"))
     }
 
-    /// Changes the text of a collector's configuration.
+    /// Rewrites the `collector.toml` of the provider's `collector-NUMBER` with `change`.
     pub fn configure_collector(&self, number: usize, change: impl FnOnce(String) -> String) {
         let path = self.collector_home(number).join("collector.toml");
         let text = std::fs::read_to_string(&path).expect("a configuration");
         std::fs::write(&path, change(text)).expect("it can be written");
     }
 
-    /// Starts one of the provider's collectors.
+    /// Starts the provider's `collector-NUMBER`, and waits until it is ready.
     pub fn collector(&self, number: usize, arguments: &[&str]) -> Child {
         self.collector_in(number, arguments, Vec::new())
     }
 
-    /// The same, with environment variables.
+    /// Like [`collector`](Self::collector), with extra environment variables.
     pub fn collector_in(&self, number: usize, arguments: &[&str], environment: Vec<(&str, String)>) -> Child {
         let mut command = Command::new(binary("e2l-collector"));
         command.envs(environment);
         self.run_collector(number, command, arguments)
     }
 
-    /// The same, by a command that becomes the collector whose path and arguments it is given. The program is a copy in the
-    /// collector's directory: not every user may enter where it was built.
+    /// Like [`collector`](Self::collector), but through the wrapper `command`, to which the collector's path
+    /// and arguments are appended. The program is first copied to the collector's directory, because the
+    /// wrapper may switch to a user who cannot enter the build directory.
     pub fn collector_through(&self, number: usize, mut command: Command, arguments: &[&str]) -> Child {
         let program = self.collector_home(number).join("e2l-collector");
         std::fs::copy(binary("e2l-collector"), &program).expect("a copy");
@@ -503,7 +511,8 @@ impl Network {
             .stderr(log)
             .spawn()
             .expect("e2l-collector starts");
-        // Open as long as this program runs: no collector outlives a test that fails, and one that is waited for goes on.
+        // The collector exits when its standard input closes. Leak the pipe, so that it closes only when the
+        // test program exits, and not when `Child::wait` is called.
         std::mem::forget(child.stdin.take());
         child
     }
@@ -518,7 +527,8 @@ impl Network {
         child
     }
 
-    /// Sets what a collector invents: events a second (0: no bound) and how many.
+    /// Configures a collector's synthetic source to generate `count` events, at `rate` events per second. A
+    /// rate of 0 means no limit.
     pub fn configure_synthetic(&self, number: usize, rate: f64, count: u64) {
         let rate = if rate > 0.0 {
             format!("rate = {rate:.1}\n")
@@ -532,13 +542,13 @@ impl Network {
         });
     }
 
-    /// What an actor's peer logged.
+    /// Returns the log of an actor's peer.
     pub fn peer_log(&self, actor: &str) -> String {
         let path = self.root().join("actors").join(actor).join("peer/log");
         std::fs::read_to_string(path).unwrap_or_default()
     }
 
-    /// What a collector logged.
+    /// Returns the log of the provider's `collector-NUMBER`.
     pub fn collector_log(&self, number: usize) -> String {
         std::fs::read_to_string(self.collector_home(number).join("log")).unwrap_or_default()
     }
@@ -547,7 +557,7 @@ impl Network {
 impl Drop for Network {
     fn drop(&mut self) {
         for child in self.peers.values_mut() {
-            // A peer that has ended already needs no killing.
+            // This fails only if the peer has already exited.
             let _ = child.kill();
             let _ = child.wait();
         }
@@ -568,19 +578,20 @@ fn show_log(actor: &str, path: &Path) {
     }
 }
 
-/// Addresses on this machine that nobody uses now.
+/// Returns three loopback addresses with free ports.
 pub fn free_addresses() -> [String; 3] {
     free_ports().map(|port| format!("127.0.0.1:{port}"))
 }
 
-/// Ports that nobody uses now. They are below those that the kernel takes for outgoing connections: a peer that is started again must find its
-/// own still free.
+/// Returns free ports. They lie below the kernel's ephemeral ports, so no outgoing connection can occupy a
+/// peer's port while the peer restarts.
 pub fn free_ports<const COUNT: usize>() -> [u16; COUNT] {
-    // A port looks free while its peer is down, so tests that run side by side never get the same one.
+    // A port looks free while its peer is down. So remember every port returned, and never give it to another
+    // test.
     static GIVEN: std::sync::Mutex<std::collections::BTreeSet<u16>> =
         std::sync::Mutex::new(std::collections::BTreeSet::new());
     let mut given = GIVEN.lock().expect("no search has failed");
-    // `scripts/suites.sh` runs two test processes at once. Each has its own ports.
+    // `scripts/suites.sh` runs two test processes at once. Each gets its own range of ports.
     let range = match std::env::var("E2L_LANE").as_deref() {
         Ok("0") => 10_000..21_000,
         Ok("1") => 21_000..32_000,

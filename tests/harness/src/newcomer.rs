@@ -8,7 +8,7 @@ use std::fs::File;
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 
-/// The actor. Dropping it kills its peer.
+/// An actor that joins a network after the genesis. Dropping this value kills the actor's peer.
 pub struct Newcomer {
     name: String,
     directory: tempfile::TempDir,
@@ -16,7 +16,7 @@ pub struct Newcomer {
 }
 
 impl Newcomer {
-    /// Prepares an actor that is to join a network.
+    /// Runs `e2l network prepare` for an actor that will join `network`.
     pub fn of(network: &Network, name: &str, arguments: &[&str]) -> Self {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let [port] = free_ports();
@@ -44,18 +44,18 @@ impl Newcomer {
         self.directory.path().join("network/actors").join(&self.name)
     }
 
-    /// What the network's actors have to agree to.
+    /// Returns the path of the newcomer's public actor file, which the existing actors must approve.
     pub fn file(&self) -> String {
         let file = format!("network/{}.actor.json", self.name);
         self.directory.path().join(file).to_string_lossy().into_owned()
     }
 
-    /// The actor in that file.
+    /// Reads the actor's description from the [actor file](Self::file).
     pub fn actor(&self) -> NewActor {
         serde_json::from_value(self.content()["actor"].take()).expect("an actor")
     }
 
-    /// Puts another one there.
+    /// Replaces the actor's description in the [actor file](Self::file).
     pub fn set_actor(&self, actor: &NewActor) {
         let mut content = self.content();
         content["actor"] = serde_json::to_value(actor).expect("JSON");
@@ -66,7 +66,7 @@ impl Newcomer {
         serde_json::from_slice(&std::fs::read(self.file()).expect("a file")).expect("JSON")
     }
 
-    /// Starts its peer, which may wait for a long time before it serves.
+    /// Starts the newcomer's peer. Does not wait until the peer serves, which may take long.
     pub fn start_peer(&mut self) {
         let home = self.home().join("peer");
         let log = File::options()
@@ -85,18 +85,18 @@ impl Newcomer {
         self.peer = Some(child);
     }
 
-    /// Whether its peer has been started and has not ended.
+    /// Whether the newcomer's peer has been started and has not exited.
     pub fn is_running(&mut self) -> bool {
         let peer = self.peer.as_mut();
         peer.is_some_and(|child| matches!(child.try_wait(), Ok(None)))
     }
 
-    /// What its peer logged.
+    /// Returns the log of the newcomer's peer.
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.home().join("peer/log")).unwrap_or_default()
     }
 
-    /// Runs `e2l` for it.
+    /// Runs `e2l` as the newcomer.
     pub fn e2l(&self, arguments: &[&str]) -> Output {
         Command::new(binary("e2l"))
             .args(arguments)
@@ -106,7 +106,7 @@ impl Newcomer {
             .expect("e2l runs")
     }
 
-    /// The JSON that a command of its prints; `None` if it fails.
+    /// Runs `e2l -o json` as the newcomer, and parses the output. Returns `None` if the command fails.
     pub fn json(&self, arguments: &[&str]) -> Option<Value> {
         let output = self.e2l(&[arguments, &["-o", "json"]].concat());
         output
@@ -127,7 +127,7 @@ impl Drop for Newcomer {
             }
         }
         if let Some(child) = self.peer.as_mut() {
-            // One that has ended already needs no killing.
+            // This fails only if the peer has already exited.
             let _ = child.kill();
             let _ = child.wait();
         }

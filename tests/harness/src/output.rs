@@ -1,6 +1,6 @@
 use std::process::Output;
 
-/// All that a program has printed, standard output first.
+/// Returns a program's standard output, followed by its standard error.
 pub fn said(output: &Output) -> String {
     String::from_utf8_lossy(&[&output.stdout[..], &output.stderr[..]].concat()).into_owned()
 }
@@ -8,7 +8,7 @@ pub fn said(output: &Output) -> String {
 /// Runs a program, and returns its standard output, trimmed.
 ///
 /// # Panics
-/// It does not succeed.
+/// The program fails.
 pub fn succeed(command: &mut std::process::Command) -> String {
     let output = command
         .output()

@@ -1,4 +1,4 @@
-//! A Podman of its own, with a service on a socket.
+//! Runs a private Podman for a test, with its API service on a socket.
 
 use crate::daemon::{Daemon, TIMEOUT, why_not};
 use crate::docker::skip;
@@ -11,25 +11,27 @@ use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Name of its image.
+/// The name of the test image.
 const IMAGE: &str = "e2l-podman:1";
-/// How its service is started.
+/// The shell command that starts Podman's API service. `$1` is its directory.
 const COMMAND: &str = "CONTAINERS_CONF=\"$1/containers.conf\" podman --root \"$1/root\" --runroot \"$1/run\" \
     --tmpdir \"$1/tmp\" --storage-driver vfs --cgroup-manager cgroupfs --runtime runc --events-backend file \
     system service --time=0 \"unix://$1/podman.sock\"";
-/// Limits that it may set also where it may raise none, and a log that is soon too long.
+/// Podman's settings. The ulimits are low enough to work where Podman may not raise limits. The event log is
+/// small, so that it is soon rotated.
 const CONFIGURATION: &str = "[containers]\ndefault_ulimits = [\"nofile=1024:1024\", \"nproc=1024:1024\"]\n\
     [engine]\nruntime = \"runc\"\ncgroup_manager = \"cgroupfs\"\nevents_logger = \"file\"\n\
     events_logfile_max_size = \"30000\"\n";
 
-/// Dropping it ends its service and its containers.
+/// A private Podman. Dropping it kills the API service and the containers.
 pub struct PodmanEngine {
     daemon: Daemon,
     socket: PathBuf,
 }
 
 impl PodmanEngine {
-    /// Starts one, with an image; `None` after counting `test` as skipped where this machine cannot have one.
+    /// Starts Podman and imports the test image. If this machine cannot run Podman, records `test` as skipped
+    /// and returns `None`.
     pub fn start(test: &str) -> Option<Self> {
         if let Some(reason) = why_not(&["docker", "podman", "conmon", "runc"]) {
             skip(test, &reason);
@@ -50,7 +52,8 @@ impl PodmanEngine {
         Some(engine)
     }
 
-    /// Starts a workload whose restart hangs, and waits until Podman no longer tells its version.
+    /// Starts a container whose restart hangs Podman, and waits until Podman no longer answers version
+    /// requests.
     pub fn start_hanging_workload(&self) {
         let workload = "busybox mkfifo /etc/group /etc/passwd; sleep 2";
         self.cli().run(&[
@@ -71,7 +74,8 @@ impl PodmanEngine {
         });
     }
 
-    /// Appends half a line to its log of events, as a full disk does. Podman reads nothing behind such a line.
+    /// Appends half a line to Podman's event log, as a full disk would. Podman reads no events after such a
+    /// line.
     pub fn tear_log(&self) {
         let path = self.daemon.path().join("tmp/events/events.log");
         let mut log = std::fs::File::options().append(true).open(path).expect("a log");
@@ -92,7 +96,7 @@ impl PodmanEngine {
         ]);
     }
 
-    /// Starts a container with a health check that only `podman healthcheck run` runs.
+    /// Starts a container with a health check that has no timer, and runs only on `podman healthcheck run`.
     pub fn run_with_health_check(&self, name: &str) {
         let check = ["--health-cmd=exit 0", "--health-interval=disable"];
         self.podman(
@@ -105,10 +109,10 @@ impl PodmanEngine {
         );
     }
 
-    /// Runs `podman` on it.
+    /// Runs the `podman` command against this instance.
     ///
     /// # Panics
-    /// It does not succeed.
+    /// The command fails.
     pub fn podman(&self, arguments: &[&str]) {
         let mut command = self.daemon.inside("podman");
         command.arg(format!("--url=unix://{}", self.socket.display()));
@@ -188,7 +192,7 @@ impl TestEngine for PodmanEngine {
         self.cli().state(id)
     }
 
-    /// So much that its log is replaced by a shorter one.
+    /// Causes so many events that Podman rotates its event log.
     fn do_something_else(&self) {
         let id = self.cli().create(&[], &["/bin/sleep", "1"]);
         self.cli().rename_again_and_again(&id, 150);

@@ -1,4 +1,4 @@
-//! A container engine of its own that can be killed and started again while its containers live on.
+//! Runs a private Docker Engine that can be killed and restarted while its containers keep running.
 
 use crate::daemon::{Daemon, TIMEOUT, why_not};
 use crate::docker::skip;
@@ -10,27 +10,30 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-/// Name of its image.
+/// The name of the test image.
 const IMAGE: &str = "e2l-private:1";
 
-/// How it is started.
+/// The shell command that starts `dockerd`. `$1` is its directory.
 const COMMAND: &str = "dockerd --config-file \"$1/daemon.json\" --data-root \"$1/root\" --exec-root \"$1/exec\" \
     --pidfile \"$1/pid\" -H \"unix://$1/docker.sock\" --bridge=none --iptables=false --ip-masq=false";
 
-/// A Docker Engine without networks, in a process tree of its own. Dropping it ends everything in that tree.
+/// A private Docker Engine without container networking, in its own PID namespace. Dropping it kills Docker
+/// and its containers.
 pub struct PrivateEngine {
     daemon: Daemon,
 }
 
 impl PrivateEngine {
-    /// Starts one, with an image; `None` after counting `test` as skipped where this machine cannot have one.
+    /// Starts Docker and imports the test image. If this machine cannot run Docker, records `test` as skipped
+    /// and returns `None`.
     pub fn start(test: &str) -> Option<Self> {
         if let Some(reason) = why_not(&["docker", "dockerd"]) {
             skip(test, &reason);
             return None;
         }
         let daemon = Daemon::start("dockerd --config-file", COMMAND, |directory| {
-            // The machine's configuration may set what the flags set, which the engine refuses.
+            // Use an empty settings file: `dockerd` refuses to start if the machine's file sets an option
+            // that a flag also sets.
             std::fs::write(directory.join("daemon.json"), "{}").expect("a file");
         });
         let engine = Self { daemon };
@@ -41,30 +44,30 @@ impl PrivateEngine {
         Some(engine)
     }
 
-    /// The image, with `/bin/sh` and `/bin/sleep`.
+    /// Returns the name of the test image, which has `/bin/sh` and `/bin/sleep`.
     pub fn image(&self) -> &'static str {
         IMAGE
     }
 
-    /// Its socket.
+    /// Returns the path of this Docker Engine's socket.
     pub fn socket(&self) -> PathBuf {
         self.daemon.path().join("docker.sock")
     }
 
-    /// Runs `docker` on it, however that ends.
+    /// Runs `docker` against this Docker Engine, without checking the exit status.
     pub fn try_run(&self, arguments: &[&str]) -> Output {
         self.cli(&self.socket()).try_run(arguments)
     }
 
-    /// Runs `docker` on it; it must succeed. Returns what it printed.
+    /// Runs `docker` against this Docker Engine, and returns its standard output.
     ///
     /// # Panics
-    /// It does not succeed.
+    /// The command fails.
     pub fn run(&self, arguments: &[&str]) -> String {
         self.cli(&self.socket()).run(arguments)
     }
 
-    /// What it says of a container; `None` if there is none.
+    /// Returns the `State` object from `docker inspect`, or `None` if the container does not exist.
     pub fn inspect(&self, id: &str) -> Option<Value> {
         self.cli(&self.socket()).inspect(id, ".State")
     }
@@ -73,29 +76,29 @@ impl PrivateEngine {
         DockerCli { socket, image: IMAGE }
     }
 
-    /// Makes it emit so many events as fast as it can: renames of a container.
+    /// Renames a container `times` times, so that Docker emits a burst of events.
     ///
     /// # Panics
-    /// It refuses.
+    /// Docker refuses a rename.
     pub fn rename_again_and_again(&self, id: &str, times: usize) {
         self.cli(&self.socket()).rename_again_and_again(id, times);
     }
 
-    /// Kills the engine, and nothing else: its containers live on, and it is not started again yet.
+    /// Kills only `dockerd`; its containers keep running. It stays down until [`restart`](Self::restart).
     ///
     /// # Panics
-    /// It does not run.
+    /// Docker is not running.
     pub fn kill(&self) {
         self.daemon.kill();
     }
 
-    /// Starts it again, and waits until it serves.
+    /// Restarts Docker after [`kill`](Self::kill), and waits until it serves.
     pub fn restart(&self) {
         self.daemon.go_on();
         self.wait_until_it_serves();
     }
 
-    /// Kills a process of a container, behind the engine's back. `pid` is the engine's number for it.
+    /// Kills a container's process directly, bypassing Docker. `pid` is the process id that Docker reports.
     ///
     /// # Panics
     /// There is no such process.

@@ -1,4 +1,4 @@
-//! How long it takes until what is submitted is final.
+//! Measures the latency from submitting a batch until it is final.
 
 use crate::collector::TestCollector;
 use crate::events::event;
@@ -14,17 +14,18 @@ use std::time::{Duration, Instant};
 /// When a batch was submitted, and how long it took until it was final.
 pub type Latency = (Instant, Duration);
 
-/// Batches of one event that a collector of its own submits in a thread, one when the one before is final.
+/// A thread that measures latency with its own simulated collector. It submits batches of one event, each
+/// after the previous batch is final.
 pub struct Probe {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<Result<Vec<Latency>>>,
 }
 
 impl Probe {
-    /// Starts it at an actor's peer.
+    /// Starts submitting to an actor's peer.
     ///
     /// # Errors
-    /// The actor cannot issue its certificate.
+    /// The actor cannot issue the collector's certificate.
     pub fn start(network: &Network, actor: &str) -> Result<Self> {
         let home = network.root().join("probe");
         let out = home.to_str().context("a path in UTF-8")?;
@@ -68,7 +69,7 @@ impl Probe {
         Ok(Self { stop, thread })
     }
 
-    /// Ends it; returns all that it has seen.
+    /// Stops the probe, and returns all measured latencies.
     ///
     /// # Errors
     /// A batch was refused.
@@ -81,7 +82,7 @@ impl Probe {
     }
 }
 
-/// The latency that so many of a hundred stay below, of those submitted in a span.
+/// Returns a percentile of the latencies of the batches that were submitted between `from` and `to`.
 pub fn percentile(latencies: &[Latency], from: Instant, to: Instant, percent: usize) -> Duration {
     let within = latencies.iter().filter(|(at, _)| (from..to).contains(at));
     let mut sorted: Vec<Duration> = within.map(|(_, latency)| *latency).collect();

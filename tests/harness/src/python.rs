@@ -1,12 +1,12 @@
-//! The second implementations in Python.
+//! Runs the independent Python implementation of the specification, in `tests/conformance`.
 
 use std::path::Path;
 use std::process::Command;
 
-/// Runs a script of `tests/conformance` with the packages that it needs.
+/// Runs a script of `tests/conformance` with the packages that it needs. Returns its exit code and output.
 ///
 /// # Panics
-/// The packages cannot be had, or Python does not run.
+/// The packages cannot be installed, or Python does not run.
 pub fn run_python(script: &str, arguments: &[&Path]) -> (Option<i32>, String) {
     let root = crate::repository();
     let named = std::env::var("E2L_PYTHON").ok().filter(|path| !path.is_empty());

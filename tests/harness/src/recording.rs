@@ -1,19 +1,19 @@
-//! What an engine emits, by the engine's own command and no code of ours.
+//! Records a Docker Engine's events with `docker events`, independently of our collector.
 
 use serde_json::Value;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-/// `docker events` under way. Dropping it ends it.
+/// A running `docker events` command. Dropping this value kills the command.
 pub struct Recording {
     path: PathBuf,
     child: Child,
 }
 
 impl Recording {
-    /// Records into a file, with everything that the engine still has in its memory, so that it does not matter
-    /// when the stream is open.
+    /// Starts recording into a file. The recording includes all past events that Docker still has in memory,
+    /// so the caller need not wait until the stream is open.
     pub(crate) fn start(mut docker: Command, path: &Path) -> Self {
         let child = docker
             .args(["events", "--since", "1", "--format", "{{json .}}"])
@@ -50,7 +50,7 @@ impl Recording {
 
 impl Drop for Recording {
     fn drop(&mut self) {
-        // It has ended already when its engine has.
+        // This fails only if the command has already exited, as it does when Docker stops.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }

@@ -13,15 +13,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Stands in an actor's place, at its peer's address and with its peer's key, and refuses every batch for one
-/// reason. Dropping it ends it.
+/// A server that impersonates an actor's peer, with that peer's address and key, and refuses every batch for
+/// one reason. Dropping it stops the server.
 pub struct RefusingPeer {
     refused: Arc<AtomicU64>,
     _server: StandIn,
 }
 
 impl RefusingPeer {
-    /// In the place of an actor's peer, which must not run. Outside of any other runtime.
+    /// Starts the server in place of the peer of `actor`, which must not be running. Call this outside any
+    /// Tokio runtime.
     ///
     /// # Errors
     /// The peer's identity or address cannot be used.
@@ -35,7 +36,7 @@ impl RefusingPeer {
         Ok(Self { refused, _server })
     }
 
-    /// Batches that it has refused.
+    /// Returns the number of batches refused so far.
     pub fn refused(&self) -> u64 {
         self.refused.load(Ordering::SeqCst)
     }

@@ -1,4 +1,4 @@
-//! The line in front of a peer: it can be slow, long, and cut.
+//! A TCP proxy that simulates the network link to a peer, with limited bandwidth, latency and outages.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,39 +10,40 @@ use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
-/// Bytes that are passed on at once: a small message waits for one such piece of each large one.
+/// The most bytes that are forwarded in one chunk. A small message waits behind one such chunk of each large
+/// message.
 const PIECE: usize = 16 << 10;
-/// Bytes that wait in front of the line, as in a router; the rest waits at the sender.
+/// The size of the relay's receive buffer in bytes, like a router's queue. Further data waits at the sender.
 const BUFFER: u32 = 64 << 10;
 
-/// What a line is like.
+/// The latency and bandwidth of a simulated network link.
 #[derive(Debug, Clone, Copy)]
 pub struct Line {
-    /// How long a byte travels, each way.
+    /// The one-way latency.
     pub way: Duration,
-    /// Bytes a second, each way, of all connections together.
+    /// The bandwidth in bytes per second in each direction, shared by all connections.
     pub rate: u64,
 }
 
 impl Line {
-    /// As quick as this machine.
+    /// A link with no latency and practically unlimited bandwidth.
     pub const SHORT: Self = Self {
         way: Duration::ZERO,
         rate: 10 << 30,
     };
 
-    /// 10 Mbit/s, and 200 ms from a question to its answer.
+    /// A link with 10 Mbit/s and a round-trip time of 200 ms.
     pub const LONG: Self = Self {
         way: Duration::from_millis(100),
         rate: 1_250_000,
     };
 }
 
-/// One direction of a line. Pieces leave one after the other.
+/// One direction of a simulated link, which sends one chunk at a time.
 struct Direction {
     line: Line,
     free: Mutex<Instant>,
-    /// Bytes so far.
+    /// The number of bytes forwarded so far.
     passed: AtomicU64,
 }
 
@@ -55,7 +56,7 @@ impl Direction {
         }
     }
 
-    /// Waits until so many bytes have left; returns when they arrive.
+    /// Waits as long as sending `bytes` takes at the link's bandwidth. Returns the time at which they arrive.
     async fn pass(&self, bytes: usize) -> Instant {
         self.passed.fetch_add(bytes as u64, Ordering::Relaxed);
         let left = {
@@ -77,9 +78,9 @@ struct Shared {
     only: watch::Sender<Option<u32>>,
 }
 
-/// Passes connections on to an address over a line. Dropping it ends it.
+/// A TCP proxy that forwards connections over a simulated network link. Dropping it closes all connections.
 pub struct Relay {
-    /// Where it listens.
+    /// The address at which the relay listens.
     pub address: String,
     cut: watch::Sender<bool>,
     shared: Arc<Shared>,
@@ -87,10 +88,10 @@ pub struct Relay {
 }
 
 impl Relay {
-    /// A line to `target`, on a port of its own.
+    /// Starts a relay to the address `target` on a free port.
     ///
     /// # Panics
-    /// This machine has no port left.
+    /// No port is free.
     pub async fn to(target: String, line: Line) -> Self {
         let shared = Shared {
             there: Direction::of(line),
@@ -100,10 +101,10 @@ impl Relay {
         Self::over(Arc::new(shared), target)
     }
 
-    /// A relay to another target that shares this one's line.
+    /// Starts a relay to another target. Both relays share one simulated link and its bandwidth.
     ///
     /// # Panics
-    /// This machine has no port left.
+    /// No port is free.
     pub fn also_to(&self, target: String) -> Self {
         Self::over(self.shared.clone(), target)
     }
@@ -126,12 +127,12 @@ impl Relay {
         }
     }
 
-    /// Cuts what is connected and lets nothing through, or lets it through again.
+    /// If `cut` is true, closes all connections and drops new ones. If false, forwards connections again.
     pub fn cut(&self, cut: bool) {
         self.cut.send_replace(cut);
     }
 
-    /// Takes new connections only from the process with this id, like a firewall. `None` takes all.
+    /// Accepts new connections only from the process with this id, like a firewall. `None` accepts all.
     pub fn admit_only(&self, process: Option<u32>) {
         self.shared.only.send_replace(process);
     }
@@ -191,7 +192,7 @@ fn has_port(process: u32, port: u16) -> bool {
 }
 
 async fn connect(caller: TcpStream, target: &str, shared: &Shared) {
-    // A peer that does not listen yet is as good as a cut.
+    // If the peer is not listening yet, drop the caller's connection, as a cut link would.
     let Ok(callee) = TcpStream::connect(target).await else {
         return;
     };
@@ -207,7 +208,7 @@ async fn connect(caller: TcpStream, target: &str, shared: &Shared) {
     );
 }
 
-/// Carries bytes until one side has ended.
+/// Forwards bytes in one direction until either side closes the connection.
 async fn carry(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, direction: &Direction) {
     let (pieces, mut on_their_way) = mpsc::channel::<(Instant, Vec<u8>)>(1024);
     let reading = async move {

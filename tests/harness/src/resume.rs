@@ -11,7 +11,7 @@ pub struct ResumeFiles {
 }
 
 impl ResumeFiles {
-    /// Each signer reports on its stopped peer.
+    /// Runs `e2l network resume report` for each of `signers`, whose peers must be stopped.
     pub fn report(network: &Network, signers: &[&str]) -> Self {
         let files = Self {
             directory: tempfile::tempdir().expect("a temporary directory"),
@@ -24,7 +24,7 @@ impl ResumeFiles {
         files
     }
 
-    /// One signer signs, with all reports and these further arguments.
+    /// Runs `e2l network resume sign` for `actor`, with all signers' reports and the extra `arguments`.
     pub fn sign(&self, network: &Network, actor: &str, arguments: &[&str]) -> Output {
         let out = self.path("signed", actor);
         let mut command = network.e2l_command(actor, &["network", "resume", "sign", "--out", &out]);
@@ -32,9 +32,11 @@ impl ResumeFiles {
         command.output().expect("e2l runs")
     }
 
-    /// All sign with these arguments and finish. Then their peers start in turn, and elect a leader.
+    /// Runs `sign` with `arguments`, and then `finish`, for every signer. Then starts the signers' peers in
+    /// order, and waits for a leader.
     ///
-    /// A peer serves only when it has the base, so the first signer must have that block.
+    /// A peer serves only when it has the block from which the ledger resumes, so the first signer must have
+    /// that block.
     pub fn complete(self, network: &mut Network, arguments: &[&str]) {
         for actor in &self.signers {
             let signed = self.sign(network, actor, arguments);
@@ -67,7 +69,8 @@ impl Network {
         ResumeFiles::report(self, signers).complete(self, arguments);
     }
 
-    /// Kills an actor's peer, and deletes what no backup has: its data directory and its signing key.
+    /// Kills an actor's peer, and deletes its data directory and its signing key, as the loss of its disk
+    /// would. A backup contains neither.
     pub fn destroy_disk(&mut self, actor: &str) {
         self.kill_peer(actor);
         let key = self

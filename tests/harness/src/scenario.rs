@@ -14,7 +14,7 @@ const SECOND: i64 = 1_000_000_000;
 pub struct Scenario {
     /// The peers.
     pub network: Network,
-    /// Runs the collectors' calls.
+    /// The Tokio runtime for the collectors' calls.
     pub runtime: Runtime,
     /// The provider's `collector-1`.
     pub provider: TestCollector,
@@ -25,7 +25,7 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    /// Starts the default network. The provider's `collector-2` is left for the test.
+    /// Starts the default network. The provider's `collector-2` stays unused, so the test can run it.
     pub fn start() -> Self {
         Self::on(Network::start(2))
     }
@@ -42,7 +42,8 @@ impl Scenario {
         }
     }
 
-    /// Builds an event of `ago` seconds ago. `run` is the inspected start and end of its run, also in seconds ago.
+    /// Builds an event that happened `ago` seconds ago. `run` is the container's start and end time as an
+    /// inspection would report them, also in seconds ago.
     pub fn at(&self, container: &str, action: &str, ago: i64, run: (i64, Option<i64>)) -> Event {
         let nano = |ago: i64| self.now - ago * SECOND;
         Event {
@@ -58,7 +59,8 @@ impl Scenario {
         }
     }
 
-    /// Builds `create`, `start` and `die` of a container with half a CPU and 1 GiB. `from` and `to` are seconds ago.
+    /// Builds the `create`, `start` and `die` events of a container that is limited to half a CPU and 1 GiB.
+    /// It ran from `from` seconds ago until `to` seconds ago.
     pub fn life(&self, container: &str, from: i64, to: i64, labels: &[(&str, &str)]) -> Vec<Event> {
         let mut events = vec![
             self.at(container, "create", from, (from, None)),
@@ -80,7 +82,7 @@ impl Scenario {
         events
     }
 
-    /// Builds a report of the provider's collector, such as a heartbeat, of `ago` seconds ago.
+    /// Builds an event about the provider's collector itself, such as a heartbeat, dated `ago` seconds ago.
     pub fn report(&self, action: &str, ago: i64, attributes: &[(&str, &str)]) -> Event {
         Event {
             kind: EventKind::Collector,
@@ -104,7 +106,7 @@ impl Scenario {
         record(&self.network, &self.runtime, &mut self.user, events);
     }
 
-    /// Replaces the user's peer by one that tells this lie.
+    /// Replaces the user's peer by a [`LyingPeer`] that alters its answers with `lie`.
     pub fn with_liar(&mut self, lie: Lie) -> LyingPeer {
         if self.network.is_running("user") {
             self.network.stop_peer("user");

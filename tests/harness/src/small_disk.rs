@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A file system in memory. Dropping it removes it.
+/// A small tmpfs mount. Dropping this value unmounts it.
 pub struct SmallDisk {
     path: PathBuf,
 }

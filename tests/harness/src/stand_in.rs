@@ -12,14 +12,15 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use tonic::service::Routes;
 
-/// Serves until it is dropped. Its address is free from then on.
+/// A server that impersonates an actor's peer. Dropping it stops the server and frees its address.
 pub(crate) struct StandIn {
     listener: TcpListener,
     runtime: Option<Runtime>,
 }
 
 impl StandIn {
-    /// The actor's own peer must not run. Call it outside of any runtime; `routes` is called inside its own.
+    /// Starts the server in place of the peer of `actor`, which must not be running. Call this outside any
+    /// Tokio runtime. `routes` is called inside the server's own runtime.
     pub(crate) fn start(
         members: &Members,
         actor: &str,
@@ -51,7 +52,8 @@ impl Drop for StandIn {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_timeout(Duration::from_secs(10));
         }
-        // Closing is not enough: a process that another test is starting holds a copy of each descriptor until its `exec`.
+        // Shut the socket down, because closing it may not free the port: a process that another test has
+        // just forked holds a copy of each descriptor until its `exec`.
         let _ = SockRef::from(&self.listener).shutdown(Shutdown::Read);
     }
 }

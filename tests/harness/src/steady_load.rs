@@ -1,4 +1,4 @@
-//! Requests none of which may fail.
+//! Generates load in which no request may fail.
 
 use crate::collector::TestCollector;
 use crate::events::event;
@@ -9,11 +9,11 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-/// Events of one batch.
+/// The number of events in each batch.
 const EVENTS: usize = 10;
 
-/// One actor's requests at its own peer alone, one after the other, in a task: a batch, until it is final, then two reads.
-/// Nothing is asked again: whatever fails is an error in the end.
+/// A task that sends requests to one actor's peer, in rounds. Each round submits a batch, waits until it is
+/// final, and makes two reads. Nothing is retried: the first failure ends the task with an error.
 pub struct SteadyLoad {
     stop: watch::Sender<bool>,
     done: watch::Receiver<u64>,
@@ -21,10 +21,10 @@ pub struct SteadyLoad {
 }
 
 impl SteadyLoad {
-    /// Starts with a collector of its own, whose certificate the actor issues.
+    /// Starts the load with a new collector of `actor`.
     ///
     /// # Errors
-    /// It cannot be issued.
+    /// The collector's certificate cannot be issued.
     pub fn start(network: &Network, members: &Members, actor: &str) -> Result<Self> {
         let collector = TestCollector::issued(network, members, actor, "steady")?;
         let reader = members.reader(actor)?;
@@ -60,13 +60,13 @@ impl SteadyLoad {
         let reached = timeout(TIMEOUT, self.done.wait_for(|done| *done >= wanted)).await;
         match reached.map(|reached| reached.is_ok()) {
             Ok(true) => Ok(()),
-            // It has ended with an error.
+            // The task has ended, so return its error.
             Ok(false) => (&mut self.task).await?.map(|_| ()),
             Err(_) => anyhow::bail!("{} of {wanted} rounds in time", *self.done.borrow()),
         }
     }
 
-    /// Ends it, and says how many events it has brought to the ledger.
+    /// Stops the load, and returns the number of events that it has put on the ledger.
     ///
     /// # Errors
     /// The first request that failed.

@@ -1,4 +1,4 @@
-//! A Docker Swarm of hosts on this machine.
+//! A Docker Swarm of simulated hosts on this machine.
 
 use crate::docker::skip;
 use crate::engine_host::{EngineHost, administer, system};
@@ -8,13 +8,14 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// One at a time: its names come from the process's id, and a small machine has two cores.
+/// Allows only one Swarm at a time. Two would get the same names, which derive from the process id, and would
+/// overload a machine with two cores.
 static ONE: Mutex<()> = Mutex::new(());
 
-/// One manager and two workers, each with an engine of its own, on a bridge, without a registry. Dropping it
-/// removes everything.
+/// A Swarm of one manager and two workers. Each has its own Docker Engine; they share a network bridge, and
+/// have no registry. Dropping the Swarm removes everything.
 pub struct Swarm {
-    // In the order in which they must go.
+    // The fields are declared in the order in which they must be dropped.
     hosts: Vec<EngineHost>,
     _bridge: Bridge,
     image: String,
@@ -23,10 +24,10 @@ pub struct Swarm {
 }
 
 impl Swarm {
-    /// A Swarm; `None` after counting `test` as skipped where this machine cannot have one.
+    /// Starts a Swarm. If this machine cannot run one, records `test` as skipped and returns `None`.
     ///
     /// # Panics
-    /// The engines serve, and form no Swarm.
+    /// The Docker Engines start, but fail to form a Swarm.
     pub fn start(test: &str) -> Option<Self> {
         let one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
         match why_not().map_or_else(|| Self::hosts(one), Err) {
@@ -70,10 +71,10 @@ impl Swarm {
         Ok(())
     }
 
-    /// Starts one more host, has it prepared, and lets it join as a worker.
+    /// Starts one more host, calls `prepare` on it, and joins it to the Swarm as a worker.
     ///
     /// # Panics
-    /// Its engine does not start.
+    /// The new host's Docker Engine does not start.
     pub fn grow(&mut self, prepare: impl FnOnce(&EngineHost)) {
         let first = self.hosts.len();
         self.start_host()
@@ -90,7 +91,7 @@ impl Swarm {
         self.join(1);
     }
 
-    /// The hosts from this index on join as workers.
+    /// Joins `hosts[first..]` to the Swarm as workers.
     fn join(&self, first: usize) {
         let manager = self.manager();
         let token = manager.run(&["swarm", "join-token", "-q", "worker"]);
@@ -115,7 +116,7 @@ impl Swarm {
         &self.hosts[0]
     }
 
-    /// An image that every engine has.
+    /// Returns the name of the test image, which every host has.
     pub fn image(&self) -> &str {
         &self.image
     }
@@ -123,17 +124,19 @@ impl Swarm {
 
 impl Drop for Swarm {
     fn drop(&mut self) {
-        // All at once; each is waited for when it is dropped.
+        // Signal all hosts now, so that they stop in parallel. Each host waits for its Docker Engine when it
+        // is dropped.
         self.hosts.iter().for_each(EngineHost::ask_to_end);
     }
 }
 
-/// Name prefix of the bridge and the hosts. At most 11 letters: a network interface's name has 15.
+/// Returns the name prefix of the bridge and the hosts. It may have at most 11 characters, because suffixes
+/// are added and a network interface's name is limited to 15.
 fn name() -> String {
     format!("e2l{}", std::process::id())
 }
 
-/// A bridge that carries frames and has no address: another one with the same network is no neighbour.
+/// A Linux network bridge. It has no IP address, so several bridges can use the same subnet without conflict.
 struct Bridge {
     name: String,
 }
@@ -145,7 +148,7 @@ impl Bridge {
         };
         administer("ip", &format!("link add {name} type bridge"))?;
         administer("ip", &format!("link set {name} up"))?;
-        // Docker drops by default what the machine forwards, even between two ports of one bridge.
+        // By default Docker's firewall rules drop forwarded packets, even between two ports of one bridge.
         administer("iptables", &bridge.rule("-I"))?;
         Ok(bridge)
     }
@@ -158,13 +161,13 @@ impl Bridge {
 
 impl Drop for Bridge {
     fn drop(&mut self) {
-        // What is not there needs no removal.
+        // Ignore errors, because the rule or the bridge may not exist.
         let _ = administer("iptables", &self.rule("-D"));
         let _ = administer("ip", &format!("link del {}", self.name));
     }
 }
 
-/// What a Swarm lacks here.
+/// Returns why this machine cannot run a Swarm, or `None` if it can.
 fn why_not() -> Option<String> {
     let own = std::fs::metadata("/proc/self").map(|process| process.uid());
     if own.ok() != Some(0) {

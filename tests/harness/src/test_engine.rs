@@ -1,68 +1,71 @@
-//! What every container engine can be made to do, for tests that all sources must pass.
+//! A common interface to all container engines, for tests that every event source must pass.
 
-/// A container, as the engine's own inspection has it, as far as it goes.
+/// A container's state, as the container engine reports it. Fields that the container engine lacks are
+/// `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ContainerState {
-    /// Whether it has a process.
+    /// Whether the container is running or paused.
     pub alive: bool,
-    /// When it was started last, nanoseconds since the Unix epoch.
+    /// The time of the container's last start, in nanoseconds since the Unix epoch.
     pub started_nano: Option<i64>,
-    /// When it ended last, nanoseconds since the Unix epoch.
+    /// The time of the container's last exit, in nanoseconds since the Unix epoch.
     pub finished_nano: Option<i64>,
-    /// With which code; means nothing while it runs.
+    /// The last exit code. It is meaningless while the container runs.
     pub exit_code: Option<i64>,
 }
 
-/// An engine of the test's own. Containers are named by what the ledger calls them.
+/// A private container engine for one test. Containers are identified by their ids on the ledger.
 pub trait TestEngine {
-    /// The value of `--source`.
+    /// Returns the collector's `--source` value for this container engine.
     fn source(&self) -> String;
 
-    /// What it calls itself, and a part of its version.
+    /// Returns the name that the container engine reports, and a substring of its version.
     fn identity(&self) -> (&'static str, String);
 
-    /// Whether it tells a reader that was away what happened meanwhile.
+    /// Whether the container engine replays missed events to a client that reconnects.
     fn remembers(&self) -> bool;
 
-    /// Whether its containers live on when it is killed and started again.
+    /// Whether containers keep running when the container engine is killed and restarted.
     fn spares_containers(&self) -> bool;
 
-    /// Creates a container with labels, `name=value`, that runs a command.
+    /// Creates a container that runs `command`, and returns its id. Each label is `name=value`.
     fn create(&self, labels: &[&str], command: &[&str]) -> String;
 
-    /// Starts it; returns when its process runs.
+    /// Starts a container, and returns when its process runs.
     fn start(&self, id: &str);
 
-    /// Runs another process in it, which ends with this code. Its name is the container's own, where it can have one.
+    /// Runs an extra process in a container, which exits with `code`. If the container engine lets us name
+    /// the process, it gets the container's name.
     fn exec(&self, id: &str, code: u8);
 
-    /// Freezes it.
+    /// Pauses a container.
     fn pause(&self, id: &str);
 
-    /// Lets it go on.
+    /// Resumes a paused container.
     fn unpause(&self, id: &str);
 
-    /// Kills its process, and waits until the engine knows.
+    /// Kills a container's process, and waits until the container engine reports the exit.
     fn end(&self, id: &str);
 
-    /// Its process, as the engine numbers it.
+    /// Returns a container's process id, as the container engine reports it.
     fn process_of(&self, id: &str) -> i64;
 
-    /// Kills a process behind the engine's back.
+    /// Kills a process directly, bypassing the container engine.
     fn kill_process(&self, process: i64);
 
-    /// Removes it, dead or never started.
+    /// Removes a container that has exited or was never started.
     fn remove(&self, id: &str);
 
-    /// What it does; `None` if there is none.
+    /// Returns a container's state, or `None` if the container does not exist.
     fn state(&self, id: &str) -> Option<ContainerState>;
 
-    /// Does what is none of the collector's business.
+    /// Causes activity in the container engine that is unrelated to the test's containers, and must not
+    /// disturb the collector.
     fn do_something_else(&self) {}
 
-    /// Kills the engine.
+    /// Kills the container engine.
     fn kill(&self);
 
-    /// Starts it again, and waits until it serves.
+    /// Restarts the container engine, and waits until it serves.
     fn restart(&self);
 }

@@ -1,4 +1,4 @@
-//! A container engine behind TLS, which asks for the caller's certificate.
+//! Puts a container engine behind a TLS proxy that requires a client certificate.
 
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair, SanType};
 use std::net::Ipv4Addr;
@@ -14,14 +14,14 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::{RootCertStore, ServerConfig};
 
-/// Passes on what comes over TLS to an engine's socket, as long as it lives.
+/// A proxy that forwards TLS connections to a container engine's Unix socket, until it is dropped.
 pub struct TlsEngine {
     address: String,
     certificates: tempfile::TempDir,
     _runtime: Runtime,
 }
 
-/// An authority and the two whom it certifies.
+/// A certificate authority for the proxy and its client.
 struct Authority {
     certificate: String,
     issuer: Issuer<'static, KeyPair>,
@@ -49,7 +49,7 @@ impl Authority {
 }
 
 impl TlsEngine {
-    /// In front of the engine at a socket.
+    /// Starts a proxy in front of the container engine at `socket`.
     pub fn before(socket: &Path) -> Self {
         let authority = Authority::new();
         let certificates = tempfile::tempdir().expect("a directory");
@@ -79,12 +79,13 @@ impl TlsEngine {
         }
     }
 
-    /// For a process that is to use it, as for Docker's own client.
+    /// Returns the environment variables with which a Docker client connects through this proxy.
     pub fn environment(&self) -> Vec<(&'static str, String)> {
         self.environment_with(self.certificates.path())
     }
 
-    /// For one that trusts another's authority.
+    /// Like [`environment`](Self::environment), but with the certificates of `other`, so the client trusts
+    /// the wrong certificate authority.
     pub fn environment_of_a_stranger(&self, other: &Self) -> Vec<(&'static str, String)> {
         self.environment_with(other.certificates.path())
     }
@@ -116,7 +117,8 @@ fn server(authority: &Authority) -> ServerConfig {
         .expect("a configuration")
 }
 
-/// A caller without a certificate, and an engine that is away, end the connection.
+/// Forwards one connection. Closes it if the client has no valid certificate, or the container engine is
+/// down.
 async fn pass_on(acceptor: TlsAcceptor, stream: TcpStream, socket: PathBuf) {
     let (Ok(mut caller), Ok(mut engine)) = (acceptor.accept(stream).await, UnixStream::connect(socket).await)
     else {

@@ -1,4 +1,5 @@
-//! A SPIFFE agent: serves the Workload API on a Unix socket, and issues what the test tells it.
+//! A fake SPIFFE agent. It serves the Workload API on a Unix socket, and hands out the identities that the
+//! test provides.
 
 use anyhow::{Context, Result};
 use futures::StreamExt;
@@ -22,7 +23,7 @@ mod wire {
 use wire::spiffe_workload_api_server::{SpiffeWorkloadApi, SpiffeWorkloadApiServer};
 use wire::{X509svid, X509svidRequest, X509svidResponse};
 
-/// An authority that an agent issues from.
+/// A certificate authority that issues SPIFFE identities for a [`WorkloadAgent`].
 pub struct AgentAuthority {
     issuer: Issuer<'static, KeyPair>,
     der: Vec<u8>,
@@ -30,7 +31,7 @@ pub struct AgentAuthority {
 }
 
 impl AgentAuthority {
-    /// One with a P-256 key, as SPIRE's has.
+    /// Creates an authority with a P-256 key, as SPIRE does.
     ///
     /// # Errors
     /// There is no randomness.
@@ -49,10 +50,11 @@ impl AgentAuthority {
         })
     }
 
-    /// An actor's own one, as `e2l network init` has made it: ca.pem and ca.key in a directory.
+    /// Loads an actor's own authority from the `ca.pem` and `ca.key` that `e2l network init` has written to
+    /// `directory`.
     ///
     /// # Errors
-    /// It is not there.
+    /// The files are missing or invalid.
     pub fn of_actor(actor: &str, directory: &Path) -> Result<Self> {
         let key = KeyPair::from_pem(&std::fs::read_to_string(directory.join("ca.key"))?)?;
         let mut params = CertificateParams::default();
@@ -69,15 +71,16 @@ impl AgentAuthority {
         })
     }
 
-    /// Its certificate.
+    /// Returns the authority's certificate as PEM.
     pub fn pem(&self) -> &str {
         &self.pem
     }
 
-    /// Issues an identity with a P-256 key that holds for an hour; its last name is the CommonName too.
+    /// Issues an identity with a P-256 key, valid for an hour. The last path segment of `spiffe_id` becomes
+    /// the CommonName.
     ///
     /// # Errors
-    /// The id is none.
+    /// `spiffe_id` cannot be encoded in a certificate.
     pub fn issue(&self, spiffe_id: &str) -> Result<Svid> {
         let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
         let mut params = CertificateParams::default();
@@ -114,7 +117,7 @@ impl AgentAuthority {
     }
 }
 
-/// What an agent gives a process.
+/// An X.509 SVID: a SPIFFE id with its certificate, its key and its authority's certificate.
 #[derive(Debug, Clone)]
 pub struct Svid {
     id: String,
@@ -124,13 +127,13 @@ pub struct Svid {
 }
 
 impl Svid {
-    /// DER bytes of its certificate.
+    /// Returns the certificate as DER.
     pub fn certificate(&self) -> &[u8] {
         &self.certificate
     }
 }
 
-/// The agent. Dropping it closes its socket.
+/// A fake SPIFFE agent. Dropping it closes its socket.
 pub struct WorkloadAgent {
     socket: PathBuf,
     svids: watch::Sender<Vec<Svid>>,
@@ -147,7 +150,7 @@ impl SpiffeWorkloadApi for Service {
         &self,
         request: Request<X509svidRequest>,
     ) -> Result<Response<Self::FetchX509SVIDStream>, Status> {
-        // The standard's guard against requests that others have been tricked into.
+        // The SPIFFE standard requires this header, as a defence against server-side request forgery.
         if request.metadata().get("workload.spiffe.io").is_none() {
             return Err(Status::invalid_argument(
                 "the header workload.spiffe.io is missing",
@@ -174,7 +177,7 @@ impl SpiffeWorkloadApi for Service {
 }
 
 impl WorkloadAgent {
-    /// Listens on a socket, and has nothing to give yet.
+    /// Starts an agent on `socket`. It has no identities until [`give`](Self::give) is called.
     ///
     /// # Errors
     /// The socket cannot be made.
@@ -194,12 +197,12 @@ impl WorkloadAgent {
         })
     }
 
-    /// As a configuration names it.
+    /// Returns the agent's `unix://` address, as a settings file needs it.
     pub fn endpoint(&self) -> String {
         format!("unix://{}", self.socket.display())
     }
 
-    /// Gives these from now on, to those that are connected too.
+    /// Replaces the identities that the agent serves. Connected clients receive the new ones too.
     pub fn give(&self, svids: Vec<Svid>) {
         self.svids.send_replace(svids);
     }
@@ -208,7 +211,7 @@ impl WorkloadAgent {
 impl Drop for WorkloadAgent {
     fn drop(&mut self) {
         self.serving.abort();
-        // It is gone with its directory in any case.
+        // Ignore errors: the socket is removed with its directory anyway.
         let _ = std::fs::remove_file(&self.socket);
     }
 }

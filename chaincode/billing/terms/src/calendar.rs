@@ -6,8 +6,8 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use std::ops::Range;
 
-/// A time zone, given by its POSIX rule. It needs no time zone database, so every machine and every release
-/// computes the same.
+/// A time zone, given by its POSIX rule. The rule needs no time zone database, so every machine and every
+/// release computes the same days and months.
 #[derive(Debug, Clone)]
 pub struct Calendar(TimeZone);
 

@@ -9,14 +9,15 @@ use std::collections::BTreeSet;
 
 /// Maximum number of [`Extra`] amounts in a statement.
 const MAX_EXTRAS: usize = 100;
-/// Maximum number of a tariff's statements, and of its versions. All of them share one state value.
+/// Maximum number of a tariff's statements, and of its versions. It bounds the tariff's [`Exchange`], which
+/// the contract stores as a single value.
 const MAX_OF_TARIFF: usize = 1000;
 /// Highest line number that can be disputed.
 const MAX_LINE: u32 = 100_000;
 /// Maximum number of open disputes in one statement.
 const MAX_DISPUTES: usize = 100;
-/// Once a tariff has this many open disputes, each further statement can get only one. This bounds the state
-/// value that issuer and customer share.
+/// Once a tariff has this many open disputes, only a statement without an open dispute can get a new one.
+/// This bounds the size of the stored [`Exchange`].
 const MAX_DISPUTES_OF_TARIFF: usize = 300;
 
 /// The status of one version of a tariff.
@@ -124,7 +125,8 @@ impl Exchange {
         }
     }
 
-    /// Checks that the actor may send this kind of message, and returns its side.
+    /// Checks that the actor may send this kind of message. Returns whether the actor is issuer, customer or
+    /// both.
     fn side_of(&self, actor: &str, message: &Message) -> Result<Side, Refused> {
         let (issuer, customer) = (&message.issuer, &self.customer);
         let (is_issuer, is_customer) = (actor == issuer, actor == customer);
@@ -307,7 +309,8 @@ impl Exchange {
         if issued.height >= place.height || issued.until_nano > place.time_nano {
             return Err("a statement is about what is on the ledger already".to_owned());
         }
-        // Otherwise the next statement would "correct" what was billed already, and bill it again.
+        // A statement computed from fewer blocks than its predecessor would miss usage that was billed
+        // already. The next statement would then bill that usage again, as a correction.
         let before = self.statements.iter().rfind(|statement| !statement.is_cancelled);
         if before.is_some_and(|before| issued.height < before.height) {
             return Err("a statement's height must not be below that of the one before".to_owned());

@@ -8,7 +8,8 @@ use std::fmt;
 /// Maximum number of exclusions that each side of a tariff can request at one time.
 const MAX_WANTED: usize = 32;
 
-/// The events that some collectors have recorded in a range of blocks.
+/// A set of events to leave out of statements: those that the named collectors have recorded in a range of
+/// blocks.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Exclusion {
@@ -54,8 +55,8 @@ impl Exclusion {
     }
 }
 
-/// The exclusions that each side of a tariff has requested. Either side can end an exclusion alone, so one
-/// that was made with a stolen key is not binding.
+/// The exclusions that the issuer and the customer have requested. Each of them can end an exclusion alone,
+/// so nobody stays bound by a request that was made with a stolen key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exclusions {
     /// The exclusions that the issuer has requested.

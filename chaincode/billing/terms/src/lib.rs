@@ -44,8 +44,8 @@ pub const MAX_UNANSWERED: u32 = 16;
 pub const MAX_OPEN_VERSIONS: usize = 8;
 /// Maximum size of a message, in bytes. It protects the customer, who must read every message.
 pub const MAX_MESSAGE: usize = 64 << 10;
-/// Maximum bytes of messages that each side may send about one tariff. Every statement file contains all of
-/// the tariff's messages, so neither side may inflate them.
+/// Maximum bytes of messages that the issuer and the customer may each send about one tariff. Every statement
+/// file contains all of the tariff's messages, so this limit keeps those files small.
 pub const MAX_SAID: u32 = 16 << 20;
 /// Overhead in bytes that each message counts towards [`MAX_SAID`], besides its own size.
 pub const EACH_MESSAGE: u32 = 256;

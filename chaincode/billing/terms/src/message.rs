@@ -42,14 +42,15 @@ pub enum TariffAction {
         /// The version's number.
         version: u32,
     },
-    /// Either side ends the tariff at a future time. An existing end can only be moved earlier.
+    /// The issuer or the customer ends the tariff at a future time. An existing end can only be moved
+    /// earlier.
     End {
         /// The first moment that is not billed, nanoseconds since the Unix epoch.
         until_nano: i64,
     },
-    /// Either side asks that statements leave out some events.
+    /// The issuer or the customer asks that statements leave out some events.
     Exclude(Exclusion),
-    /// Either side takes back its own `Exclude`.
+    /// The issuer or the customer takes back its own `Exclude`.
     Include(Exclusion),
     /// The issuer issues the next statement.
     Issue(Issued),
@@ -92,8 +93,8 @@ pub enum TariffAction {
     },
 }
 
-// Peers limit the compiler's work for one function. Inlined, this would take the parser of `TariffAction` beyond that
-// limit.
+// Peers limit how much compilation work one function of a contract may cause. If this function were inlined,
+// the parser of `TariffAction` would exceed that limit.
 #[inline(never)]
 fn read_tariff<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Tariff>, D::Error> {
     Box::deserialize(deserializer)
@@ -133,11 +134,11 @@ pub struct Issued {
 /// The metadata that the ledger records with a message: its digest and its block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MessageOrigin {
-    /// BLAKE3 hash of the message's bytes, with the context `value`. Later messages refer to the message by
-    /// this digest, in lower-case hexadecimal.
+    /// BLAKE3 hash of the message's bytes, with the key derivation context `event2ledger v1 value`. Later
+    /// messages refer to the message by this digest, in lower-case hexadecimal.
     ///
     /// A version or statement number alone would be ambiguous: after a resume has dropped blocks, the same
-    /// number could belong to a different offer.
+    /// number could be given to a different version or statement.
     pub digest: [u8; 32],
     /// Height of the message's block.
     pub height: u64,

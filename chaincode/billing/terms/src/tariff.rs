@@ -41,7 +41,7 @@ pub struct Tariff {
     /// Collectors whose events are compared with the billed ones, each as `ACTOR` or `ACTOR/COLLECTOR`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub witnesses: Vec<String>,
-    /// Days for which usage may be recorded late, and a billed period be corrected. The default is 7.
+    /// For how many days usage that is recorded late can still correct a billed period. The default is 7.
     #[serde(default = "week")]
     pub late_days: u32,
     /// Selectors such as `service=shop` or `project=shop`. A container that matches any of them is billed to
@@ -146,10 +146,10 @@ pub enum Bills {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Rounding {
-    /// To the nearest; a half away from zero.
+    /// To the nearest value. Ties are rounded away from zero.
     #[default]
     HalfUp,
-    /// To the nearest; a half to the even neighbour.
+    /// To the nearest value. Ties are rounded to an even last digit.
     HalfEven,
     /// Towards zero.
     Down,
@@ -177,7 +177,8 @@ pub struct Rate {
     /// Volume prices, by ascending threshold. At most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tiers: Vec<Tier>,
-    /// Weight of paused time, as a decimal number: 1 bills it like running time, 0 makes it free.
+    /// The factor applied to the time in which a container is paused, as a decimal number: 1 bills that time
+    /// like running time, 0 makes it free.
     #[serde(default = "fully")]
     pub paused: String,
     /// Minimum billed duration of a run, in seconds.
@@ -193,7 +194,7 @@ fn fully() -> String {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Basis {
-    /// The container's limits. A container without a limit counts as its whole host.
+    /// The container's limits. A container without a limit is billed for all CPUs or memory of its host.
     #[default]
     Limits,
     /// The container's Kubernetes requests. A container without a request counts as zero.
@@ -215,17 +216,17 @@ pub enum Unit {
     Second,
     /// Hours that containers ran.
     Hour,
-    /// CPUs that containers might use, times seconds.
+    /// The CPUs available to containers, times seconds.
     CpuSecond,
-    /// CPUs that containers might use, times hours.
+    /// The CPUs available to containers, times hours.
     CpuHour,
-    /// Memory that containers might use, in 10^9 bytes, times seconds.
+    /// The memory available to containers, in 10^9 bytes, times seconds.
     GbSecond,
-    /// Memory that containers might use, in 10^9 bytes, times hours.
+    /// The memory available to containers, in 10^9 bytes, times hours.
     GbHour,
-    /// Memory that containers might use, in 2^30 bytes, times seconds.
+    /// The memory available to containers, in 2^30 bytes, times seconds.
     GibSecond,
-    /// Memory that containers might use, in 2^30 bytes, times hours.
+    /// The memory available to containers, in 2^30 bytes, times hours.
     GibHour,
     /// Runs that began in the period.
     Start,

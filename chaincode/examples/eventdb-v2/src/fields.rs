@@ -1,7 +1,7 @@
-//! Reads three fields of an event that `createEvent` has checked (docs/spec/event.md).
+//! Reads three fields of an encoded event that `createEvent` has already validated (docs/spec/event.md).
 //!
-//! Any collector can record an event with 20,000 labels. Decoding or checking it again would take most of a
-//! step's fuel.
+//! Any collector can record an event with 20,000 labels. Fully decoding or validating such an event again
+//! would take most of the fuel that one call of `prepare` may use.
 
 /// The fields of an event that the index needs.
 pub struct Fields<'a> {

@@ -7,21 +7,24 @@ use crate::{Rejection, reject};
 use e2l_event::Day;
 use e2l_event::logs::{ACTORS, days, of_day};
 
-/// Maximum number of entries that one step reads. That takes a peer 4 to 7 ms, estimated from a migration of
-/// 35,000 entries in 0.5 to 0.9 s.
+/// Maximum number of log entries that one preparation step (a call of [`prepare`]) reads. That takes a peer 4
+/// to 7 ms, estimated from a migration of 35,000 entries in 0.5 to 0.9 s.
 const ENTRIES: u32 = 256;
-/// A step also ends after this many bytes, because events differ widely in size.
+/// A preparation step also ends after reading this many bytes, because events differ widely in size.
 const BYTES: usize = 512 << 10;
-/// Entries read from the host at once. Even at maximum size, they use a small part of the memory and fuel.
+/// Number of log entries that are read in one call to the peer. Even if all have the maximum size, they use
+/// only a small part of the contract's memory and fuel.
 const PAGE: u32 = 16;
 
-/// Indexes the next entries of the day logs. Returns true when none are left.
+/// Runs one preparation step: indexes the next events of the actors' daily logs. Returns true when none are
+/// left.
 ///
-/// Version 1 may append a late event to any day's log meanwhile. Each step therefore checks all days again,
-/// at about 500 units of fuel per day. After the last step, the host activates this version before it
+/// Between steps, version 1 may append a late event to any day's log. Each step therefore checks all days
+/// again, at about 500 units of fuel per day. After the last step, the peer activates this version before it
 /// executes another event.
 pub fn prepare(from: &str) -> Result<bool, Rejection> {
-    // An index of a later version may have other keys.
+    // Upgrade only from version 1.0.0 or from nothing. A later version may have built this index with
+    // different keys.
     if !matches!(from, "" | "1.0.0") {
         return Err(reject(format!(
             "version {} follows version 1.0.0, not `{from}`",
@@ -39,14 +42,14 @@ pub fn prepare(from: &str) -> Result<bool, Rejection> {
     Ok(true)
 }
 
-/// The entries and bytes that the current step has read.
+/// The number of log entries and bytes that the current preparation step has read.
 struct Step {
     entries: u32,
     bytes: usize,
 }
 
 impl Step {
-    /// Indexes an actor's next entries; false if some are left for the next step.
+    /// Indexes an actor's next events. Returns false if some are left for the next preparation step.
     fn index_actor(&mut self, actor: &str) -> Result<bool, Rejection> {
         let days = Vec::from_iter(texts(&days(actor)).iter().filter_map(|day| Day::parse(day)));
         let mut read = positions(actor);
@@ -61,7 +64,8 @@ impl Step {
         Ok(is_done)
     }
 
-    /// Indexes the entries of a day's log from `next` on; false if some are left for the next step.
+    /// Indexes a day's log, starting at position `next`. Returns false if entries are left for the next
+    /// preparation step.
     fn index(&mut self, log: &[u8], next: &mut u64) -> Result<bool, Rejection> {
         let length = logs::length(log);
         while *next < length {
@@ -84,8 +88,8 @@ impl Step {
     }
 }
 
-/// Returns the state key of an actor's progress. Its value has the next position to read in each day's log,
-/// in the order of the actor's log of days.
+/// Returns the state key that stores how far an actor's events are indexed. The value is a list of positions:
+/// the next entry to read in each day's log, in the order of the actor's log of days.
 fn progress(actor: &str) -> Vec<u8> {
     [OWN.as_bytes(), b"progress/", actor.as_bytes()].concat()
 }

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 /// Maximum number of containers in one answer.
 const MAX_LIMIT: u32 = 1000;
-/// Maximum number of containers that one query visits, running or not. A collector could invent more
-/// containers than a query has fuel for.
+/// Maximum number of containers that one query visits, running or not. Without it, a collector could invent
+/// so many containers that the query runs out of fuel.
 const MAX_VISITED: usize = 10_000;
 
 fn default_limit() -> u32 {
@@ -38,8 +38,8 @@ struct Answer {
     after: Option<String>,
 }
 
-/// Lists a service's containers that ran at a given time: those whose last transition at or before that time,
-/// by the container engine's clock, is a start.
+/// Lists a service's containers that ran at a given time, by the container engine's clock. A container ran if
+/// its last `start` or `die` at or before that time is a `start`.
 pub fn running_containers(argument: &[u8]) -> Result<Vec<u8>, Rejection> {
     let argument: Argument = parse(argument, "{\"service\": \"...\", \"at\": 1800000000000000000}")?;
     let (service, limit) = (argument.service.as_str(), argument.limit);

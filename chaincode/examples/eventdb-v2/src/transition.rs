@@ -12,9 +12,9 @@ const SERVICE: &str = "com.docker.swarm.service.name";
 /// 63.
 pub const MAX_SERVICE: usize = 255;
 
-/// Value of a key whose container has started.
+/// The state value that marks a container's start.
 pub const STARTED: u8 = 1;
-/// Value of a key whose container has ended.
+/// The state value that marks a container's end.
 const ENDED: u8 = 0;
 
 /// The byte prefixes of encoded `start` and `die` events: version, type, and the length-prefixed action
@@ -54,7 +54,8 @@ impl Transition {
         }))
     }
 
-    /// Indexes the transition of the event that was just appended to its day's log.
+    /// Adds this start or end to the index. Its event must be the one that was just appended to its day's
+    /// log.
     pub fn keep_newest(&self, context: &CallContext) {
         let day = of_day(
             &context.actor,
@@ -63,11 +64,12 @@ impl Transition {
         self.keep(logs::length(&day).saturating_sub(1));
     }
 
-    /// Indexes the transition. `position` is its event's position in the actor's log of that day. Idempotent.
+    /// Adds this start or end to the index. `position` is the event's position in the actor's log of that
+    /// day. Idempotent.
     pub fn keep(&self, position: u64) {
         let mut key = key_at(&self.service, &self.container, self.time_nano);
-        // Of two transitions at the same time, the later one on the ledger wins: the complement sorts it
-        // first.
+        // If two events have the same time, the later one on the ledger must win. Inverting the position's
+        // bits makes that one sort first.
         key.extend_from_slice(&(!position).to_be_bytes());
         state::put(&key, &[self.became]);
     }
@@ -84,15 +86,15 @@ pub fn prefix(service: &str) -> Vec<u8> {
     [OWN.as_bytes(), b"run/", &[length], service.as_bytes()].concat()
 }
 
-/// Returns the key at which to scan for a container's last transition at or before a time. Times are stored
-/// complemented, so that the newest sorts first and one read finds it.
+/// Returns the key at which to scan for a container's last start or end at or before a time. Times are stored
+/// with inverted bits, so that the newest sorts first and one read finds it.
 pub fn key_at(service: &str, container: &str, time_nano: u64) -> Vec<u8> {
     let time = (!time_nano).to_be_bytes();
     [prefix(service).as_slice(), container.as_bytes(), &[0], &time].concat()
 }
 
-/// Returns the first key after all keys of a container. Ids have no control characters, so every longer id
-/// sorts after this key.
+/// Returns the first key after all keys of a container. Ids have no control characters, so a longer id that
+/// begins with this one sorts after the returned key.
 pub fn after(service: &str, container: &str) -> Vec<u8> {
     [prefix(service).as_slice(), container.as_bytes(), &[1]].concat()
 }

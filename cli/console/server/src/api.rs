@@ -1,5 +1,5 @@
-//! The JSON API for scripts, and for the page's data that the browser does not verify itself. `openapi.json`
-//! describes it. Field names are those of the command line's JSON.
+//! The JSON API. Scripts use it, and so does the console's page for data that the browser does not verify
+//! itself. `openapi.json` describes the API. Field names match the command line's JSON output.
 
 use crate::backend::{Failure, FailureKind, UsageQuery};
 use crate::response::{Problem, QueryResult, bad_gateway, bad_request, failed, parameters};
@@ -55,13 +55,13 @@ pub fn routes() -> Router<Console> {
 /// A JSON body, or an error response.
 type Answer<T> = Result<Json<T>, Response>;
 
-/// What each peer says of itself.
+/// Returns the status that each peer reports.
 #[utoipa::path(get, path = "/api/v1/status", responses((status = 200, body = [Value])))]
 async fn status(State(console): State<Console>) -> Json<Vec<Value>> {
     Json(console.backend().peers().await)
 }
 
-/// The collectors, as the caller's peer knows them.
+/// Lists the collectors that the caller's peer knows.
 #[utoipa::path(get, path = "/api/v1/collectors", operation_id = "collectors",
     responses((status = 200, body = [Value]), (status = 502, body = Problem)))]
 async fn collectors_(State(console): State<Console>) -> Answer<Vec<Value>> {
@@ -69,7 +69,7 @@ async fn collectors_(State(console): State<Console>) -> Answer<Vec<Value>> {
     found.map(Json).map_err(bad_gateway)
 }
 
-/// Damage that the caller's peer has found in its own database.
+/// Lists the incidents of the caller's peer: damage that the peer has found in its own database.
 #[utoipa::path(get, path = "/api/v1/incidents", operation_id = "incidents",
     responses((status = 200, body = [Value]), (status = 502, body = Problem)))]
 async fn incidents_(State(console): State<Console>) -> Answer<Vec<Value>> {
@@ -77,24 +77,26 @@ async fn incidents_(State(console): State<Console>) -> Answer<Vec<Value>> {
     found.map(Json).map_err(bad_gateway)
 }
 
-/// What is asked of usage and runs. Moments are those that `e2l usage` takes.
+/// The parameters of a query for usage or runs. Times have the same formats as in `e2l usage`.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct Period {
-    /// From this moment on; the beginning of today without. `2026-05-09T22:00:00Z`, `2026-05-09`, seconds since 1970, or an age such as `10m` or `3d`.
+    /// Start of the period; by default the start of today (UTC). Either `2026-05-09T22:00:00Z`, `2026-05-09`,
+    /// seconds since 1970, or an age such as `10m` or `3d`.
     #[param(
         pattern = r"^([0-9]{1,9}(\.[0-9]{1,9})?|[1-9][0-9]{0,2}[mhd]|20[0-9]{2}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))(T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]Z)?)$"
     )]
     since: Option<String>,
-    /// Up to this moment; now without.
+    /// End of the period; by default now.
     #[param(
         pattern = r"^([0-9]{1,9}(\.[0-9]{1,9})?|[1-9][0-9]{0,2}[mhd]|20[0-9]{2}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))(T([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]Z)?)$"
     )]
     until: Option<String>,
-    /// `service`, `image`, `container`, `host`, `project` or `label:KEY`; by service without.
+    /// How to group containers: `service` (the default), `image`, `container`, `host`, `project` or
+    /// `label:KEY`.
     #[param(pattern = r"^(service|image|container|host|project|label:[a-z][a-z0-9.-]{0,60})$")]
     by: Option<String>,
-    /// Only containers of this `KEY=VALUE`.
+    /// Counts only the containers that match this `KEY=VALUE`.
     #[param(
         pattern = r"^(service|image|container|host|project|label:[a-z][a-z0-9.-]{0,60})=[0-9A-Za-z._/:-]{1,200}$"
     )]
@@ -135,7 +137,7 @@ impl Period {
     }
 }
 
-/// How long containers ran within a period, and what they might use.
+/// Returns how long containers ran within a period, and their CPU and memory limits over that time.
 #[utoipa::path(get, path = "/api/v1/usage", operation_id = "usage", params(Period),
     responses((status = 200, body = [Value]), (status = 400, body = Problem), (status = 502, body = Problem)))]
 async fn usage_(State(console): State<Console>, query: QueryResult<Period>) -> Answer<Vec<Value>> {
@@ -152,7 +154,7 @@ async fn runs(State(console): State<Console>, query: QueryResult<Period>) -> Ans
     parameters(query).map_err(bad_request)?.read(&console, true).await
 }
 
-/// Which bill.
+/// The parameters of a request for a bill.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct OfBill {
@@ -186,10 +188,10 @@ struct CloudEvent {
     r#type: String,
     /// The container, service or collector.
     subject: String,
-    /// The engine's time.
+    /// The event's time, as the container engine reported it.
     time: String,
     datacontenttype: &'static str,
-    /// As `e2l events -o json` has it.
+    /// The event, as `e2l events -o json` prints it.
     #[schema(value_type = Object)]
     data: EventRecord,
 }
@@ -216,20 +218,21 @@ const PAGE_BYTES: u64 = 16 << 20;
 #[derive(Debug, Serialize, ToSchema)]
 struct Page {
     events: Vec<CloudEvent>,
-    /// Ask for what comes after these with `after`. It stays valid for ever.
+    /// The cursor to pass as `after` to get the next page. It never expires.
     next: String,
-    /// The newest final height that was looked at.
+    /// The newest final block height that was scanned for this page.
     height: u64,
 }
 
-/// Where a page begins.
+/// The parameters of a request for a page of events.
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct After {
-    /// `next` of the page before, as `HEIGHT` or `HEIGHT-INDEX`; the beginning of the ledger without.
+    /// The previous page's `next`, as `HEIGHT` or `HEIGHT-INDEX`. By default the page starts at the beginning
+    /// of the ledger.
     #[param(pattern = "^[0-9]{1,18}(-[0-9]{1,9})?$")]
     after: Option<String>,
-    /// At most so many, up to 500. A page of very large events has fewer.
+    /// The maximum number of events, up to 500. A page of very large events has fewer.
     #[param(minimum = 1, maximum = 500)]
     limit: Option<u32>,
 }
@@ -255,7 +258,8 @@ async fn events(State(console): State<Console>, query: QueryResult<After>) -> An
         return Err(bad_request(format!("a page has 1 to {PAGE} events")));
     }
     let request = EventsRequest {
-        // A cursor with an index points into a block whose remaining events come next.
+        // A cursor with an index points into the middle of a block, so read that block again for its
+        // remaining events.
         from_height: if index.is_some() {
             height
         } else {
@@ -292,7 +296,8 @@ async fn events(State(console): State<Console>, query: QueryResult<After>) -> An
     Ok(Json(page))
 }
 
-/// What happens from now on, as server-sent events: `event` with a CloudEvent, and `height` with each new final height.
+/// Streams server-sent events: an `event` with a CloudEvent for each new ledger event, and a `height` for
+/// each new final block height.
 #[utoipa::path(get, path = "/api/v1/live",
     responses((status = 200, body = String, content_type = "text/event-stream"), (status = 502, body = Problem)))]
 async fn live(

@@ -15,7 +15,7 @@ use serde_json::Value;
 pub enum FailureKind {
     /// The request cannot be parsed: 400.
     Malformed,
-    /// The ledger does not have the item, or an answer is refused: 404.
+    /// The ledger does not have the item, or the peer's answer is rejected: 404.
     NotFound,
     /// No peer answers, or the caller's settings are wrong: 502.
     Unreachable,
@@ -59,7 +59,8 @@ pub struct Viewer<'a> {
     pub genesis: &'a GenesisFile,
     /// The name of the member's actor.
     pub actor: &'a str,
-    /// The options that the commands shown on the page need, each after a space.
+    /// The command-line options that the page appends to the `e2l` commands that it shows. Each option is
+    /// preceded by a space.
     pub flags: &'a str,
     /// The most memory for one answer, in bytes.
     pub read_limit: u64,
@@ -69,7 +70,7 @@ pub struct Viewer<'a> {
 pub struct UsageQuery<'a> {
     /// The period, which is not empty.
     pub period: Interval,
-    /// The actor or collector whose recordings count. `None` means all.
+    /// Only events recorded by this actor or collector count. `None` means all events.
     pub recorded_by: Option<&'a str>,
     /// The key by which containers are grouped.
     pub by: Key,
@@ -82,10 +83,10 @@ pub struct UsageQuery<'a> {
 /// The server's access to the ledger. `e2l` implements it with its commands, so that the API and the command line give the
 /// same JSON and the same error messages.
 pub trait Backend: Send + Sync + 'static {
-    /// Returns the client from which proofs are passed to the browser unverified.
+    /// Returns the client that fetches proofs. The server passes them to the browser without verifying them.
     fn client(&self) -> &LedgerClient;
 
-    /// Words an error of [`client`](Self::client) for the user.
+    /// Converts an error of [`client`](Self::client) into a message for the user.
     fn explain(&self, error: VerifyError) -> Failure;
 
     /// Returns the member for whom the console reads.
@@ -124,7 +125,8 @@ pub trait Backend: Send + Sync + 'static {
     /// Opens a stream of verified events.
     fn events(&self, request: EventsRequest) -> Reply<'_, BoxStream<'static, Result<EventsReply, Failure>>>;
 
-    /// Completes the prefix of a transaction's id. Returns `None` if the prefix is malformed or the peer finds no match.
+    /// Expands a prefix to a full transaction id. Returns `None` if the prefix is malformed or the peer finds
+    /// no match.
     fn transaction_id<'a>(&'a self, prefix: &'a str) -> Reply<'a, Option<Digest>>;
 
     /// Returns the verified proof that the block at `height` is final.

@@ -61,8 +61,8 @@ const VIEWS: [&str; 7] = [
     "find",
 ];
 
-/// The URL prefix of the files. It contains their digest, so that a browser can cache them and the code that
-/// it compiles from them.
+/// The URL prefix of the static files. It contains a digest of their content, so a browser can safely cache
+/// the files and the code that it compiles from them.
 static DIRECTORY: LazyLock<String> = LazyLock::new(|| {
     let mut digest = Domain::Value.hasher();
     for (_, _, content) in FILES {
@@ -77,7 +77,8 @@ pub fn verify_page() -> String {
     include_str!("../../verify.html").replace("VERIFIER_BASE64", &STANDARD.encode(VERIFIER))
 }
 
-/// Whether a path belongs to [`routes`]. These need no key, because they are the same for every ledger.
+/// Whether a path belongs to [`routes`]. Those routes need no access key, because they serve nothing from the
+/// ledger.
 pub fn is_public(path: &str) -> bool {
     let first = path.split('/').nth(1).unwrap_or_default();
     path == "/" || ["files", "favicon.ico"].contains(&first) || VIEWS.contains(&first)
@@ -133,7 +134,7 @@ async fn genesis(State(console): State<Console>) -> Response {
     axum::Json(console.backend().viewer().genesis).into_response()
 }
 
-/// Serves the user's actor, and the options that the commands shown on the page need.
+/// Serves the user's actor, and the options that the page appends to the `e2l` commands that it shows.
 async fn viewer(State(console): State<Console>) -> Response {
     let viewer = console.backend().viewer();
     axum::Json(serde_json::json!({ "actor": viewer.actor, "flags": viewer.flags })).into_response()

@@ -31,7 +31,7 @@ const HEADERS: [(HeaderName, &str); 6] = [
     ),
 ];
 
-/// Middleware that checks a request's host, method and key, and adds the security headers.
+/// Middleware that checks a request's host, method and access key, and adds the security headers.
 pub async fn admit(State(console): State<Console>, request: Request, next: Next) -> Response {
     let mut response = match refusal(&console, &request) {
         Some(refusal) => refusal,
@@ -89,13 +89,14 @@ fn is_host(console: &Console, headers: &HeaderMap) -> bool {
         || host == format!("localhost:{}", address.port())
 }
 
-/// Compares `text` with the console's key in constant time.
+/// Compares `text` with the console's access key in constant time.
 #[expect(clippy::disallowed_methods, reason = "the hashes are only compared")]
 fn is_key(console: &Console, text: &str) -> bool {
     blake3::hash(text.as_bytes()) == blake3::hash(console.key().as_bytes())
 }
 
-/// Serves the page, which saves the key and removes it from its address.
+/// Handles `/enter/KEY`. If the access key is right, serves the page, whose script saves the key and removes
+/// it from the address bar.
 fn enter(console: &Console, key: &str) -> Response {
     if !is_key(console, key) {
         let why = "this key is of an earlier console: open the address that `e2l console` or `e2l demo` has printed last";
@@ -104,8 +105,8 @@ fn enter(console: &Console, key: &str) -> Response {
     files::page()
 }
 
-/// Whether the request carries the key, as a bearer token or in its path. The key is never a cookie, because
-/// browsers send a cookie to every port of a host.
+/// Whether the request carries the access key, as a bearer token or in its path. The key is never a cookie,
+/// because browsers send a cookie to every port of a host.
 fn has_key(console: &Console, request: &Request) -> bool {
     let header = request
         .headers()

@@ -19,9 +19,9 @@ use serde::Deserialize;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use utoipa::{IntoParams, IntoResponses, OpenApi};
 
-/// The most log pages in one request.
+/// The most pages of contract logs that one request may ask for.
 const MOST_PAGES: usize = 64;
-/// The most bytes of all log pages of one request. A peer ends a page after 2 MiB.
+/// The most bytes of all contract log pages in one response. A peer ends each page after 2 MiB.
 const MOST_BYTES: usize = 256 << 20;
 
 /// This module's part of `openapi.json`.
@@ -58,13 +58,14 @@ pub fn routes() -> Router<Console> {
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "it only describes the answers in openapi.json")]
 enum Proofs {
-    /// Parts, each after its length (u32, little-endian). They are NOT verified: docs/spec/proofs.md says how to do that.
+    /// A sequence of byte strings (parts), each preceded by its length (u32, little-endian). They are NOT
+    /// verified: docs/spec/proofs.md says how to verify them.
     #[response(status = 200, content_type = "application/octet-stream")]
     Parts(String),
-    /// The question cannot be read.
+    /// The request cannot be parsed.
     #[response(status = 400)]
     Malformed(Problem),
-    /// The peer does not have it.
+    /// The peer does not have the requested item.
     #[response(status = 404)]
     Missing(Problem),
     /// No peer answers.
@@ -77,7 +78,7 @@ type Answer = Result<Response, Response>;
 fn parts(parts: impl IntoIterator<Item = Bytes>) -> Response {
     let mut content = Vec::new();
     for part in parts {
-        // No message of a peer is as long as 4 GiB.
+        // The cast is safe: every message from a peer is shorter than 4 GiB.
         content.extend((part.len() as u32).to_le_bytes());
         content.extend_from_slice(&part);
     }
@@ -133,14 +134,16 @@ async fn receipt(State(console): State<Console>, query: QueryResult<OfReceipt>) 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct OfLogs {
-    /// Separated by commas, each as `CHAINCODE.LOG.FROM.LIMIT` with the two names in hexadecimal.
+    /// The pages, separated by commas. Each is `CHAINCODE.LOG.FROM.LIMIT`, with `CHAINCODE` and `LOG` in
+    /// hexadecimal.
     #[param(
         pattern = r"^([2-7][0-9a-f])+\.([0-9a-f]{2})+\.[0-9]{1,18}\.[0-9]{1,4}(,([2-7][0-9a-f])+\.([0-9a-f]{2})+\.[0-9]{1,18}\.[0-9]{1,4}){0,63}$"
     )]
     pages: String,
 }
 
-/// Pages of logs, one part each. A request costs a browser more than verifying a small page, so it takes several.
+/// Returns pages of contract logs with their proofs, one part for each page. Pages are requested in bulk,
+/// because an HTTP request costs a browser more than verifying a small page.
 #[utoipa::path(get, path = "/api/v1/proofs/logs", params(OfLogs), responses(Proofs))]
 async fn logs(State(console): State<Console>, query: QueryResult<OfLogs>) -> Answer {
     let requests = requests(&parameters(query).map_err(bad_request)?.pages)
@@ -154,7 +157,8 @@ async fn logs(State(console): State<Console>, query: QueryResult<OfLogs>) -> Ans
     Ok(parts(sent.map_err(failed)?))
 }
 
-/// Parses a list of pages. Consecutive pages that differ only in their log share a request to the peer.
+/// Parses a list of log pages into requests to the peer. Consecutive pages that differ only in the log's name
+/// share one request.
 fn requests(pages: &str) -> Option<Vec<GetLogPageRequest>> {
     let mut requests: Vec<GetLogPageRequest> = Vec::new();
     for page in pages.splitn(MOST_PAGES, ',') {
@@ -200,7 +204,8 @@ async fn all_pages(
     }
 }
 
-/// Copies a page, and adds its length to `kept`. A slice would keep the peer's whole answer in memory, however that is padded.
+/// Copies a log page, and adds its length to the running total `kept`. A slice instead of a copy would keep
+/// the peer's whole answer in memory, including any padding.
 fn keep(page: &[u8], kept: &AtomicUsize) -> Result<Bytes, Failure> {
     if kept.fetch_add(page.len(), Ordering::Relaxed) + page.len() > MOST_BYTES {
         let what = format!(
@@ -216,7 +221,8 @@ fn keep(page: &[u8], kept: &AtomicUsize) -> Result<Bytes, Failure> {
     Ok(Bytes::copy_from_slice(page))
 }
 
-/// The whole id of the transaction that begins with these digits. The answer has no part if the peer finds none.
+/// Returns the full id of the transaction whose id begins with the given digits. The response is empty if the
+/// peer finds no match.
 #[utoipa::path(get, path = "/api/v1/proofs/transaction", params(("transaction" = String, Query)), responses(Proofs))]
 async fn transaction(State(console): State<Console>, query: QueryResult<OfReceipt>) -> Answer {
     let prefix = parameters(query).map_err(bad_request)?.transaction;
@@ -244,7 +250,7 @@ struct OfState {
     key: String,
 }
 
-/// A value of the state.
+/// Returns the value of a key in the ledger's state, with its proof.
 #[utoipa::path(get, path = "/api/v1/proofs/state", params(OfState), responses(Proofs))]
 async fn state(State(console): State<Console>, query: QueryResult<OfState>) -> Answer {
     let key = hex::decode(parameters(query).map_err(bad_request)?.key).map_err(|_| unreadable("the key"))?;
@@ -258,12 +264,12 @@ struct OfChanges {
     /// Only changes that came into force above this height.
     #[param(minimum = 0)]
     after: i64,
-    /// Changes of epochs above this one are sent whatever their height.
+    /// Also return all changes from epochs above this one, whatever their height.
     #[param(minimum = 0)]
     epoch: i64,
 }
 
-/// Changes of the configuration, one part each.
+/// Returns the proofs of configuration changes, one part for each change.
 #[utoipa::path(get, path = "/api/v1/proofs/changes", params(OfChanges), responses(Proofs))]
 async fn changes(State(console): State<Console>, query: QueryResult<OfChanges>) -> Answer {
     let OfChanges { after, epoch } = parameters(query).map_err(bad_request)?;
@@ -278,12 +284,12 @@ async fn changes(State(console): State<Console>, query: QueryResult<OfChanges>) 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct OfAncestry {
-    /// Separated by commas, each as `HEIGHT-COUNT`.
+    /// Ranges of block heights, separated by commas. Each is `HEIGHT-COUNT`.
     #[param(pattern = "^[0-9]{1,18}-[0-9]{1,4}(,[0-9]{1,18}-[0-9]{1,4}){0,3}$")]
     ranges: String,
 }
 
-/// The proof that headers lie below the newest one.
+/// Returns earlier block headers, with the proof that they are ancestors of the newest header.
 #[utoipa::path(get, path = "/api/v1/proofs/ancestry", params(OfAncestry), responses(Proofs))]
 async fn ancestry(State(console): State<Console>, query: QueryResult<OfAncestry>) -> Answer {
     let range = |text: &str| {
@@ -305,7 +311,7 @@ async fn ancestry(State(console): State<Console>, query: QueryResult<OfAncestry>
         .map_err(peer_failed(&console))?]))
 }
 
-/// Proofs that members have contradicted themselves, one part each.
+/// Returns the evidence that members have signed contradictory messages, one part for each piece.
 #[utoipa::path(get, path = "/api/v1/proofs/evidence", responses(Proofs))]
 async fn evidence(State(console): State<Console>) -> Answer {
     Source::evidence(client(&console))
@@ -314,7 +320,7 @@ async fn evidence(State(console): State<Console>) -> Answer {
         .map_err(peer_failed(&console))
 }
 
-/// Answers with no part after a moment, in which a peer that is behind can catch up.
+/// Waits a moment, so that a lagging peer can catch up, and returns an empty response.
 #[utoipa::path(get, path = "/api/v1/proofs/pause", responses(Proofs))]
 async fn pause(State(console): State<Console>) -> Response {
     client(&console).pause().await;

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// Why there is no answer.
+/// The body of an error response.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Problem {
     /// What went wrong.
@@ -33,7 +33,8 @@ pub fn failed(failure: Failure) -> Response {
     (status, Json(problem)).into_response()
 }
 
-/// Responds with 502, for requests that always have an answer unless the peer is unreachable or lies.
+/// Responds with 502, whatever the failure's kind. Use it for requests that can fail only if the peer is
+/// unreachable or lies.
 pub fn bad_gateway(failure: Failure) -> Response {
     (StatusCode::BAD_GATEWAY, failed(failure)).into_response()
 }

@@ -13,16 +13,17 @@ pub struct Console(Arc<Shared>);
 struct Shared {
     backend: Box<dyn Backend>,
     address: SocketAddr,
-    /// Secret that every request for data must carry: the page sends it in the path, scripts in the header `Authorization`.
+    /// The access key: a secret that every request for data must carry. The page sends it in the path, and
+    /// scripts in the `Authorization` header.
     key: String,
     has_page: bool,
-    /// The actor or collector whose recordings count. `None` means all.
+    /// Only events recorded by this actor or collector count. `None` means all events.
     recorded_by: Option<String>,
 }
 
 impl Console {
-    /// Creates the state for a server on `listener`, with a new random key. Without `has_page`, only the API
-    /// is served.
+    /// Creates the state for a server on `listener`, with a new random access key. If `has_page` is false,
+    /// only the API is served.
     ///
     /// # Errors
     /// The listener has no address.
@@ -63,18 +64,19 @@ impl Console {
         }
     }
 
-    /// Returns the URL that gives a browser the key. The URLs of views do not contain the key.
+    /// Returns the URL that gives a browser the access key. The URLs of the page's views do not contain the
+    /// key.
     pub fn entrance(&self) -> String {
         format!("{}/enter/{}", self.address(), self.0.key)
     }
 
-    /// Returns the key, which scripts send as a bearer token.
+    /// Returns the access key, which scripts send as a bearer token.
     pub fn key(&self) -> &str {
         &self.0.key
     }
 
-    /// Returns the path prefix under which the page requests data. Event streams and downloads cannot send
-    /// the key in a header.
+    /// Returns the path prefix under which the page requests data. The prefix contains the access key,
+    /// because event streams and downloads cannot send a header.
     pub(crate) fn keyed_path(&self) -> String {
         format!("/key/{}", self.0.key)
     }

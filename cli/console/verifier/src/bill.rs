@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 /// Verifies a bill against a genesis file. Returns an object with a `verdict` and its reason, `why`.
 ///
-/// The verdicts `valid` and `qualified` come with the bill's main facts. The other verdicts are `invalid`,
-/// `unproven` and `unreadable`.
+/// The verdicts `valid` and `qualified` (valid, but with reservations) come with the bill's main facts. The
+/// other verdicts are `invalid`, `unproven` and `unreadable`.
 pub fn check(html: &str, genesis: &str) -> Value {
     facts(html, genesis).unwrap_or_else(|(verdict, why)| json!({ "verdict": verdict, "why": why }))
 }

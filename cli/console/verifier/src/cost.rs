@@ -1,4 +1,5 @@
-//! Answers questions about the viewer's own tariffs: their cost, and the decisions that await the viewer.
+//! Answers questions about the tariffs of the *viewer*, the actor who runs this console: what they cost, and
+//! which decisions await the viewer.
 
 use crate::page_source::Failure;
 use crate::session::{Session, milliseconds};
@@ -20,8 +21,8 @@ const MAX_BARS: usize = 100;
 struct OwnTariffs {
     /// The agreed tariffs, each with its newest agreed version.
     agreed: Vec<(Record, Terms)>,
-    /// The tariffs without an agreed version. Anybody can propose large tariffs, so only the contract's
-    /// summary of each is read.
+    /// The tariffs without an agreed version. Any actor can propose a very large tariff, so we read only the
+    /// billing contract's short summary of each.
     proposed: Vec<(TariffName, Exchange)>,
 }
 
@@ -74,8 +75,8 @@ pub enum Days {
 }
 
 impl Days {
-    /// Returns the same dates as an interval in UTC, where all days are equally long. `None` if a date is
-    /// malformed.
+    /// Returns the interval that these dates span in UTC, where all days are equally long. `None` if a date
+    /// is malformed.
     fn in_utc(&self, today: &str) -> Option<Interval> {
         let utc = Calendar::default();
         let tomorrow = utc.day(today)? + DAY;

@@ -17,13 +17,15 @@ use std::time::Duration;
 const NEWEST: u64 = 200;
 /// How many of a day's newest events a search checks for a matching image.
 const SEARCHED: u64 = 5000;
-/// Maximum number of recordings of one id that are shown per actor.
+/// Maximum number of histories of one id that are shown per actor. Each collector has its own history of a
+/// container.
 const RECORDINGS_OF_ACTOR: usize = 10;
 /// Maximum number of search hits per actor, so that no actor can crowd out another.
 const HITS_PER_ACTOR: usize = 50;
 
-/// Returns each actor's first recordings of an id, with their newest events. `more` counts the omitted
-/// recordings. The list is empty if no collector has recorded the id.
+/// Returns the newest events in each collector's history of an id, for at most [`RECORDINGS_OF_ACTOR`]
+/// histories per actor. `more` counts the omitted histories. The list is empty if no collector has recorded
+/// the id.
 pub async fn history(session: &Session, id: &str) -> Result<Value, Failure> {
     let Some(subject) = Subject::of(id) else {
         return Err(Failure::NoAnswer(format!("`{id}` is not a whole id")));
@@ -66,7 +68,8 @@ pub async fn history(session: &Session, id: &str) -> Result<Value, Failure> {
             .verifier
             .newest_of_log(EVENTS_CONTRACT, &log, NEWEST)
             .await?;
-        // Charge each event three times: it is decoded here, written as JSON, and decoded again by the page.
+        // Count each event three times against the read limit: it is decoded here, written as JSON, and
+        // decoded again by the page.
         let size: u64 = read
             .entries
             .iter()
@@ -84,7 +87,7 @@ pub async fn history(session: &Session, id: &str) -> Result<Value, Failure> {
     Ok(json!({ "id": id, "kind": subject.kind(), "more": all - recordings.len(), "recordings": recordings }))
 }
 
-/// Reads the histories that a [`SwarmCheck`] needs, through the page.
+/// Reads the histories that a [`SwarmCheck`] needs. The console's page fetches them.
 struct PageHistories<'a>(&'a Session);
 
 impl Histories for PageHistories<'_> {
@@ -95,12 +98,13 @@ impl Histories for PageHistories<'_> {
     }
 
     fn now(&self) -> Duration {
-        // The clock stands still, so no log is read twice for one question.
+        // With a constant time, cached logs never become stale, so no log is read twice for one question.
         Duration::ZERO
     }
 }
 
-/// Returns the last `count` events of each actor's log of the two newest days, newest first.
+/// Reads the last `count` events of each actor's daily log, for the two newest days. Returns them newest
+/// first.
 async fn newest_events(session: &Session, count: u64) -> Result<Vec<EventRecord>, Failure> {
     let days = session
         .gatherer()
@@ -140,8 +144,11 @@ struct Hit {
     time: f64,
 }
 
-/// Searches for `text`. Returns the matching containers and services (newest first), whether a service,
-/// project or image has that name, and the transaction whose id begins with it.
+/// Searches for `text`. Returns:
+///
+/// - the matching containers and services, newest first;
+/// - whether a service, project or image is named `text`;
+/// - the transaction whose id begins with `text`.
 ///
 /// A whole name or a long id prefix is looked up in the events contract's indexes. Any other text needs a
 /// scan of all names.
@@ -184,7 +191,8 @@ pub async fn find(session: &Session, text: &str, in_all_names: bool) -> Result<V
         }
     };
     found.sort_by(|one, other| other.time.total_cmp(&one.time));
-    // Show only the newest container of each name, except where the name or the id is what was searched for.
+    // If several containers have one name, show only the newest. But if the search was for exactly that name,
+    // or for an id, show every match.
     let mut shown = BTreeSet::new();
     found.retain(
         |hit| match hit.name.is_empty() || hit.name == text || hit.id.starts_with(text) {
@@ -217,7 +225,8 @@ pub async fn find(session: &Session, text: &str, in_all_names: bool) -> Result<V
 
 /// Scans for the objects that have one of `ids`, or have `text` in their name or at the start of their id.
 async fn search(session: &Session, text: &str, mut ids: BTreeSet<String>) -> Result<Vec<Hit>, Failure> {
-    // The contract's index has only one spelling of each image, so also compare the images of recent events.
+    // The events contract indexes each image under only one spelling of its name. So also compare `text` with
+    // the images of recent events.
     let recent = newest_events(session, SEARCHED).await?.into_iter();
     let of_image = recent.filter(|event| {
         event
@@ -234,7 +243,8 @@ async fn search(session: &Session, text: &str, mut ids: BTreeSet<String>) -> Res
         is_wanted && by.is_none_or(|by| object.recorder.is(by))
     };
     let mut found = Vec::from_iter(session.gatherer().search(matches, by).await?.found);
-    // An event without a name, such as a gap, would list a named container a second time.
+    // Some events, such as gaps, have no name. Drop such a nameless match if its container was also found
+    // with a name.
     let named = BTreeSet::from_iter(
         found
             .iter()

@@ -9,8 +9,8 @@
 //!      ── answer, fail ─────►
 //! ```
 //!
-//! The page repeats `go-on` until it returns the verified answer as JSON. [`bill`] serves `verify.html`, and
-//! needs no requests.
+//! The page calls `go-on` repeatedly, until the call returns the verified answer as JSON. [`bill`] serves
+//! `verify.html`, and needs no requests.
 
 mod bill;
 mod cost;

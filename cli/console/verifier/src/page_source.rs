@@ -22,7 +22,7 @@ pub enum Failure {
     NoAnswer(String),
 }
 
-/// The pending requests of one reading, and the responses that the page has delivered.
+/// The pending requests for one question, and the responses that the page has delivered.
 #[derive(Default)]
 struct Mailbox {
     last: u32,
@@ -107,7 +107,7 @@ impl PageSource {
 impl Source for PageSource {
     type Error = Failure;
 
-    // The page combines many small log pages into one HTTP request.
+    // This can be high, because the browser combines many small log pages into one HTTP request.
     const SMALL_PAGES_AT_ONCE: usize = 192;
 
     async fn block(&self, height: u64) -> Result<SentBlock, Failure> {

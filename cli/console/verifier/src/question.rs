@@ -1,4 +1,5 @@
-//! The questions that the page can ask, and their dispatch. Times are milliseconds since the Unix epoch.
+//! The questions that the console's page can ask, and their dispatch. Times are milliseconds since the Unix
+//! epoch.
 
 use crate::page_source::Failure;
 use crate::session::{Session, milliseconds, nanoseconds};
@@ -38,7 +39,7 @@ pub enum Question {
     },
     /// The containers that are running now.
     Running {
-        /// How many of the youngest containers to list.
+        /// How many of the most recently started containers to list.
         count: usize,
     },
     /// The newest events.
@@ -72,7 +73,7 @@ pub enum Question {
         /// How many blocks to list.
         count: u32,
     },
-    /// What a period costs under the viewer's tariffs.
+    /// What a period costs under the tariffs of the actor who runs this console.
     Cost {
         /// The days whose total cost is wanted.
         period: cost::Days,
@@ -81,12 +82,12 @@ pub enum Question {
         /// The browser's current time.
         now: f64,
     },
-    /// What one container has cost under the viewer's tariffs.
+    /// What one container has cost under the tariffs of the actor who runs this console.
     ContainerCost {
         /// The container's full id.
         id: String,
     },
-    /// The tariffs and statements that await the viewer's decision.
+    /// The tariffs and statements that await a decision of the actor who runs this console.
     Tasks,
     /// All tariffs with their statements.
     Bills,
@@ -112,9 +113,10 @@ pub fn period(since: f64, until: f64) -> Interval {
 }
 
 impl Question {
-    /// Answers the question. Returns the `answer`, and in `verified` the block that it was verified against.
+    /// Answers the question. In the returned object, `answer` is the result, and `verified` describes the
+    /// block that the result was verified against.
     pub async fn answer(self, session: &Session) -> Result<Value, Failure> {
-        // Reading the newest state also makes the anchor learn the current configuration.
+        // As a side effect of reading the newest state, the verifier learns the current configuration.
         let (_, newest) = session.verifier.state_value(&StateKey::headers()).await?;
         let newest = newest.header.height;
         let is_limited = matches!(

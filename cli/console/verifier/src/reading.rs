@@ -1,5 +1,5 @@
-//! A minimal executor. Each question is a future, called a *reading*, which is polled only when the page
-//! calls.
+//! A minimal async executor. Each question runs as a future, called a *reading*, which is polled only when
+//! the console's page calls `go-on`.
 
 use crate::page_source::{Failure, PageSource};
 use crate::question::Question;
@@ -83,8 +83,8 @@ impl Readings {
         self.last
     }
 
-    /// Polls a reading until it finishes or needs the page. `go-on` in `wit/verifier.wit` describes the
-    /// result.
+    /// Polls a reading until it finishes, or waits for the page to fetch something. `go-on` in
+    /// `wit/verifier.wit` describes the result.
     pub fn go_on(&mut self, number: u32) -> Value {
         let Some(reading) = self.readings.get_mut(&number) else {
             return json!({ "failed": "there is no such reading" });

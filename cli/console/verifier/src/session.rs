@@ -1,4 +1,4 @@
-//! The state that questions are answered with, and the conversion of the page's times.
+//! The state needed to answer a question, and conversions between JavaScript times and nanoseconds.
 
 use crate::page_source::PageSource;
 use e2l_reader::{VerifiedCache, Verifier};
@@ -15,7 +15,7 @@ pub struct Session {
     pub verifier: Verifier<PageSource>,
     /// The cache of verified data, shared by all questions.
     pub shelf: Arc<MemoryCache>,
-    /// The actor or collector whose recordings count. `None` counts all recordings.
+    /// Use only the events that this actor or collector has recorded. `None` uses all events.
     pub recorded_by: Option<String>,
     /// The actor who runs this console.
     pub viewer: String,
@@ -28,8 +28,8 @@ impl Session {
     }
 }
 
-/// An in-memory cache of verified data, which lasts as long as the page is open. It is cleared when it is
-/// full.
+/// An in-memory cache of verified data, which lasts as long as the page is open. A full cache is cleared
+/// entirely.
 #[derive(Default)]
 pub struct MemoryCache(Mutex<BTreeMap<String, Vec<u8>>>);
 

@@ -12,11 +12,11 @@ use e2l_usage::EVENTS_CONTRACT;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The tariff list reads an agreed tariff only if each side's messages have at most this many bytes. That is
-/// enough for 400 ordinary statements.
+/// Size limit for the list of tariffs: an agreed tariff is read only if the issuer's and the customer's
+/// messages each have at most this many bytes. That is enough for 400 ordinary statements.
 const LISTED_BYTES: u32 = 256 << 10;
-/// The same limit for a tariff without an agreed version. It is lower because any actor can propose many
-/// tariffs.
+/// Like [`LISTED_BYTES`], for a tariff without an agreed version. This limit is lower because any actor can
+/// propose many tariffs.
 const LISTED_BYTES_UNAGREED: u32 = 8 << 10;
 
 /// Converts a billing error into the failure that the page shows.
@@ -42,7 +42,8 @@ pub async fn bills(session: &Session) -> Result<Value, Failure> {
     for (name, has_customer) in names(session).await? {
         let unread = match has_customer {
             true => unread(session, &name).await?,
-            // An actor needs nobody's consent to bill itself, so it can make thousands of such tariffs.
+            // An actor needs nobody's consent to bill itself, so it can create thousands of such tariffs.
+            // List them without reading them.
             false => Some(json!({ "tariff": name.to_string(), "issuer": name.issuer, "unread": {} })),
         };
         let shown = match unread {
@@ -85,8 +86,8 @@ pub async fn one_tariff(session: &Session, tariff: &str) -> Result<Value, Failur
     Ok(json!({ "tariffs": [shown], "is_deployed": true, "viewer": session.viewer }))
 }
 
-/// Returns the list's placeholder for a tariff that is too large to read there. `None` if the tariff is small
-/// enough.
+/// If a tariff is too large to be read for the list of tariffs, returns a placeholder entry for it. Otherwise
+/// returns `None`.
 async fn unread(session: &Session, name: &TariffName) -> Result<Option<Value>, Failure> {
     let biller = biller(session, name);
     let Some(summary) = biller.summary().await? else {
@@ -183,7 +184,8 @@ pub async fn statement(session: &Session, tariff: &str, number: u32) -> Result<V
     runs.iter_mut().for_each(|parts| sort_by_container(parts));
     let runs = runs.iter().map(|parts| {
         let parts = parts.iter().map(|part| {
-            // A line that counts runs bills no time, so show the time of the whole run.
+            // If the line charges per start or per container, `part.time` is `None`. Then show the time of
+            // the whole run.
             let time = part.time.or(part.run.as_ref().map(|run| run.time));
             json!({
                 "limits": Vec::from_iter(part.limits_in_words().into_iter().map(|(since, words)| (milliseconds(since), words))),

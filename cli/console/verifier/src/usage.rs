@@ -59,7 +59,8 @@ fn gaps(gathered: &Gathered, period: Interval) -> Value {
     json!({ "count": count, "latest": Vec::from_iter(latest), "without_inventory": unlisted, "limited": Vec::from_iter(limited) })
 }
 
-/// Returns the collector that began recording last, if it began after the start of the period.
+/// Returns the collector that was the last to begin recording, unless it had begun by the start of the
+/// period.
 fn began(gathered: &Gathered, period: Interval) -> Option<Value> {
     let firsts = gathered
         .watches()
@@ -116,8 +117,9 @@ fn run_object(run: &Run) -> Value {
     json!({ "from": from, "to": to, "end": end, "code": code, "oom": oom, "restart": run.restarts > 0, "pauses": pauses })
 }
 
-/// Returns the usage of the largest groups, and the totals of all groups. Each has its run time between
-/// consecutive `bounds`, in milliseconds.
+/// Groups the containers by the key `by`. Returns the usage of the largest groups, and the total of all
+/// groups. For charts, each group and the total also have their run time between consecutive `bounds`, in
+/// milliseconds.
 pub async fn lines(
     session: &Session,
     period: Interval,
@@ -154,7 +156,7 @@ pub async fn lines(
     }))
 }
 
-/// Returns the number of running containers, and the `count` youngest of them.
+/// Returns the number of running containers, and the `count` most recently started ones.
 pub async fn running(session: &Session, count: usize) -> Result<Value, Failure> {
     let now = session
         .gatherer()

@@ -34,8 +34,8 @@ pub fn build(source: &Path) -> Result<Built, BuildError> {
 
 /// Builds a source tree that is already in memory.
 ///
-/// `target` is cargo's target directory. It makes the next build fast, but its cached artefacts are trusted.
-/// With `None` everything is compiled anew.
+/// `target` is cargo's target directory. Reusing one makes the next build fast, but the artefacts cached
+/// there are not checked. With `None` everything is compiled anew.
 ///
 /// # Errors
 /// As for [`build`].
@@ -101,8 +101,9 @@ pub(crate) fn toolchain(source: &SourceTree, directory: &Path) -> Result<Toolcha
         .ok_or_else(|| BuildError::NoCompiler(String::from_utf8_lossy(&output.stderr).trim().to_owned()))
 }
 
-/// Makes rustup use the toolchain that the contract's crate pins, or else this repository's. The default of
-/// the machine or the caller (as under `cargo run`) must not affect the component's bytes.
+/// Makes rustup use the toolchain that the contract's crate pins, or else the one that this repository pins.
+/// Neither the machine's default toolchain nor one inherited from `cargo run` may affect the component's
+/// bytes.
 fn choose_toolchain(command: &mut Command, source: &SourceTree) {
     match channel(TOOLCHAIN_FILE) {
         Some(channel) if !source.names_toolchain() => command.env("RUSTUP_TOOLCHAIN", channel),

@@ -8,10 +8,11 @@ use e2l_ledger::Domain;
 use std::io::Write;
 use std::path::Path;
 
-/// Builds the contract in `source`, unless `directory` has a component from the same files and compiler.
+/// Builds the contract in `source`, unless the cache in `directory` has a component that was built from the
+/// same files with the same compiler.
 ///
-/// Dependencies that contracts share are compiled once. Use this only in tests, because the cache in
-/// `directory` is trusted.
+/// Dependencies that contracts share are compiled once. Use this only in tests, because cached files are not
+/// checked.
 ///
 /// # Errors
 /// As for [`build`](crate::build), or the cache cannot be written.

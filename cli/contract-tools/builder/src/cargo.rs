@@ -54,7 +54,8 @@ pub(crate) fn run(
     if observer.quiet {
         command.arg("--quiet");
     }
-    // In their own process group, cargo and its compilers are stopped together, and only on cancellation.
+    // Give cargo its own process group. Then one signal stops cargo and its compilers together, and signals
+    // to our own group do not reach them.
     command.process_group(0);
     command
         .stdin(Stdio::null())
@@ -74,7 +75,8 @@ pub(crate) fn run(
             .stderr
             .take()
             .map(|output| forward_lines(output, &mut *observer.line));
-        // End the polling thread before the child is reaped, or it could signal a reused process id.
+        // End the thread that polls for cancellation before reaping the child. Otherwise the thread could
+        // signal a reused process id.
         drop(read);
         text.unwrap_or_default()
     });

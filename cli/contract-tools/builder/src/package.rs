@@ -14,9 +14,9 @@ const COMPONENT: &str = "component.wasm";
 const SOURCE: &str = "source/";
 /// Version of the package format.
 const FORMAT: u32 = 1;
-/// Longest version of a contract.
+/// Maximum length of a contract's version string.
 const MAX_VERSION_BYTES: usize = 64;
-/// Largest package, in bytes: the largest source, and as much again for the component and tar headers.
+/// Largest package, in bytes. Half is for the source, and half for the component and the tar headers.
 const MAX_BYTES: u64 = 2 * MAX_SOURCE_BYTES;
 
 /// A package's `manifest.json`. Every field can be checked against the package's content.

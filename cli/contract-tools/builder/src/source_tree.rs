@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 
 /// How many directories above a crate are searched for a shared `wit` directory.
 const MAX_DEPTH: usize = 3;
-/// Depth of a crate in the tree if it has its own `wit`. The value is arbitrary, but changes the built bytes.
+/// How many directories deep a crate is placed in the tree if the crate has its own `wit` directory. The
+/// value is arbitrary, but changing it changes the component's bytes.
 const OWN_DEPTH: usize = 2;
 /// Directories that are never part of a source.
 const IGNORED: [&str; 2] = ["target", ".git"];

@@ -50,7 +50,8 @@ pub fn read(archive: &[u8]) -> Option<BTreeMap<String, Vec<u8>>> {
         files.insert(path, after.get(..size)?.to_vec());
         rest = after.get(size.checked_next_multiple_of(BLOCK)?..)?;
     }
-    // Writing the files again rejects any other order, time, mode or padding.
+    // Accept only the canonical form: an archive with any other order, time, mode or padding differs from
+    // what `write` produces.
     (write(&files).ok()? == archive).then_some(files)
 }
 

@@ -16,7 +16,8 @@ pub struct TestCall {
 /// The result of a call to the contract under test.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TestOutcome {
-    /// The validation code. A query gets the code of a transaction that ends in the same way.
+    /// The validation code. A query has no code of its own, so it gets the code that a transaction with the
+    /// same outcome would get.
     pub code: ValidationCode,
     /// Fuel used. `None` for a query, because peers do not report a query's fuel.
     pub fuel: Option<u64>,

@@ -1,4 +1,4 @@
-//! Errors of the test ledger itself. A contract's own failure is an outcome instead.
+//! Errors of the test ledger itself. A failure of the contract is not an error, but a `TestOutcome`.
 
 use e2l_execution::{ExecutionError, VoidProposal};
 use e2l_identity::IdentityError;

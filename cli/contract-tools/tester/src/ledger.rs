@@ -21,7 +21,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// Time of the genesis, in nanoseconds since the Unix epoch: 2027-01-01. It is fixed so that tests repeat.
+/// Time of the genesis, in nanoseconds since the Unix epoch: 2027-01-01. It is fixed so that tests are
+/// repeatable.
 const CREATED: i64 = 1_798_761_600_000_000_000;
 const NETWORK: &str = "test";
 /// The actor whose peer leads and executes every block.
@@ -123,8 +124,8 @@ impl TestLedger {
             .is_some())
     }
 
-    /// Executes the calls in one new block, dated `after` later than the previous block. Returns each call's
-    /// outcome.
+    /// Executes the calls in one new block, whose time is the previous block's time plus `after`. Returns
+    /// each call's outcome.
     ///
     /// # Errors
     /// The calls do not fit into a block, a caller is not valid, or the execution engine or the store fails.
@@ -143,7 +144,7 @@ impl TestLedger {
             height: tip.height,
             proposal: tip.proposal_digest,
             time_nano: tip.header.time_nano,
-            // A test never deploys a contract, so no preparation runs.
+            // A test never deploys a new contract version, so no version is building its state.
             preparing: false,
             leader: QuotaUse::default(),
         };

@@ -25,8 +25,8 @@ pub(crate) struct Members {
 }
 
 impl Members {
-    /// Creates an authority for each actor. Its key is derived from the actor's name, so the genesis and all
-    /// transaction ids are the same in every run.
+    /// Creates a certificate authority for each actor. The authority's key is derived from the actor's name,
+    /// so the genesis and all transaction ids are the same in every run.
     pub fn new<'a>(
         network: &str,
         actors: impl Iterator<Item = &'a str>,

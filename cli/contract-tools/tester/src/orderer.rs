@@ -78,7 +78,8 @@ impl Orderer {
         Ok((proposal, leader.certificate().clone()))
     }
 
-    /// Signs a collector's call as a batch, and any other call as a request. Execution checks the role.
+    /// Signs a collector's call as a batch, and any other call as a request. Whether the caller's role may
+    /// make the call is checked later, when the block is executed.
     fn envelope(&mut self, position: &BlockPosition, call: Call, signer: &dyn Signer) -> Envelope {
         let sender = signer.certificate().member();
         if sender.role != Role::Collector {

@@ -19,11 +19,11 @@ pub struct CollectorFile {
     certificate: &'static str,
     key: &'static str,
     spool_dir: &'static str,
-    /// Where events come from, unless `--source` says otherwise.
+    /// The event source, unless `--source` overrides it.
     source: &'static str,
     /// Actors whose peers are asked first.
     peers: Vec<String>,
-    /// Addresses of peers that the genesis does not have.
+    /// Addresses of peers that are not listed in the genesis.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     contacts: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -58,7 +58,7 @@ struct MetricsFile {
 /// The settings of the synthetic event source.
 #[derive(Debug, Clone, Serialize)]
 pub struct SyntheticFile {
-    /// Events per second. `None` means as fast as they become final.
+    /// Events per second. `None` means as fast as the ledger makes them final.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rate: Option<f64>,
     /// The number of simulated containers.
@@ -100,7 +100,8 @@ impl CollectorFile {
         }
     }
 
-    /// Adds the address of the actor's own peer, if that has joined or moved after the genesis.
+    /// Adds `peer` to the addresses that the collector contacts. Pass the actor's own peer if it has joined
+    /// or moved after the genesis.
     pub fn with_contact(mut self, peer: Option<&PeerAddress>) -> Self {
         self.contacts.extend(peer.map(|peer| peer.address.clone()));
         self
@@ -133,8 +134,8 @@ impl CollectorFile {
         }
     }
 
-    /// Returns the settings of a benchmark collector that generates synthetic events, and writes `stats_file`
-    /// when they end.
+    /// Returns the settings of a benchmark collector that generates synthetic events, and writes its
+    /// measurements to `stats_file` after the last event.
     pub fn measured(actor: &str, synthetic: SyntheticFile, stats_file: &str) -> Self {
         Self {
             source: "synthetic",

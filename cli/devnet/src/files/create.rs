@@ -30,7 +30,7 @@ pub struct NetworkOptions {
     pub is_demo: bool,
 }
 
-/// `peer.toml`. The peer's defaults name the other files in its directory.
+/// The content of `peer.toml`. It names no files, because the peer finds them in its directory by default.
 #[derive(Debug, Serialize)]
 struct PeerFile {
     listen: String,
@@ -127,8 +127,9 @@ fn write_configurations(
     Ok(())
 }
 
-/// Returns the listen address for a peer's public address. The public address may belong to a router or a
-/// container's host, so the peer listens on all interfaces. A loopback address stays as it is.
+/// Returns the address on which a peer listens, given its public address. The public address may belong to a
+/// router or to a container's host, so the peer listens on all interfaces. A loopback address is returned
+/// unchanged.
 fn listen_address(address: &str) -> String {
     let (host, port) = address.rsplit_once(':').unwrap_or_default();
     match address.parse::<SocketAddr>() {
@@ -142,7 +143,7 @@ fn listen_address(address: &str) -> String {
 /// Creates the empty signer file in the directory of a peer that gets a new signing key.
 ///
 /// # Errors
-/// The file cannot be written, or another key has used it.
+/// The file cannot be written, or it already exists and was used with another signing key.
 pub fn write_signer_file(directory: &Path) -> Result<()> {
     let data = directory.join(DATA_DIR);
     create_signer_file(&data).map_err(|error| DevnetError::file("write", &data, error))

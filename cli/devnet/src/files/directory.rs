@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Name of an actor's own copy of its [`ActorFile`], in its directory.
+/// The file name under which an actor keeps a copy of its [`ActorFile`] in its own directory.
 pub const NEW_ACTOR_FILE: &str = "actor.json";
 
 /// An actor's public file, written by `e2l network prepare`. It holds no secret.
@@ -205,8 +205,8 @@ impl NetworkDir {
         self.path.join("actors").join(actor)
     }
 
-    /// Returns the address of an actor's peer if it has joined or moved after the genesis. The profile of
-    /// `role` has the newest address.
+    /// Returns the address of an actor's peer if the peer has joined or moved after the genesis. Looks first
+    /// in the profile of the actor's member with `role`, which has the newest address.
     ///
     /// # Errors
     /// The profile or the actor's file cannot be read.

@@ -20,7 +20,7 @@ pub struct Profile {
     /// Actors whose peers are asked first, in order; the others follow.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peers: Vec<String>,
-    /// The last checkpoint, where neither `--checkpoint` nor `E2L_CHECKPOINT` names one.
+    /// The checkpoint file, unless `--checkpoint` or `E2L_CHECKPOINT` names one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<PathBuf>,
     /// The output format, unless `-o` or `E2L_OUTPUT` sets one.

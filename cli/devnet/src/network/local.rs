@@ -20,8 +20,8 @@ pub const ACTORS: [&str; 3] = ["provider", "developer", "user"];
 /// The longest wait for a daemon to report that it is ready.
 pub const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A locked network directory, and the daemons that run from it. Dropping it kills the daemons;
-/// [`stop`](Self::stop) ends them in order.
+/// A locked network directory, and the daemons that run from it. Dropping this value kills the daemons;
+/// [`stop`](Self::stop) shuts them down gracefully.
 pub struct LocalNetwork {
     /// The network's directory.
     pub dir: NetworkDir,
@@ -158,7 +158,8 @@ fn lock(directory: &Path) -> Result<File> {
     }
 }
 
-/// Checks that the peers' ports are free. The genesis fixes the addresses, so no others can be chosen.
+/// Checks that the peers' ports are free. The genesis fixes the peers' addresses, so other ports cannot be
+/// used instead.
 fn check_addresses(network: &NetworkDir) -> Result<()> {
     for (actor, peer) in network.genesis().genesis.config.voters() {
         if let Err(error) = TcpListener::bind(&peer.address) {

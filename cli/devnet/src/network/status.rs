@@ -35,7 +35,7 @@ impl NetworkStatus {
         Some(newest.leader.as_str()).filter(|leader| self.peers.contains_key(*leader))
     }
 
-    /// Whether these actors' peers answer and have the same leader.
+    /// Whether the peers of all `actors` have answered, and report the current [`leader`](Self::leader).
     pub fn agrees(&self, actors: &[String]) -> bool {
         let Some(leader) = self.leader() else { return false };
         actors.iter().all(|actor| {
@@ -76,11 +76,11 @@ pub async fn wait_for_all(client: &LedgerClient) -> Result<()> {
     wait_for_peers(client, &Vec::from_iter(client.peers().map(|peer| peer.actor))).await
 }
 
-/// Waits until the peers of `actors` answer, agree on the leader, and have every block that was final when the wait
-/// began.
+/// Waits until the peers of `actors` answer, agree on the leader, and have every block that was final when
+/// the wait began.
 ///
 /// # Errors
-/// The peers do not get there within a minute.
+/// That takes longer than a minute.
 pub async fn wait_for_peers(client: &LedgerClient, actors: &[String]) -> Result<()> {
     let mut cluster = poll_status(client).await;
     let (height, deadline) = (cluster.final_height(), Instant::now() + READY_TIMEOUT);

@@ -9,7 +9,8 @@ use std::process::ExitStatus;
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
-/// The delay before a dead daemon is restarted. It is long enough for a user to see that the others go on.
+/// The delay before a dead daemon is restarted. It is long enough for a user to see that the network keeps
+/// working without the daemon.
 const RESTART_AFTER: Duration = Duration::from_secs(10);
 /// A daemon that exits within this time after its start has died early.
 const TOO_SOON: Duration = Duration::from_secs(5);
@@ -56,7 +57,8 @@ pub struct Supervisor {
 }
 
 impl Supervisor {
-    /// Waits until a daemon exits or is restarted. Daemons are restarted only while this is polled. Cancel safe.
+    /// Waits until a daemon exits or is restarted. Daemons are restarted only while this future is polled.
+    /// Cancel safe.
     ///
     /// # Errors
     /// A collector has exited with an error. Collectors retry all transient failures themselves, so a restart would fail
@@ -124,7 +126,8 @@ impl Supervisor {
 /// Waits until a daemon exits, and removes it from the network.
 async fn next_exit(network: &mut LocalNetwork) -> (Daemon, std::io::Result<ExitStatus>) {
     let daemons = network.peers.iter_mut().chain(&mut network.collectors);
-    // `select_all` panics without futures, and all daemons may be down.
+    // `select_all` panics on an empty list, so add a future that never completes in case all daemons are
+    // down.
     let exits = daemons
         .map(|daemon| daemon.ended().boxed())
         .chain([std::future::pending().boxed()]);

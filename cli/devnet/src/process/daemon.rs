@@ -67,7 +67,8 @@ pub struct Daemon {
     pid: u32,
     started: Instant,
     ready: watch::Receiver<Option<String>>,
-    /// The daemon's standard input. The pipe closes however this process ends, and the daemon then stops.
+    /// The pipe to the daemon's standard input. When this process ends, even by a crash, the pipe closes and
+    /// the daemon stops.
     _lifeline: Option<ChildStdin>,
 }
 
@@ -118,7 +119,8 @@ impl Daemon {
                 .iter()
                 .filter_map(|name| Some((name, std::env::var_os(name)?))),
         );
-        // Only the end of a log is shown, and an error's backtrace would hide its reason. Panics keep theirs.
+        // Users see only the last lines of a failed daemon's log, where a backtrace would push out the error
+        // message. Panics still print backtraces.
         command.env("RUST_LIB_BACKTRACE", "0");
         // With its own process group the daemon does not get Ctrl-C, so the parent can stop all daemons in
         // order.
@@ -185,7 +187,8 @@ impl Daemon {
         }
     }
 
-    /// Returns the daemon's fatal error: the last of its final log lines that begins with `error:`.
+    /// Returns the daemon's fatal error: the newest line that begins with `error:` among the last
+    /// [`LOG_LINES`] lines of its log.
     pub(crate) fn last_error(&self) -> Option<DevnetError> {
         let log = std::fs::read_to_string(&self.spec.log).ok()?;
         let error = log
@@ -289,14 +292,16 @@ fn open_log(path: &Path) -> Result<File> {
     opened.map_err(|error| DevnetError::file("write", path, error))
 }
 
-/// Copies standard output to the log, and notices the word `ready`.
+/// Copies a daemon's standard output to its log. If a line begins with `ready`, sends the rest of the line to
+/// the `ready` channel.
 async fn read_output(output: ChildStdout, mut log: File, ready: watch::Sender<Option<String>>) {
     let mut lines = BufReader::new(output).lines();
     while let Ok(Some(line)) = lines.next_line().await {
         if let Some(rest) = line.strip_prefix("ready") {
             ready.send_replace(Some(rest.trim().to_owned()));
         }
-        // A full disk must not stop us from reading: the daemon would block.
+        // Ignore write errors, such as a full disk. If we stopped reading, the daemon would block on its
+        // output.
         let _ = writeln!(log, "{line}");
     }
 }

@@ -12,9 +12,9 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// The address at which Docker has answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DockerAddress {
-    /// `DOCKER_HOST` or the system's socket, which the collector finds without being told.
+    /// `DOCKER_HOST` or the system's socket, which a collector uses by default.
     Default,
-    /// At this socket.
+    /// Another Unix socket, which must be passed to the collector.
     Socket(PathBuf),
 }
 

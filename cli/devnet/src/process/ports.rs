@@ -4,15 +4,18 @@ use crate::error::{DevnetError, Result};
 use std::net::{TcpListener, UdpSocket};
 use std::sync::{Mutex, PoisonError};
 
-/// Lowest port that is tried. The kernel takes higher ports for outgoing connections, so these are still free when a network starts again.
+/// Lowest port that is tried. The range lies below the kernel's ephemeral ports, so no outgoing connection
+/// can occupy a peer's port while the network is stopped.
 const FIRST_PORT: u16 = 7051;
 /// How many ports are tried.
 const TRIED_PORTS: u16 = 2000;
 
-/// A TCP port stays free until its peer has started, so a second demo could choose it too. The UDP port of the same number serves as a lock.
+/// Locks on the TCP ports that this process has chosen. A chosen port stays unbound until its peer starts, so
+/// a second demo could choose it too. To prevent that, we bind the UDP port of the same number.
 static RESERVED: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
 
-/// Returns free loopback addresses. Until this process ends, no other call returns them, in any process.
+/// Returns `count` free loopback addresses. They stay reserved until this process ends: no other call of this
+/// function, in any process, returns them.
 ///
 /// # Errors
 /// Fewer than `count` ports are free.

@@ -11,8 +11,8 @@ use tokio::sync::watch;
 pub struct StopSignal(watch::Receiver<bool>);
 
 impl StopSignal {
-    /// Listens for Ctrl-C, SIGTERM and SIGHUP, unless they were ignored when this process began, and for the end of `duration`,
-    /// counted from now.
+    /// Sets the flag on Ctrl-C, SIGTERM or SIGHUP, or when `duration` has passed from now. A signal that was
+    /// ignored when this process started stays ignored.
     ///
     /// # Errors
     /// The signals cannot be caught.

@@ -1,5 +1,5 @@
-//! `e2l-intruder`: someone with write access to a stopped peer's files, for demonstrations and tests. It needs no key:
-//! anybody who can write these files can do the same.
+//! `e2l-intruder`: falsifies a stopped peer's database, for demonstrations and tests. It needs no key, so
+//! anybody who can write the peer's files could do the same.
 
 use anyhow::{Context, Result, bail};
 use clap::Parser;

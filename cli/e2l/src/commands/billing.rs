@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 /// Decimals of a quantity in JSON and CSV listings. Spreadsheets cannot read exact fractions such as 1/3.
 pub const DATA_DECIMALS: u8 = 12;
 
-/// The advice when the network lacks this release's billing contract.
+/// The advice to show if the network lacks this release's billing contract.
 const DEPLOY: &str = "deploy this release's contract together: `e2l chaincode propose billing`, then each other actor `e2l proposal approve ID`";
 
 impl From<BillingError<VerifyError>> for CliError {
@@ -98,7 +98,8 @@ pub struct EndArgs {
     until: Option<Until>,
 }
 
-/// Parses `--until`. `now` means as far as all collectors have reported, because their reports always lag.
+/// Parses `--until`. Collectors' reports always lag, so `now` means the time up to which all collectors have
+/// reported.
 fn end(text: &str) -> Result<Until, String> {
     match text {
         "now" => Ok(Until::Reported),
@@ -192,7 +193,7 @@ pub struct ScopeArgs {
     pub all: bool,
 }
 
-/// Lists the tariffs of the caller's actor that match `is_meant`.
+/// Lists the tariffs of the caller's actor for which `is_meant` returns `true`.
 ///
 /// # Errors
 /// As for [`tariff_names`].
@@ -222,8 +223,8 @@ pub async fn exchange_of(session: &Session, name: &TariffName) -> CliResult<Exch
 
 /// Returns the billing contract's summary of a tariff if no version is agreed, and otherwise `None`.
 ///
-/// Any actor can propose large tariffs to any other, so listings avoid reading the logs of such tariffs. An
-/// agreement is always verified from the log, and never taken from the summary.
+/// Any actor can propose large tariffs to any other. So for a tariff that is not agreed, listings read only
+/// this summary, and not the tariff's log of messages. An agreed tariff is always verified from its log.
 ///
 /// # Errors
 /// No peer answers, or an answer is not proven.
@@ -235,7 +236,8 @@ pub async fn unagreed(session: &Session, name: &TariffName) -> CliResult<Option<
 /// Returns the only tariff in `found`.
 ///
 /// # Errors
-/// With several tariffs, a message that begins with `several`. With none, the result of `nothing`.
+/// If there are several tariffs, the error's message begins with `several`. If there is none, the error is
+/// the result of `nothing`.
 pub fn sole(
     found: &[TariffName],
     several: &str,

@@ -127,8 +127,8 @@ pub async fn run(session: &Session, command: &ChaincodeCommand) -> CliResult<()>
     }
 }
 
-/// Finds the called function, which must be of this `kind`. Returns its contract's name and the encoded
-/// argument.
+/// Finds the function that `args` names, which must be of this `kind` (`invoke` or `query`). Returns the name
+/// of the function's contract, and the encoded argument.
 async fn prepare(session: &Session, args: &CallArgs, kind: &str) -> CliResult<(String, Vec<u8>)> {
     let active = active(session).await?.chaincodes;
     let chaincode = choose(&active, args.chaincode.as_deref(), &args.function)?;
@@ -164,7 +164,8 @@ async fn prepare(session: &Session, args: &CallArgs, kind: &str) -> CliResult<(S
     ))
 }
 
-/// Selects the named contract, or else the only one that has the function, or else the only active one.
+/// Selects the contract `named`. Without a name, selects the only contract that has `function`, or else the
+/// only active contract.
 fn choose<'a>(
     active: &'a [wire::Chaincode],
     named: Option<&str>,

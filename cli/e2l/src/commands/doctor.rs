@@ -29,8 +29,8 @@ pub struct DoctorArgs {
 pub async fn run(args: &DoctorArgs, settings: Option<CliResult<Settings>>) -> CliResult<()> {
     let mut directories = args.directories.clone();
     if directories.is_empty() {
-        // An empty directory means that the daemon is not in use. An unreadable one is kept, so that the
-        // check advises `sudo`.
+        // Skip a missing or empty directory, because its daemon is not in use. Keep an unreadable directory,
+        // so that the check advises `sudo`.
         let is_unused =
             |path: &Path| !path.exists() || path.read_dir().is_ok_and(|mut files| files.next().is_none());
         directories.extend(

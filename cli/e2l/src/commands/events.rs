@@ -25,9 +25,10 @@ use id_prefix::{IdKind, UniquePrefix};
 use std::io::{BufWriter, Write};
 use std::time::Duration;
 
-/// How long `--follow --until` waits for a last block after the collection window has passed.
+/// With `--follow --until`: how long to wait for one more block after the last on-time event could have
+/// arrived (see [`last_block`]).
 const LAST_BLOCK: Duration = Duration::from_secs(10);
-/// Most ids that a note lists when a name matches several containers or services.
+/// If a name matches several containers or services, the message lists at most this many ids.
 const MAX_NAMED: usize = 5;
 
 /// Memory for events that are decoded together, in bytes.
@@ -87,8 +88,8 @@ pub fn moment(text: &str) -> Result<i64, String> {
     parse_moment(text, unix_now_nano())
 }
 
-/// Parses `--until`, and extends it to the end of its millisecond. A time that is copied from the output then
-/// includes its event.
+/// Parses `--until`. A time in whole milliseconds is extended to the end of that millisecond. So a time that
+/// is copied from the output includes the event that it was copied from.
 fn last_moment(text: &str) -> Result<i64, String> {
     let nano = moment(text)?;
     let rest = if nano % 1_000_000 == 0 { 999_999 } else { 0 };
@@ -141,7 +142,8 @@ pub async fn run(session: &Session, args: &EventsArgs) -> CliResult<()> {
         session.wait_for_peers().await;
     }
     args.check()?;
-    // The collection window and the voters may have changed since the genesis.
+    // Read the current configuration: the voters and the limit `collection_window_ms` may have changed since
+    // the genesis.
     let config = session.current_config().await?;
     if let Some(actor) = args
         .collector
@@ -347,15 +349,15 @@ fn read_some(events: &mut impl Iterator<Item = wire::LedgerEvent>) -> CliResult<
     Ok(records)
 }
 
-/// Returns the latest block time at which an event from `until` is still on time. Both are nanoseconds since
-/// the Unix epoch.
+/// Returns the latest block time at which an event that happened at `until` is still on time, that is, within
+/// the limit `collection_window_ms`. Both times are nanoseconds since the Unix epoch.
 fn last_block(session: &Session, until: i64) -> i64 {
     let window = Duration::from_millis(session.config().limits.collection_window_ms);
     until.saturating_add(i64::try_from(window.as_nanos()).unwrap_or(i64::MAX))
 }
 
-/// Sleeps until [`LAST_BLOCK`] after the time `end`, or for ever without one. An idle ledger sends no later
-/// block.
+/// Sleeps until [`LAST_BLOCK`] after the time `end`, or for ever if `end` is `None`. This ends the wait for a
+/// block after `end`, which an idle ledger would not send.
 async fn passed(end: Option<i64>) {
     let Some(end) = end else {
         return std::future::pending().await;

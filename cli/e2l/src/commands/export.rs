@@ -44,7 +44,7 @@ pub struct ExportArgs {
     chaincode: String,
 }
 
-/// Parses a moment, and returns its day in UTC.
+/// Parses a time or `today`, and returns the day in UTC.
 fn day(text: &str) -> Result<Day, String> {
     match text {
         "today" => Ok(Day::of(crate::unix_now_nano())),

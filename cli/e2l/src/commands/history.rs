@@ -27,10 +27,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// Most histories of one id that are read for each actor. A containerd id can recur on every host. The bound
-/// is for each actor, so that no actor can crowd out another's histories.
+/// How many histories of one id are read at most for each actor. There can be many, because the same
+/// containerd id can occur on every host. The limit is per actor, so that no actor can crowd out another's
+/// histories.
 const MAX_OF_ACTOR: usize = 10;
-/// Most collectors that an error lists when the user must choose one.
+/// If the user must choose a collector, the error lists at most this many.
 const MAX_NAMED: usize = 20;
 
 /// Arguments of `e2l history`.
@@ -104,7 +105,7 @@ pub async fn run(session: &Session, args: &HistoryArgs) -> CliResult<()> {
     Ok(())
 }
 
-/// Reads histories, and checks their events' claims to be Swarm tasks.
+/// Reads histories. For each event that claims to belong to a Swarm task, it checks that claim.
 async fn read_histories(reader: &Reader<'_>, chaincode: &str, logs: &[&[u8]]) -> CliResult<Vec<History>> {
     let mut histories = Vec::with_capacity(logs.len());
     for log in logs {
@@ -157,8 +158,8 @@ fn name_a_collector(id: &str, logs: &[Vec<u8>]) -> CliError {
     )
 }
 
-/// Reports that no collector has recorded an id. With `--out` it writes the proof, which is the empty list
-/// `nobody`.
+/// Reports that no collector has recorded an id. `nobody` is the id's empty list of collectors. With `--out`,
+/// the proof of that list is written.
 async fn unknown(
     session: &Session,
     args: &HistoryArgs,
@@ -191,11 +192,12 @@ async fn unknown(
     ))
 }
 
-/// Prints a note for each of the histories' collectors that has reported gaps; without histories, for all
-/// collectors. The counts are the peer's unverified report, which avoids a search through the ledger.
+/// Warns about each collector of these histories that has reported gaps. If `of` is `None`, all collectors
+/// are checked. The gap counts come unverified from the peer, which avoids a search through the ledger.
 async fn note_gaps(session: &Session, of: Option<(&str, &[History])>) {
     let senders = of.map(|(_, histories)| senders(histories));
-    // Another actor can make the list of all collectors many megabytes long.
+    // If all histories are from one actor, ask only for that actor's collectors. Any other actor could make
+    // the list of all collectors many megabytes long.
     let actors = BTreeSet::from_iter(
         senders
             .iter()
@@ -246,7 +248,8 @@ async fn chaincode(session: &Session, args: &HistoryArgs) -> CliResult<String> {
             "name the events contract with --chaincode; `e2l chaincode list` shows what is active",
         ));
     }
-    // Needed even if the contract is named: later lookups must know the actors that joined after the genesis.
+    // Read the current configuration even if the contract is named: later lookups must know the actors that
+    // joined after the genesis.
     let config = session.current_config().await?;
     if let Some(name) = &args.chaincode {
         return Ok(name.clone());

@@ -87,7 +87,7 @@ pub struct InitArgs {
     pub name: String,
 }
 
-/// Options that set the terms of a genesis.
+/// Options that set the policies, limits, labels and contracts of a genesis.
 #[derive(Debug, Clone, clap::Args)]
 pub struct TermsArgs {
     /// Voters that must endorse a block to make it final: two-thirds, majority or all
@@ -211,8 +211,8 @@ fn options(args: &InitArgs) -> CliResult<(TermsOptions, NetworkOptions)> {
     Ok((terms, options))
 }
 
-/// Refuses a lifecycle policy that needs more voters than there are. The genesis checks this only after all
-/// keys are created.
+/// Refuses a lifecycle policy that needs more voters than there are. Building the genesis checks this too,
+/// but only after all keys have been created.
 fn check_lifecycle(policy: Policy, actors: usize) -> CliResult<()> {
     let required = policy.required(actors);
     if required <= actors {
@@ -255,8 +255,8 @@ fn addresses(args: &InitArgs) -> CliResult<Vec<String>> {
     ))
 }
 
-/// Describes the faults that the finality policy tolerates. Any two quorums share `2q - n` voters, and all of
-/// those must sign both sides of a fork.
+/// Describes the faults that the finality policy tolerates. With `n` voters and a quorum of `q`, any two
+/// quorums share at least `2q - n` voters. For a fork, all of these voters must sign both conflicting blocks.
 fn tolerance(config: &NetworkConfig) -> String {
     let (voters, quorum) = (config.voters().count(), config.quorum());
     format!(

@@ -92,8 +92,8 @@ pub enum PeerCommand {
 }
 
 impl PeerCommand {
-    /// Requires `--actor` for a replacement, which cannot be undone and must not hit the default actor by
-    /// mistake.
+    /// Requires `--actor` for `e2l peer replace`. A replacement cannot be undone, so it must not hit the
+    /// default actor by mistake.
     ///
     /// # Errors
     /// The network's directory has several actors, and none is named.

@@ -180,7 +180,8 @@ pub async fn run(session: &Session, command: &StatementCommand) -> CliResult<()>
     note_state(session, name, "").await
 }
 
-/// Refuses a statement that a witness contradicts, also with events recorded after it was issued.
+/// Refuses a statement that a witness contradicts. Events that the witness recorded after the statement was
+/// issued count too.
 async fn check_witnesses(session: &Session, record: &Record, statement: &Statement) -> CliResult<()> {
     let found = biller(session)?
         .of(&record.name)
@@ -247,8 +248,8 @@ async fn note_state(session: &Session, name: &StatementName, details: &str) -> C
 
 /// Refuses a dispute of a line that does not exist.
 ///
-/// The issuer may have signed a false number of lines, so a recomputed line counts too. Any number is
-/// accepted if the statement has no lines, or if this release cannot compute it.
+/// The issuer may have signed a false number of lines, so a line of the recomputed statement counts too. Any
+/// line number is accepted if the statement has no lines, or if this release cannot compute the statement.
 async fn check_line(session: &Session, name: &StatementName, line: u32) -> CliResult<()> {
     let live = biller(session)?;
     let biller = live.of(&name.tariff);

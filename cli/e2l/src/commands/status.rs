@@ -60,7 +60,8 @@ pub async fn run(session: &Session, args: &StatusArgs) -> CliResult<()> {
 /// peers`.
 async fn overview(session: &Session) -> CliResult<()> {
     let answers = peers::ask_all(session).await;
-    // A failure here must not hide the comparison of the peers, which says why each does not answer.
+    // Defer any error from this part. It must not hide the comparison of the peers, which explains why a peer
+    // does not answer.
     let rest = async {
         let incidents = incidents::objects(session, 0).await?.len();
         let evidence = session.verifier()?.evidence().await?.len();

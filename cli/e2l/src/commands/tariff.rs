@@ -190,8 +190,8 @@ fn rule_of(zone: &str) -> Option<&'static str> {
     std::str::from_utf8(file.rsplit(|byte| *byte == b'\n').nth(1)?).ok()
 }
 
-/// Warns of container selectors that look like short id prefixes. Other commands accept those, but a tariff
-/// takes them as names.
+/// Warns of container selectors that look like short id prefixes. Other commands accept short prefixes, but a
+/// tariff treats them as container names.
 fn warn_of_short_ids(session: &Session, terms: &Terms) {
     for Filter { key, value } in &terms.containers {
         if *key == Key::Container
@@ -234,7 +234,7 @@ async fn agree(session: &Session, args: &AgreeArgs) -> CliResult<()> {
             format!("read it with `e2l tariff show {name}`, and then name it: --version {version}"),
         ));
     }
-    // Refuse a tariff that this release could not check bills with.
+    // Refuse a tariff whose statements this release could not compute, and so could not check.
     let terms = Terms::of(tariff.clone()).map_err(|error| {
         CliError::refused(
             format!(

@@ -26,12 +26,12 @@ use std::time::Duration;
 
 pub use period::{PeriodArgs, month};
 
-/// Bytes of memory that a field of a JSON object takes, without its texts.
+/// Bytes of memory that one field of a JSON object takes, not counting the text of its key and value.
 const JSON_FIELD: usize = 128;
-/// Most notes of one kind about one actor's collectors.
+/// At most this many messages of one kind are printed about one actor's collectors.
 const NOTES_OF_ACTOR: usize = 3;
 
-/// Reads the events that a usage question needs, and shows the progress on the terminal.
+/// Reads the events that are needed to answer `question`, and shows the progress on the terminal.
 pub(crate) async fn gather(reader: &Reader<'_>, question: Question<'_>) -> CliResult<Gathered> {
     let (verifier, progress) = (reader.verifier()?, progress::reading());
     Ok(reader.gatherer(&verifier, &progress).gather(question).await?)
@@ -123,7 +123,8 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
             "`e2l status collectors` shows the whole names of all collectors",
         ));
     }
-    // Without an inventory, containers with no events may be missing, so an empty result proves nothing.
+    // An empty result is an error only if every collector has an inventory. Without an inventory, a container
+    // with no event in the period may be missing from the result.
     if let Some(filter) = args
         .of
         .as_ref()
@@ -133,7 +134,7 @@ pub async fn run(session: &Session, args: &UsageArgs) -> CliResult<()> {
         return Err(nothing((filter, &by), &gathered, args.no_verify));
     }
     let notes = notes(&gathered, args, period);
-    // On Kubernetes, services are workloads, so only the column's title changes.
+    // On Kubernetes, a service is a workload. Grouping by workload changes only the column's title.
     let is_default = args.by.is_none() && args.of.is_none();
     let by = if is_default && gathered.is_kubernetes() {
         &Key::Workload
@@ -200,8 +201,8 @@ fn label_note(session: &Session, key: &Key, period: Interval) -> Option<String> 
     })
 }
 
-/// Returns the verified usage of a period as JSON objects: one for each group, or with `runs` one for each
-/// run.
+/// Returns the verified usage of a period as JSON objects: one for each value of the key `by`, or, with
+/// `runs`, one for each run.
 ///
 /// # Errors
 /// As for [`run`].
@@ -233,8 +234,8 @@ pub async fn objects(
         let runs = gathered.life(container).runs.into_iter();
         for run in runs.filter(|run| run.is_within(period)) {
             let object = run_object(container, watch, &run);
-            // Charge the read limit, because each object repeats all labels of its container and all stay in
-            // memory.
+            // Count each object against the read limit: it repeats all labels of its container, and all
+            // objects stay in memory.
             let labels = object["labels"].as_object().map_or(0, |labels| labels.len());
             let size = 2 * object.to_string().len() + JSON_FIELD * (fields + labels);
             memory.charge(size as u64)?;
@@ -329,7 +330,8 @@ fn notes(gathered: &Gathered, args: &UsageArgs, period: Interval) -> Vec<String>
     notes
 }
 
-/// The first [`NOTES_OF_ACTOR`] notes about each actor's collectors, and how many more there are.
+/// Keeps the first [`NOTES_OF_ACTOR`] messages about each actor's collectors, and adds a message that counts
+/// the rest.
 fn a_few_of_each_actor<'a>(all: impl Iterator<Item = (&'a Recorder, String)>, what: &str) -> Vec<String> {
     let (mut notes, mut counts) = (Vec::new(), BTreeMap::<&str, usize>::new());
     for (recorder, note) in all {

@@ -306,8 +306,8 @@ fn sentence(file: &ProofFile) -> String {
                 claim["as_of_height"],
                 endorsers(),
                 match events {
-                    // Only for a single collector: a service's history belongs to an actor, which is known to
-                    // exist.
+                    // An empty history does not prove that its collector exists. A service's history needs no
+                    // such warning, because it belongs to an actor, which is known to exist.
                     0 if text("collector").contains('/') => ". That there is such a collector is not proven",
                     _ => "",
                 }

@@ -1,4 +1,4 @@
-//! Admits a contract's component as peers do, and reads its self-description.
+//! Checks a contract's component as peers do, and reads the name, version and functions that it declares.
 
 use crate::contracts::file::is_built_in;
 use crate::error::{CliError, CliResult};
@@ -35,7 +35,8 @@ impl Component {
         Self::within(&StaticLimits::default(), bytes, place)
     }
 
-    /// Checks a component that is already active. The limits are looser, because it may predate some of them.
+    /// Checks a component that is already active. The limits are looser than for a new one, because the
+    /// component may have been accepted before some limits existed.
     ///
     /// # Errors
     /// Peers would not run the component.
@@ -62,10 +63,11 @@ impl Component {
         })
     }
 
-    /// Checks that this contract may be deployed under `name`. Events would be lost if an unrelated contract replaced `eventdb` or `collector`.
+    /// Checks that this contract may be deployed under `name`. Events would be lost if an unrelated contract
+    /// replaced `eventdb` or `collector`.
     ///
     /// # Errors
-    /// The contract's own name differs, and it lacks the function that collectors call.
+    /// The contract's own name differs from `name`, and the contract lacks the function that collectors call.
     pub fn check_deployed_as(&self, name: &str) -> CliResult<()> {
         let needed = match name {
             EVENTS_CONTRACT => "createEvent",
@@ -100,11 +102,12 @@ impl Component {
     }
 }
 
-/// Admits a component and calls its `describe`, on a thread with the stack size that contracts need. Also
-/// returns whether it exports `prepare`.
+/// Checks and compiles a component, and calls its `describe` function, on a thread with the stack size that
+/// contracts need. Also returns whether the component exports `prepare`.
 fn describe(runtime: &Runtime, bytes: &[u8], limits: &StaticLimits) -> Result<(Description, bool), String> {
     let run = || {
-        // A trial compiles twice, and this release's own contracts are known to be harmless.
+        // `admit_on_trial` compiles twice. Skip that for this release's own contracts, which are known to be
+        // harmless.
         let admitted = match is_built_in(bytes) {
             true => runtime.admit(bytes, limits),
             false => runtime.admit_on_trial(bytes, limits),

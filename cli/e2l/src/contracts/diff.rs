@@ -86,7 +86,7 @@ pub struct Change {
 }
 
 impl Change {
-    /// Creates a difference, which is `added` without an old value, `removed` without a new one, and
+    /// Creates a difference. It is `added` if there is no old value, `removed` if there is no new value, and
     /// otherwise `changed`.
     pub fn of(what: &'static str, name: Option<String>, old: Option<String>, new: Option<String>) -> Self {
         let change = match (&old, &new) {
@@ -160,7 +160,7 @@ impl ComponentDiff {
         let mut values = old.iter().flat_map(ComponentProfile::values);
         for (what, after) in new.values() {
             let before = values.next().map(|(_, value)| value);
-            // A first component's empty properties are not listed as added.
+            // If there is no old component, an empty property of the new one is not listed as added.
             if before.as_deref().unwrap_or_default() != after {
                 changes.push(Change::of(what, None, before, Some(after)));
             }

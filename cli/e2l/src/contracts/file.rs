@@ -5,7 +5,8 @@ use crate::error::{CliError, CliResult};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
-/// This release's events contract. `make chaincode` writes the file, and a test compares it with its source.
+/// This release's events contract. `make chaincode` writes the file, and a test checks that the file matches
+/// the contract's source.
 const EVENTS_CONTRACT: &[u8] = include_bytes!("../../../../chaincode/eventdb.wasm");
 
 /// This release's billing contract, which is generated and tested in the same way.

@@ -7,7 +7,7 @@ use e2l_identity::{ChaincodePlan, Terms};
 use e2l_ledger::{ChaincodeDefinition, Domain, Limits, Policy};
 use std::collections::BTreeSet;
 
-/// The terms of a genesis, before its contracts are loaded.
+/// The name, policies, limits, labels and contracts of a genesis, before the contracts are loaded.
 #[derive(Debug, Clone)]
 pub struct TermsOptions {
     /// The network's name.

@@ -11,11 +11,11 @@ use e2l_reader::strict_json;
 use std::io::ErrorKind;
 use std::path::Path;
 
-/// Reads and verifies a checkpoint file. Returns `None` if it does not exist.
+/// Reads and verifies a checkpoint file. Returns `None` if the file does not exist.
 ///
 /// # Errors
-/// The file cannot be read or is not a valid checkpoint of this network, or a resume that `anchor` knows has
-/// dropped its block.
+/// The file cannot be read, or is not a valid checkpoint of this network. Or `anchor` knows a resume that has
+/// dropped the checkpoint's block.
 pub fn read(path: &Path, anchor: &Anchor) -> CliResult<Option<Checkpoint>> {
     let text = match std::fs::read_to_string(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),

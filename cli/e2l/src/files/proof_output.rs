@@ -44,7 +44,7 @@ impl ProofOutput for ProofFile {
         let file = std::fs::File::options().write(true).create_new(true).open(path);
         let mut file = file.map_err(|error| CliError::file("write", path, &error))?;
         file.write_all(text.as_bytes()).map_err(|error| {
-            // A partial file would be in the way of the next try.
+            // Remove the partial file, or the next attempt would fail because the file exists.
             let _ = std::fs::remove_file(path);
             CliError::file("write", path, &error)
         })

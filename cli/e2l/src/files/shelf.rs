@@ -1,4 +1,4 @@
-//! The on-disk cache of verified logs.
+//! The on-disk cache of contracts' logs that have already been verified.
 
 use crate::files::cache_dir::cache_dir;
 use e2l_ledger::Digest;

@@ -72,9 +72,9 @@ pub fn to_local(nano: i64, zone: &TimeZone) -> Option<i64> {
     i64::try_from(shown.as_nanosecond()).ok()
 }
 
-/// Parses a date, a time or both, and returns whether the text names a time zone. If the year or the date is
-/// missing, as in the output of [`short_stamp`] and [`clock`], it chooses the latest match up to an hour from
-/// now, which allows for clock skew.
+/// Parses a date, a time or both. Also returns whether the text names a time zone. If the year or the date is
+/// missing, as in the output of [`short_stamp`] and [`clock`], the latest matching time is chosen. That time
+/// may be up to an hour in the future, to allow for clock skew.
 fn written(text: &str, now_nano: i64) -> Option<(Timestamp, bool)> {
     let utc = text.strip_suffix(" UTC");
     let text = utc.unwrap_or(text);

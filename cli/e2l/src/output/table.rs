@@ -6,7 +6,7 @@ use std::collections::HashSet;
 
 /// The number of spaces between two columns.
 const GAP: usize = 2;
-/// Optional columns are left out before names are cut below this width.
+/// Before names are truncated below this width, optional columns are dropped.
 const READABLE_NAME: usize = 22;
 /// Names are never cut below this width.
 const SHORTEST_NAME: usize = 8;
@@ -38,7 +38,8 @@ impl Column {
         }
     }
 
-    /// Marks a column of names. They are truncated in the middle, and never so far that two look alike.
+    /// Marks a column of names. Names are truncated in the middle, and never so much that two different names
+    /// look the same.
     pub fn names(mut self) -> Self {
         self.is_name = true;
         self
@@ -135,8 +136,8 @@ impl Table {
     }
 }
 
-/// The most characters that a column is padded to. Otherwise one member's very long text would inflate every
-/// row.
+/// A column is padded to at most this many characters. Otherwise one very long text from the ledger would
+/// inflate every row.
 const WIDEST: usize = 256;
 
 /// The column widths of a table. They are computed from the first rows, so that streamed rows stay aligned.
@@ -206,7 +207,8 @@ impl Layout {
             let Some((_, last)) = ranked.min() else {
                 break;
             };
-            // Dropping a column frees room, so the others start again from their full widths.
+            // Dropping a column frees room, so reset the remaining columns to their full widths and shrink
+            // again.
             let gone: Vec<bool> = self.widths.iter().map(|width| *width == 0).collect();
             for (i, gone) in gone.into_iter().enumerate() {
                 self.widths[i] = if gone || i == last { 0 } else { wanted[i] };

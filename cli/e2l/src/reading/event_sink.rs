@@ -8,7 +8,7 @@ use std::io::Write;
 
 /// The number of rows that are buffered before a table's column widths are fixed.
 const LOOK_AHEAD: usize = 1000;
-/// The widths are fixed earlier if the attributes of the waiting events have so many bytes.
+/// The column widths are fixed earlier if the attributes of the buffered events reach this many bytes.
 const LOOK_AHEAD_BYTES: usize = 16 << 20;
 
 /// A writer that streams events in one output format.
@@ -94,7 +94,7 @@ impl<W: Write> EventSink<W> {
         Ok(())
     }
 
-    /// Writes all buffered events. Later rows keep the column widths of the first.
+    /// Writes all buffered events. Later rows keep the column widths of the first rows that were written.
     ///
     /// # Errors
     /// The output cannot be written.

@@ -7,10 +7,11 @@ use e2l_reader::EventRecord;
 use e2l_usage::{Host, Share};
 use std::time::Duration;
 
-/// The text shown instead of the attribute [`OOM`] when inspection reports an out-of-memory kill.
+/// The text shown instead of the attribute [`OOM`] if inspecting the container has revealed an out-of-memory
+/// kill.
 const OOM_KILLED: &str = "out of memory";
 
-/// Narrower terminals get times without year and fraction.
+/// On a terminal with fewer columns than this, times are shown without the year and the fraction of a second.
 const WIDE: usize = 120;
 
 /// The style of an event's row.
@@ -89,7 +90,8 @@ impl EventView {
     }
 
     fn endorsed(&self, event: &EventRecord) -> String {
-        // Actors may have joined or left since that block. It is sealed if all of its own voters have endorsed it.
+        // `self.voters` is the current number, but actors may have joined or left since the event's block. If
+        // that block is sealed, all voters of its time have endorsed it. Otherwise at least one has not.
         let endorsers = event.endorsed_by.len();
         let voters = if is_sealed(event) {
             endorsers
@@ -163,7 +165,8 @@ fn details(event: &EventRecord) -> Cell {
     Cell::new(parts.join(", "), loudness(event))
 }
 
-/// Returns red for conflicts, which suggest forgery, and yellow for late, inferred or invalid events.
+/// Returns the style of an event's details: red for a conflict, which suggests forgery, and yellow for a
+/// late, inferred or invalid event.
 fn loudness(event: &EventRecord) -> Style {
     let odd = event.late || event.observed != "observed" || event.validation_code != ValidationCode::Valid;
     match (&event.conflict, event.swarm) {
@@ -213,7 +216,8 @@ fn particulars(event: &EventRecord) -> Vec<String> {
         let value = event.attributes.get(key).map(String::as_str);
         value.filter(|value| !value.is_empty())
     };
-    // A label can forge the attribute, so the exit code from inspection takes precedence.
+    // A container's label can forge the attribute `exitCode`, so prefer the exit code from inspecting the
+    // container.
     let inspected = event.facts.as_ref().and_then(|facts| facts.exit_code);
     if let Some(code) = inspected
         .map(|code| code.to_string())
@@ -264,7 +268,7 @@ fn particulars(event: &EventRecord) -> Vec<String> {
         parts.push(format!("{probes} health probes before"));
     }
     if let Some(image) = attribute("image") {
-        // A digest behind the tag is 71 characters that nobody reads in a table.
+        // Drop the image's digest after the `@`: its 71 characters are of no use in a table.
         parts.push(image.split('@').next().unwrap_or(image).to_owned());
     }
     parts

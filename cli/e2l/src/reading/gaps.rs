@@ -1,4 +1,5 @@
-//! Summarises recorded gaps. A command that reports something as absent must also mention them.
+//! Summarises recorded gaps. A command that reports an event as absent must also mention the gaps, because
+//! the event may have been missed in one.
 
 use crate::output::{short_id, stamp};
 use e2l_ledger::event::Subject;
@@ -7,9 +8,10 @@ use e2l_reader::EventRecord;
 use e2l_usage::GAPS_OF_ACTOR;
 use std::collections::BTreeMap;
 
-/// If there are at most this many gaps, all are named. Otherwise only the newest of each actor is, so that no actor's gaps hide another's.
+/// If there are at most this many gaps, the summary names all of them. Otherwise it names only the newest gap
+/// of each actor, so that no actor's gaps hide another's.
 const NAMED: usize = 3;
-/// The hint at the command that lists all gaps.
+/// A hint that names the command which lists all gaps.
 const ALL: &str = "`e2l events --type collector --action gap` lists them";
 
 /// An event's position on the ledger: its height, and its index in the block.

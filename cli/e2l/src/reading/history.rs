@@ -44,7 +44,7 @@ pub struct LogProof {
     pub pages: Vec<LogPageProof>,
 }
 
-/// The events of one container, service or collector, from one recorder.
+/// The events of one container, service or collector, as one collector or actor has recorded them.
 pub struct History {
     /// The name of the history's log.
     pub log: Vec<u8>,
@@ -87,7 +87,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Calls `read` with a gatherer that uses the cache and shows a progress bar.
+    /// Calls `read` with a [`Gatherer`] that uses the cache and shows a progress bar.
     ///
     /// # Errors
     /// `read` fails, or the checkpoint cannot be read.
@@ -99,7 +99,7 @@ impl<'a> Reader<'a> {
         Ok(read(self.gatherer(&verifier, &progress)).await?)
     }
 
-    /// Returns a gatherer that uses this reader's cache.
+    /// Returns a [`Gatherer`] that uses this reader's cache.
     pub fn gatherer<'g>(
         &'g self,
         verifier: &'g Verifier,
@@ -118,7 +118,8 @@ impl<'a> Reader<'a> {
         if !self.keeps_proofs {
             return Ok(read);
         }
-        // The first reading has shown that the log is within the read limit.
+        // The first read has shown that the log fits the read limit. Read the log again, this time keeping
+        // all proofs.
         drop(read);
         Ok(verifier.log(&self.chaincode, log).await?)
     }
@@ -164,7 +165,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads the short ones among these logs for a Swarm check, with few requests. The result has `None` for each long log.
+    /// Reads these logs in batches, for checking containers' claims to be Swarm tasks. Only short logs are
+    /// read; the result has `None` for each long one.
     ///
     /// # Errors
     /// As for [`Reader::log`].
@@ -173,7 +175,7 @@ impl<'a> Reader<'a> {
         Ok(read.into_iter().map(|read| SwarmLog::of(read?)).collect())
     }
 
-    /// Reads the part of a log that a Swarm check needs.
+    /// Reads the part of a log that is needed to check containers' claims to be Swarm tasks.
     ///
     /// # Errors
     /// As for [`Reader::history`].

@@ -1,4 +1,4 @@
-//! Resolves a name or an id prefix with the reader's [`Lookup`], and words the messages about the result.
+//! Resolves a name or an id prefix with a [`Lookup`], and writes the messages about the result.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{sanitise, stamp};
@@ -9,9 +9,9 @@ use e2l_reader::{Endorsers, EventOrigin, EventRecord, actor_of};
 use e2l_usage::{Lookup, Match, Meaning, SHORT_ID};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most candidates that are listed when a text is ambiguous.
+/// If a name or prefix is ambiguous, at most this many candidates are listed.
 const MAX_CANDIDATES: usize = 10;
-/// The next step for an ambiguous text.
+/// The advice to show if a name or prefix is ambiguous.
 const NAME_ONE: &str = "give the whole id of the one you mean, or say whose recordings count";
 
 /// A name or id that the user has given, with the filters of the search.
@@ -25,11 +25,12 @@ pub struct Wanted<'a> {
     pub recorded_by: Option<&'a str>,
 }
 
-/// The result of a lookup: one id, the bearers of a name, or nothing.
+/// The result of a lookup: one id, the containers or services that have had a name, or nothing.
 pub struct Resolved<'a> {
     wanted: Wanted<'a>,
     lookup: Lookup,
-    /// A phrase for messages: the block of the lookup, and whether it was verified.
+    /// A phrase for messages. It names the height at which the lookup was made, and says whether the result
+    /// was verified.
     scope: String,
 }
 
@@ -37,8 +38,8 @@ impl<'a> Wanted<'a> {
     /// Resolves the text through the ledger's indexes, or else by a search through all events.
     ///
     /// # Errors
-    /// The text is a prefix of several ids, or both an id prefix and another object's name. Or an answer is
-    /// not proven.
+    /// The text is a prefix of several ids. Or it is both an id prefix and the name of another container or
+    /// service. Or an answer is not proven.
     pub async fn resolve(self, reader: &Reader<'_>) -> CliResult<Resolved<'a>> {
         let Self {
             text,
@@ -107,7 +108,7 @@ impl<'a> Wanted<'a> {
 }
 
 impl Resolved<'_> {
-    /// Whether the ledger has a list of all objects with this name.
+    /// Whether the text matched only as a name, and was found in the ledger's index of names.
     pub fn is_listed_name(&self) -> bool {
         self.lookup.by_id.is_empty() && !self.lookup.by_name.is_empty() && self.lookup.searched.is_none()
     }
@@ -117,7 +118,8 @@ impl Resolved<'_> {
         self.lookup.by_id.first().map(|one| one.id.as_str())
     }
 
-    /// Returns the matching ids, newest first. Very old bearers of a name may be missing.
+    /// Returns the matching ids, newest first. If very many containers or services have had the name, the
+    /// oldest may be missing.
     pub fn ids(&self) -> Vec<String> {
         match self.lookup.meaning() {
             Meaning::Id(id) => vec![id],
@@ -141,11 +143,11 @@ impl Resolved<'_> {
         Ok(BTreeSet::from_iter(self.ids()).into_iter().collect())
     }
 
-    /// Returns the id of the newest match, and prints a note that says which one was chosen.
+    /// Returns the id of the newest match, and tells the user which one was chosen.
     ///
     /// # Errors
-    /// Nothing matches, or the actors disagree on the newest match. Otherwise any actor could redirect the
-    /// lookup by recording a container of that name.
+    /// Nothing matches, or the actors' recordings disagree on the newest match. Without the second check, any
+    /// actor could redirect the lookup by recording a container of that name.
     pub fn newest(&self, reader: &Reader<'_>) -> CliResult<String> {
         let (text, ids, named) = (sanitise(self.wanted.text), self.ids(), &self.lookup.by_name);
         let id = ids.first().ok_or_else(|| self.absent(reader))?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// Work that ends within this time shows no bar.
 const DELAY: Duration = Duration::from_millis(200);
-/// The most redraws per second.
+/// Maximum number of redraws per second.
 const REDRAWS: u8 = 5;
 const TEMPLATE: &str = "{prefix:<12} [{bar:30}] {msg} {pos} of {len}";
 
@@ -49,7 +49,7 @@ pub fn reading() -> impl Fn(&'static str, u64, u64) + Sync {
     let shown: Mutex<Option<Progress>> = Mutex::default();
     move |unit, done, all| {
         let mut shown = shown.lock().unwrap_or_else(PoisonError::into_inner);
-        // A complete bar is dropped too, because the next read may have the same unit.
+        // Also replace a finished bar, because the next read may have the same unit.
         shown.take_if(|before| before.unit != unit || before.bar.is_finished());
         shown
             .get_or_insert_with(|| Progress::new("reading", unit, all))

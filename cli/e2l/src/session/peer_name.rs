@@ -4,8 +4,8 @@ use crate::error::{CliError, CliResult};
 use crate::session::Session;
 use e2l_ledger::Member;
 
-/// Refuses a name that was used before. The new peer would take the earlier peer's Raft id, and then stop or never vote.
-/// The session must have learned the current configuration.
+/// Refuses a peer name that the actor has used before. A new peer of that name would get the earlier peer's
+/// Raft id, and then stop or never vote. Call [`Session::current_config`] first.
 ///
 /// # Errors
 /// The actor has or had a peer of this name.

@@ -23,7 +23,8 @@ pub async fn request(session: &Session, call: Call) -> CliResult<VerifiedTransac
     postdated_request(session, call, 0).await
 }
 
-/// Like [`request`], but the ledger treats the call as signed this many blocks later. Peers may refuse more than 5,000 blocks.
+/// Like [`request`], but the ledger treats the call as if it had been signed `blocks` blocks later. Peers may
+/// refuse a value above 5,000.
 ///
 /// # Errors
 /// As [`request`].
@@ -45,7 +46,7 @@ pub async fn postdated_request(session: &Session, call: Call, blocks: u64) -> Cl
     session.note(&format!("transaction {tx_id}: sent, waiting until it is final"));
     match session.client().submit(envelope.into()).await {
         Ok(_) => proven(session, &tx_id).await,
-        // The nonce is new, so the duplicate is this client's own retry after a timeout.
+        // The nonce is random and new, so a duplicate can only be this client's own retry after a timeout.
         Err(ClientError::Refused {
             reason: Reason::Duplicate,
             ..

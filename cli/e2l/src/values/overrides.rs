@@ -1,4 +1,5 @@
-//! The refusals that `--allow` overrides. Each guards against a mistake that cannot be undone.
+//! The values of `--allow`. Each overrides a safety check that guards against a mistake which cannot be
+//! undone.
 
 /// A value of `--allow`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

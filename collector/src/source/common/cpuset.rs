@@ -1,11 +1,12 @@
 //! A container's set of CPUs, such as `0-2,4`.
 //!
-//! The container's owner chooses this text. Padding could push the labels out of an event. A repeated CPU
-//! would be billed twice.
+//! The container's owner chooses this text, so it is normalised. Otherwise a padded text could leave no room
+//! for labels in an event, and a CPU that is listed twice would be billed twice.
 
 /// Longest text that is recorded, in bytes.
 const MAX_BYTES: usize = 2048;
-/// A longer text may have been cut while it was read, so it may lack CPUs.
+/// Longest accepted input, in bytes. A longer text may have been truncated while it was read, and so lack
+/// CPUs.
 const MAX_GIVEN: usize = 64 << 10;
 
 /// Normalises a CPU set for recording: merges overlapping ranges and removes padding. An ordinary set is

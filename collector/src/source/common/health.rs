@@ -11,7 +11,8 @@ use tokio::time::sleep;
 /// The alarm that is raised while any kind of request fails.
 const ALARM: &str =
     "the engine does not answer all that it is asked: what its events do not tell is not recorded";
-/// Consecutive failed comparisons that raise the alarm. A single failure may be a load spike.
+/// The alarm is raised when reading the container engine's state fails this many times in a row. A single
+/// failure may be a load spike.
 const KEEPS_FAILING: u32 = 2;
 
 /// A kind of request to a container engine.
@@ -19,11 +20,11 @@ const KEEPS_FAILING: u32 = 2;
 pub enum RequestKind {
     /// The ping.
     Ping,
-    /// The state of all containers, to be compared with what was recorded.
+    /// Reading the state of all containers, to compare it with the recorded events.
     State,
-    /// The state of one container, while the others are compared.
+    /// Reading the state of a single container. The other containers may still be readable.
     Container,
-    /// The facts of a container that an event is about.
+    /// Inspecting the container that an event is about.
     Facts,
     /// The labels of an image.
     Images,
@@ -74,7 +75,8 @@ impl EngineHealth {
     }
 }
 
-/// Pings the container engine with `ask` at the interval `every`, while there is a subscription.
+/// Pings the container engine with `ask` at the interval `every`, while the collector is subscribed to its
+/// events. `epoch` is odd during a subscription.
 pub async fn monitor_liveness<E: ToString, A: Future<Output = Result<(), E>>>(
     health: EngineHealth,
     every: Duration,
@@ -83,7 +85,7 @@ pub async fn monitor_liveness<E: ToString, A: Future<Output = Result<(), E>>>(
 ) {
     loop {
         if epoch.borrow_and_update().is_multiple_of(2) {
-            // While disconnected, the reader raises its own alarm.
+            // While disconnected, the task that reads events raises its own alarm.
             health.mark_working(RequestKind::Ping);
         } else {
             match ask().await {
@@ -100,13 +102,13 @@ pub async fn monitor_liveness<E: ToString, A: Future<Output = Result<(), E>>>(
     }
 }
 
-/// Counts consecutive failed state comparisons.
+/// Counts how many attempts in a row have failed to read the container engine's state.
 #[derive(Debug, Default)]
 pub struct Failures(u32);
 
 impl Failures {
-    /// Records a comparison's result. A failure raises the alarm if it repeats, or at once if it `is_certain`
-    /// to repeat.
+    /// Records the result of an attempt to read the state. A failure raises the alarm if it repeats, or at
+    /// once if `is_certain` says that it will repeat.
     pub fn note<E: ToString>(&mut self, health: &EngineHealth, done: &Result<(), E>, is_certain: bool) {
         match done {
             Ok(()) => {

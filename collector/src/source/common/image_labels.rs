@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout};
 
 /// Longest wait for an image's labels. All events wait meanwhile.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// After a failed lookup, lookups pause for this multiple of the time that it took.
+/// After a failed lookup, no image is looked up for this multiple of the failed lookup's duration.
 const PAUSE_FACTOR: u32 = 10;
 /// Most containers whose images' labels are cached.
 const MOST_CACHED: usize = 16_384;
@@ -47,7 +47,8 @@ pub trait Images: Send {
 /// The stage that removes inherited labels, with a cache of the images' labels.
 pub struct ImageLabels<I> {
     images: I,
-    /// By container: its image's name and labels. containerd can give an id to a container of another image.
+    /// Image name and image labels, by container id. The name is kept because containerd can reuse the id for
+    /// a container of a different image.
     of_container: HashMap<String, (String, Arc<Labels>)>,
     of_digest: HashMap<String, Arc<Labels>>,
     paused_until: Instant,
@@ -66,7 +67,7 @@ impl<I: Images> ImageLabels<I> {
         }
     }
 
-    /// Passes everything on in order, until either end is closed.
+    /// Forwards all items in order, without inherited labels, until either channel is closed.
     pub async fn run(mut self, mut from: mpsc::Receiver<SourceItem>, to: mpsc::Sender<SourceItem>) {
         while let Some(mut given) = tokio::select! { given = from.recv() => given, () = to.closed() => None }
         {

@@ -1,5 +1,5 @@
-//! The in-memory queue between reading a container engine and the spool. It drops duplicates, is bounded in
-//! bytes, and never blocks the reader: on overflow it records a gap.
+//! The in-memory queue between reading a container engine and the spool. It drops duplicates and is bounded
+//! in bytes. It never blocks reading: when it is full, it drops events and records a gap.
 
 use crate::events::gap;
 use crate::events::recent::{Fingerprint, Recent, fingerprint};
@@ -12,7 +12,7 @@ use std::task::{Context, Poll, ready};
 use tokio::sync::mpsc;
 
 /// Longest assumed delay between an event's timestamp and its publication, in nanoseconds. A container engine
-/// takes the time before its locks, so its threads can overtake each other.
+/// takes the timestamp before it waits for its locks, so events can be published out of order.
 pub const PUBLISHED_WITHIN: i64 = 1_000_000_000;
 /// Estimated memory of an event apart from its strings, in bytes.
 const EVENT_BYTES: usize = 512;
@@ -24,7 +24,8 @@ const ATTRIBUTE_BYTES: usize = 96;
 pub enum Origin {
     /// In the live stream. Such an event advances the read position.
     Stream,
-    /// Outside the stream, such as in the container engine's backlog. The read position is unchanged.
+    /// Outside the live stream, such as in the container engine's backlog of past events. Such an event does
+    /// not advance the read position.
     Memory,
 }
 
@@ -37,7 +38,8 @@ pub enum Offered {
     Repeat,
     /// The event is invalid, or the ledger does not record its kind.
     Other,
-    /// The queue is full. A gap will cover an event from the stream.
+    /// The event was dropped because the queue is full. If it came from the live stream, a gap will be
+    /// recorded.
     Lost,
 }
 
@@ -123,12 +125,12 @@ impl Intake {
         let mut state = self.state.lock();
         state.highest_nano = state.highest_nano.max(event.time_nano);
         let repeat = state.recent.contains(&print);
-        // After an overflow, accept nothing until the gap is queued. Otherwise a restarted collector could
-        // resume after the lost events without a gap.
+        // After an overflow, accept no event until the gap for the lost events is queued. Otherwise a
+        // collector that restarts in between could continue after the lost events, and never record the gap.
         let no_room = state.lost.is_some() || state.bytes + bytes > self.max_bytes;
         if !repeat && no_room {
-            // An event from the backlog may be offered again. An event from the stream is covered by the gap,
-            // and must not be accepted later, out of order.
+            // A dropped past event may be offered again later. A dropped live event is covered by the gap, so
+            // mark it as seen: accepting it later would put it out of order.
             if origin == Origin::Stream {
                 note_lost(&mut state, print, (event.time_nano, received_nano));
                 state.recent.insert(print);
@@ -137,7 +139,8 @@ impl Intake {
         }
         if origin == Origin::Stream {
             state.newest = Some(print);
-            // A service's event is stamped by the Swarm leader's clock.
+            // Only container events set the read time: a service event's time is from the Swarm leader's
+            // clock.
             if event.kind == EventKind::Container {
                 state.read_nano = Some(event.time_nano);
             }
@@ -168,7 +171,7 @@ impl Intake {
         prints.all(|print| state.recent.contains(&print))
     }
 
-    /// Marks events as seen without queuing them, because they predate the spool.
+    /// Marks events as seen without queuing them. This is for events from before the spool was created.
     pub fn leave_out(&self, prints: impl Iterator<Item = Fingerprint>) {
         let mut state = self.state.lock();
         prints.for_each(|print| {
@@ -194,8 +197,8 @@ impl Intake {
     /// Queues a snapshot of the container engine's state.
     pub fn push_snapshot(&self, mut asked: EngineState) {
         let state = self.state.lock();
-        // After an overflow the snapshot must not advance the read position: the gap comes later, and must
-        // reach back to the lost events.
+        // If events were lost, their gap is queued after this snapshot and must reach back to them. So the
+        // snapshot must not claim that all events up to now were read.
         asked.inventory.read_nano.take_if(|_| state.lost.is_some());
         let _ = self.queue.send(Waiting {
             given: SourceItem::Inventory(Box::new(asked)),
@@ -203,8 +206,8 @@ impl Intake {
         });
     }
 
-    /// Returns the last event read from the stream, in this run or an earlier one. While the container
-    /// engine's backlog holds that event, no later event is missing.
+    /// Returns the last event read from the live stream, possibly before the collector restarted. As long as
+    /// the container engine's backlog of past events holds that event, it also holds all later ones.
     pub fn newest(&self) -> Option<Fingerprint> {
         self.state.lock().newest
     }

@@ -54,7 +54,7 @@ pub enum ContainerdError {
 }
 
 impl ContainerdError {
-    /// Returns whether the response exceeded the message size limit. containerd stores containers that are
+    /// Returns whether the response exceeded the message size limit. containerd can store a container that is
     /// too large for it to send.
     pub fn is_too_large(&self) -> bool {
         matches!(self, Self::Refused { status, .. } if matches!(status.code(), Code::ResourceExhausted | Code::OutOfRange))
@@ -124,7 +124,7 @@ impl Client {
     }
 
     /// Lists the containers of a namespace with their resource limits. The list is streamed, because each
-    /// container carries its whole OCI specification; only the limits are kept.
+    /// container comes with its whole OCI specification. Only the limits are kept from that specification.
     ///
     /// # Errors
     /// The request fails or times out.
@@ -211,7 +211,7 @@ impl Client {
     pub async fn cri_status(&self, id: &str) -> Result<Option<ContainerStatus>, ContainerdError> {
         let container_id = id.to_owned();
         let request = within(ContainerStatusRequest { container_id });
-        // A status repeats the pod's hooks, which its author can make megabytes long.
+        // A status includes the pod's lifecycle hooks, which the pod's author can make megabytes long.
         let mut client =
             RuntimeServiceClient::new(self.channel.clone()).max_decoding_message_size(MAX_MESSAGE);
         match client.container_status(request).await {

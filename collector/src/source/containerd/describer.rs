@@ -119,7 +119,8 @@ impl Describer {
         let Some((container, resources)) = client.container(namespace, id).await? else {
             return Ok(());
         };
-        // A later container has taken the id. Its labels would bill this one to another customer.
+        // If the container was created after the event, it is a different container that reuses the id. Using
+        // its labels could bill the event's container to the wrong customer.
         if nano(container.created_at.as_ref()) > Some(event.time_nano) {
             return Ok(());
         }

@@ -1,5 +1,5 @@
-//! Describes containerd's host from `/proc`. containerd does not report its host, but always runs on the
-//! collector's.
+//! Describes containerd's host from `/proc`. containerd does not report its host, but always runs on the same
+//! host as the collector.
 
 use crate::source::common::identity::EngineHost;
 

@@ -24,7 +24,8 @@ struct Document {
     config: Option<Member>,
 }
 
-/// A descriptor with a digest, or a configuration's `config` with the labels.
+/// Either a reference to another blob (`digest`), or the `config` section of an image configuration
+/// (`labels`).
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Member {

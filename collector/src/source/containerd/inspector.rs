@@ -1,7 +1,8 @@
-//! The task that lists containerd's state and queues each snapshot behind the events read so far.
+//! Periodically takes a snapshot of containerd's state, and queues it behind the events read so far.
 //!
-//! A shim changes a task's state first and publishes the event a little later. So a snapshot is held back
-//! until such events have arrived. A container that gets an event meanwhile is inspected again.
+//! containerd's shim (the process that supervises a container) changes the container's state first, and
+//! publishes the event a little later. So a snapshot is held back until such events have arrived. A container
+//! that gets an event meanwhile is inspected again.
 
 use super::client::{Client, ContainerdError};
 use super::state::{ReadState, State};
@@ -20,16 +21,17 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Longest delay between a task's change of state and its event, if its shim is healthy.
+/// Longest delay between a container's change of state and its event, if the container's containerd shim is
+/// healthy.
 const EVENT_DELAY: Duration = Duration::from_millis(500);
 /// Shortest and longest backoff before containers are inspected again.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(60));
-/// Pause after a round that failed.
+/// Pause after a failed attempt to read the state.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 
 type Names = BTreeSet<String>;
 
-/// Periodically reads containerd's state, for the comparison with the record.
+/// Periodically reads containerd's state, so that the collector can compare it with the recorded events.
 pub struct Inspector<S> {
     /// containerd's socket.
     pub socket: PathBuf,
@@ -37,9 +39,10 @@ pub struct Inspector<S> {
     pub state: S,
     /// The queue that receives the snapshots.
     pub intake: Arc<Intake>,
-    /// The table of tasks, which is updated with the tasks found.
+    /// The containers' main processes. Those that a snapshot finds are added.
     pub task_table: Arc<Mutex<TaskTable>>,
-    /// Interval between rounds. With `None`, a round runs only when a subscription begins.
+    /// Interval between snapshots. With `None`, there are no periodic ones, but each subscription still
+    /// begins with one.
     pub every: Option<Duration>,
     /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Receiver<u64>,
@@ -50,7 +53,7 @@ pub struct Inspector<S> {
 }
 
 impl<S: ReadState> Inspector<S> {
-    /// Runs a round when a subscription begins, after each interval, and when container ids are sent to
+    /// Takes a snapshot when a subscription begins, after each interval, and when container ids are sent to
     /// `again`.
     pub async fn run(
         mut self,
@@ -69,7 +72,7 @@ impl<S: ReadState> Inspector<S> {
                     Ok(()) => self.every,
                     Err(error) => {
                         tracing::warn!(socket = %self.socket.display(), %error, "cannot read containerd's state: trying again");
-                        // Keep the requested containers for the next round.
+                        // Keep the requested containers for the next attempt.
                         names = asked;
                         Some(self.every.unwrap_or(AFTER_FAILURE).min(AFTER_FAILURE))
                     }
@@ -98,7 +101,7 @@ impl<S: ReadState> Inspector<S> {
 
     async fn connected(&mut self) -> bool {
         if self.epoch.borrow().is_multiple_of(2) {
-            // While disconnected, the reader raises its own alarm.
+            // While disconnected, the task that reads events raises its own alarm.
             self.health.mark_working(RequestKind::State);
         }
         let found = self
@@ -139,12 +142,14 @@ impl<S: ReadState> Inspector<S> {
         let inspected_nano = now_nano();
         sleep(EVENT_DELAY).await;
         if *self.epoch.borrow() != epoch {
-            // The subscription has ended. The next one starts a new round.
+            // The subscription has ended, so discard this snapshot. The next subscription begins with a new
+            // one.
             return Ok(());
         }
         let listed: Names = seen.iter().map(|seen| seen.name.clone()).collect();
         let whole = !is_partial && unlisted.is_none() && seen.iter().all(|seen| seen.there.is_some());
-        // A container that is no longer selected counts as gone too. Otherwise it would be billed for ever.
+        // A container in a namespace that is no longer recorded counts as gone too. Otherwise it would be
+        // billed for ever.
         let gone = names.iter().filter(|name| !is_partial && !listed.contains(*name));
         let mut containers: Vec<_> = gone.map(|name| (name.clone(), None)).collect();
         containers.extend(seen.into_iter().filter_map(|seen| {

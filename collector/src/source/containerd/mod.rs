@@ -52,8 +52,8 @@ use tokio::task::JoinSet;
 
 /// containerd's socket, unless `CONTAINERD_ADDRESS` is set.
 const DEFAULT_SOCKET: &str = "/run/containerd/containerd.sock";
-/// Above this many queued events, only `create` events trigger a lookup of their container. Tariffs need the
-/// labels of that event.
+/// While more events than this are queued, the container is looked up only for `create` events. Tariffs need
+/// the labels of that event.
 const DESCRIBED_BACKLOG: usize = 4096;
 /// Most state snapshots that may wait in the queue.
 const MAX_SNAPSHOTS: usize = 2;
@@ -90,8 +90,8 @@ impl ContainerdSource {
         &self.socket
     }
 
-    /// Starts the tasks that read the events and the state. `node` is the name of the Kubernetes node, if
-    /// containerd is read as one.
+    /// Starts the tasks that read the events and the state. `node` is the Kubernetes node's name if the
+    /// caller is the Kubernetes source.
     pub(super) fn subscribe(
         &self,
         resume: &Resume,
@@ -171,7 +171,7 @@ impl Source for ContainerdSource {
     }
 
     fn repeats(&self) -> bool {
-        // A shim may publish an event again if containerd did not acknowledge it.
+        // containerd's shim may publish an event again if containerd did not acknowledge the event.
         true
     }
 

@@ -28,7 +28,8 @@ use tonic::Streaming;
 
 /// The reason recorded in the gap that begins each subscription.
 const GAP_REASON: &str = "containerd remembers no events, and the collector was not connected";
-/// containerd confirms a subscription only with its first event. After this time it is assumed to be active.
+/// containerd confirms a subscription only by sending the first event. If none arrives within this time, the
+/// subscription is assumed to be active.
 const BEGUN: Duration = Duration::from_millis(500);
 /// Name and version of the event API, as recorded in the engine report.
 const API: &str = "containerd.services.events.v1";
@@ -43,9 +44,10 @@ pub struct Reader {
     pub node: Option<String>,
     /// The queue that receives the events.
     pub intake: Arc<Intake>,
-    /// The table of tasks, which the events update.
+    /// The containers' main processes, which the events update.
     pub task_table: Arc<Mutex<TaskTable>>,
-    /// Events up to this time were read or predate the spool. Nanoseconds since the Unix epoch.
+    /// Events up to this time were already read, or are older than the spool. Nanoseconds since the Unix
+    /// epoch.
     pub read_nano: i64,
     /// The container engine's identity as last recorded.
     pub identity: Option<EngineIdentity>,

@@ -47,7 +47,7 @@ pub fn take(container: &mut Container) -> Option<Resources> {
     let spec: Spec = serde_json::from_slice(&spec.value).ok()?;
     let limits = spec.linux?.resources.unwrap_or_default();
     let (cpu, memory) = (limits.cpu.unwrap_or_default(), limits.memory.unwrap_or_default());
-    // Tools write 0 where nothing was asked for, as Docker does.
+    // Like Docker, containerd's clients write 0 for a limit that is not set.
     let asked_for = |value: Option<i64>| value.filter(|value| *value != 0);
     Some(Resources {
         cpu_quota: asked_for(cpu.quota),

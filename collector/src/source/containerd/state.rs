@@ -17,7 +17,7 @@ pub struct FoundContainer {
     pub name: String,
     /// The container's state, or `None` if it could not be read.
     pub there: Option<Inspected>,
-    /// The process id of the container's task, if there is a task.
+    /// The process id of the container's task (its main process), if it has one.
     pub pid: Option<u32>,
 }
 
@@ -26,14 +26,14 @@ pub struct FoundContainer {
 pub struct State {
     /// The containers that were found.
     pub seen: Vec<FoundContainer>,
-    /// A namespace that could not be listed. Of such a namespace, only wanted containers and those with a
-    /// task are found.
+    /// A namespace whose containers could not be listed. From that namespace, `seen` has only the containers
+    /// that were requested by id or that have a task (a main process).
     pub unlisted: Option<String>,
     /// Whether requested containers may exist although they are missing from `seen`.
     pub is_partial: bool,
 }
 
-/// Reads the state that is compared with the record.
+/// Reads containerd's state, which the collector compares with the recorded events.
 pub trait ReadState: Send + Sync + 'static {
     /// Lists all selected containers. The result includes each container in `wanted` that exists.
     ///
@@ -113,7 +113,8 @@ async fn one(
     (container, resources): &(Container, Option<Resources>),
     listed: Option<Process>,
 ) -> FoundContainer {
-    // The list omits a task whose shim does not respond, so a missing task may still be running.
+    // containerd's list of tasks omits a task whose shim does not respond. Such a task may still be running,
+    // so ask for it directly.
     let task = match listed {
         Some(task) => Ok(Some(task)),
         None => client.task(namespace, &container.id).await,

@@ -4,8 +4,8 @@
 use crate::source::interface::Alive;
 use std::collections::{HashMap, HashSet};
 
-/// Most tracked containers, about 200 bytes each. A full table is cleared, and later events then lack the
-/// facts from earlier ones.
+/// Most tracked containers, about 200 bytes each. A full table is cleared. A later exit event then lacks its
+/// process's start time and out-of-memory flag.
 const MOST: usize = 16_384;
 /// Most tracked `exec` processes whose id equals their container's id.
 const MOST_NAMESAKES: usize = 4096;
@@ -87,7 +87,8 @@ impl TaskTable {
         }
     }
 
-    /// Records an `exec` process whose id equals its container's id. Its exit looks like the container's.
+    /// Records an `exec` process whose id equals its container's id. The exit event of such a process looks
+    /// like the container's own exit.
     pub fn has_namesake(&mut self, name: &str, pid: u32) {
         if self.namesakes.len() >= MOST_NAMESAKES {
             self.namesakes.clear();

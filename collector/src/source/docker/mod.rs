@@ -40,7 +40,7 @@ use tokio::task::JoinSet;
 pub(super) use api::dialect::Dialect;
 pub(super) use api::engine::nano;
 
-/// Most state snapshots that may wait in the queue. Each covers one chunk of containers.
+/// Most state snapshots that may wait in the queue. Each covers only some of the containers.
 const MAX_SNAPSHOTS: usize = 4;
 
 /// The source that records Docker or Podman.

@@ -13,12 +13,12 @@ use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The server ends a watch after so many seconds, and it is renewed. So a connection that stays silent for
-/// longer is dead.
+/// The API server ends each watch after this many seconds, and we renew it. So a connection that stays silent
+/// for longer is dead.
 const WATCH_SECONDS: u32 = 30;
 const READ_TIMEOUT: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 10);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Most owners whose workloads are cached.
+/// Most ReplicaSets and Jobs for which the workload (such as their Deployment) is cached.
 const MOST_CACHED: usize = 4096;
 
 /// A namespace, or `None` for all.
@@ -34,7 +34,7 @@ pub enum Change {
     Applied(PodObject, String),
     /// A pod is gone.
     Deleted(PodObject),
-    /// Pods are not watched until the next list, for this reason.
+    /// The watch has failed for this reason. No changes are reported until the next `Listed`.
     Failed(String),
 }
 
@@ -135,11 +135,12 @@ impl PodWatch {
         }
     }
 
-    /// Returns a pod's workload as `KIND/NAME`. That is the pod's controller, or the Deployment or CronJob
-    /// that controls its ReplicaSet or Job.
+    /// Returns a pod's workload as `KIND/NAME`. That is the pod's controller. If that controller is a
+    /// ReplicaSet or Job with a controller of its own, such as a Deployment or CronJob, the latter is
+    /// returned.
     async fn workload(&mut self, client: &Client, pod: &ObjectMeta) -> kube::Result<String> {
         let text = |owner: &OwnerReference| format!("{}/{}", owner.kind, owner.name);
-        // The node owns its static pods.
+        // A static pod has the node as its owner. Treat it like a pod without a controller.
         let Some(owner) = controller(pod).filter(|owner| owner.kind != "Node") else {
             return Ok(format!("Pod/{}", pod.name.as_deref().unwrap_or_default()));
         };
@@ -148,7 +149,8 @@ impl PodWatch {
             ("batch/v1", "Job") => "batch",
             _ => return Ok(text(owner)),
         };
-        // A pod's author can write any owner. One that cannot exist must not fail the watch.
+        // A pod's author can name any owner. Do not look up an invalid name: the request could fail, and end
+        // the watch.
         if !is_object_name(&owner.name) {
             return Ok(text(owner));
         }

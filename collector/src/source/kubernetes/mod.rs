@@ -42,9 +42,10 @@ use tokio::time::{Instant, sleep};
 
 /// Longest wait for the first list of pods.
 const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(10);
-/// Longest wait for the pod of a container that starts. The kubelet's watch can be ahead of ours.
+/// When a container starts, the longest wait for the API server to report its pod. The kubelet can learn of a
+/// pod before we do.
 const POD_TIMEOUT: Duration = Duration::from_secs(2);
-/// Between two checks while waiting.
+/// Pause between two checks of a condition that is waited for.
 const POLL: Duration = Duration::from_millis(10);
 /// The alarm that is raised while pods are not watched.
 const API_AWAY: &str =
@@ -144,8 +145,8 @@ impl Source for KubernetesSource {
                 let (scope, stats) = (watch.namespace.clone(), self.stats.clone());
                 tasks.spawn(watch.run(move |change| {
                     let mut node = node.lock();
-                    // The API server is back: a comparison completes the containers that were recorded
-                    // without their pods. Sending fails only at shutdown.
+                    // If the API server is reachable again, request a snapshot. It adds the missing pod data
+                    // to containers that were recorded meanwhile. Sending fails only at shutdown.
                     if matches!(change, Change::Listed(_)) && node.api_error().is_some() {
                         let _ = inspect.send(Vec::new());
                     }
@@ -270,8 +271,8 @@ impl Translator {
         Ok(())
     }
 
-    /// Records a gap for a run whose pod is unknown. A later comparison finds the run if Kubernetes still
-    /// knows it.
+    /// Records a gap for a container that has started, but whose pod could not be read. A later snapshot of
+    /// the state finds the run, if Kubernetes still knows it.
     fn record_gap(&self, start: &Event, why: &str) {
         tracing::warn!(container = %start.actor_id, %why, "cannot read a container's pod from containerd: a gap is recorded");
         let reason = "a container has started whose pod could not be read";

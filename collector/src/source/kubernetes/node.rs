@@ -1,7 +1,7 @@
 //! Joins containerd's containers with the API server's pods. Pure: no clock or network.
 //!
-//! A pod's container exists while containerd has one of its runs, or while the API server has the pod and is
-//! not deleting it.
+//! containerd creates a new container for each run of a pod's container. The pod's container counts as
+//! existing while containerd has one of these, or while the API server has the pod and is not deleting it.
 
 use super::api_server::{Change, Scope};
 use super::pod::{Container, Pod};
@@ -16,10 +16,11 @@ use e2l_ledger::event::{Facts, Resources, is_probe};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-/// The action by which the API server's watch announces other requests or limits. It is recorded as `update`.
+/// The internal action for a change of a container's requests or limits, as reported by the API server. It is
+/// recorded as `update`.
 pub const RESIZE: &str = "resize";
-/// The API server shows a resize at most so long after containerd has applied it, nanoseconds. It usually
-/// takes a second.
+/// Longest delay between containerd applying new limits and the API server showing them, in nanoseconds. It
+/// is usually a second.
 const RESIZE_SHOWN_WITHIN: i64 = 10_000_000_000;
 /// The attributes of containerd's events that are kept.
 const KEPT: [&str; 3] = ["event2ledger.action", "execID", "exitCode"];
@@ -49,7 +50,7 @@ struct Tracked {
     was_out_of_memory: bool,
     /// When containerd last changed its resources, nanoseconds since the Unix epoch.
     updated_nano: Option<i64>,
-    /// Probes since its last recorded event.
+    /// Number of health probes since the container's last recorded event.
     probes: u64,
     /// Whether containerd's last list lacked this container. Its last events may still be queued then.
     is_unlisted: bool,
@@ -66,7 +67,8 @@ pub struct Node {
 }
 
 impl Node {
-    /// A node whose pods are watched in these scopes. Containers of other namespaces are left out.
+    /// Creates a node whose pods are watched in the namespaces `scopes`. Containers of other namespaces are
+    /// not recorded.
     pub fn new(scopes: &[Scope], record_probes: bool) -> Self {
         Self {
             watches: BTreeMap::from_iter(scopes.iter().map(|scope| (scope.clone(), Watch::Connecting))),
@@ -92,7 +94,8 @@ impl Node {
     /// Applies a change of pods. Returns containerd's ids of the containers that were resized.
     pub fn note(&mut self, scope: &Scope, change: Change) -> Vec<String> {
         match change {
-            // A list does not say when its resizes happened. The comparison records them with a gap.
+            // A full list does not say when a container's limits changed, so no resize is reported here. The
+            // next snapshot of the state records such a change, with a gap.
             Change::Listed(pods) => {
                 self.pods
                     .retain(|(namespace, _), _| scope.as_ref().is_some_and(|listed| listed != namespace));
@@ -139,7 +142,7 @@ impl Node {
             .collect()
     }
 
-    /// Whether an id of containerd was [learned](Self::learn).
+    /// Whether the status of the container with this containerd id was [stored](Self::learn).
     pub fn knows(&self, id: &str) -> bool {
         self.tracked.contains_key(id)
     }
@@ -157,7 +160,8 @@ impl Node {
     /// Stores a container's CRI status.
     pub fn learn(&mut self, mut container: RuntimeContainer) {
         if let Some(tracked) = self.tracked.get_mut(&container.id) {
-            // A list can be older than the start that was translated meanwhile.
+            // This status may be older than a start event that was handled meanwhile. Keep the known start
+            // then.
             container.attempt = container.attempt.or(tracked.container.attempt);
             (tracked.container, tracked.is_unlisted) = (container, false);
             return;
@@ -303,7 +307,8 @@ impl Tracked {
                 (event.action, event.time) = ("update".to_owned(), event.time_nano / 1_000_000_000);
                 Some(begun)
             }
-            // containerd does not say which `exec` is a probe.
+            // containerd does not say which `exec` is a health probe. So if the container has an `exec`
+            // probe, every `exec` counts as one.
             action if is_probe(action) && !record_probes && spec.is_some_and(|spec| spec.has_exec_probe) => {
                 if action != "exec_die" {
                     return Verdict::LeaveOut;
@@ -343,8 +348,8 @@ fn resources(spec: Option<&Container>) -> Option<Resources> {
     spec.map(|spec| spec.resources.clone())
 }
 
-/// The attributes that describe a pod's container. `image` is containerd's name for it, which serves if the
-/// pod is not known.
+/// Returns the attributes that describe a pod's container. `image` is the image name from containerd, which
+/// is used if the pod is not known.
 fn attributes(owner: &PodContainer, pod: Option<&Pod>, image: &str) -> Labels {
     let own = [
         ("name", &*owner.qualified_name()),
@@ -358,7 +363,7 @@ fn attributes(owner: &PodContainer, pod: Option<&Pod>, image: &str) -> Labels {
         }),
     ]
     .map(|(name, value)| (name.to_owned(), value.to_owned()));
-    // Each container of a pod has a copy of these.
+    // The pod's labels are copied to each of its containers, so keep only those that are needed.
     let labels = pod.into_iter().flat_map(|pod| &pod.labels);
     let (wanted, others): (Vec<_>, Vec<_>) = labels.partition(|(key, _)| is_wanted(key));
     let mut attributes = Labels::from_iter(

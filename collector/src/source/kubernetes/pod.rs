@@ -1,5 +1,5 @@
-//! What the collector keeps of a pod. Only the declared fields are parsed, so it never holds an environment
-//! or a command line.
+//! What the collector keeps of a pod. Only the fields declared here are parsed, so the collector never holds
+//! a pod's environment variables or command lines.
 
 use super::runtime::exit;
 use crate::events::labels::Labels;
@@ -105,7 +105,7 @@ pub struct Pod {
     pub workload: String,
     /// The pod's labels, without those that could forge a container's project or service.
     pub labels: Labels,
-    /// By name, with init containers, sidecars and ephemeral containers.
+    /// The containers by name, including init containers, sidecars and ephemeral containers.
     pub containers: BTreeMap<String, Container>,
 }
 
@@ -116,9 +116,9 @@ pub struct Container {
     /// The requests and limits that are in effect.
     pub resources: Resources,
     pub has_exec_probe: bool,
-    /// containerd's id of its newest run.
+    /// containerd's id for the container's newest run.
     pub runtime_id: Option<String>,
-    /// Its last ended runs, at most two.
+    /// The container's most recent finished runs, at most two.
     pub ended: Vec<Attempt>,
 }
 
@@ -181,7 +181,7 @@ impl Pod {
 
 impl Container {
     fn of(spec: ContainerSpec, status: Option<&ContainerStatus>) -> Self {
-        // The specification may ask for a resize that the node has not granted.
+        // Prefer the status: the specification may ask for new limits that the node has not granted.
         let Requirements { limits, requests } = status
             .and_then(|status| status.resources.as_ref())
             .unwrap_or(&spec.resources);
@@ -207,7 +207,8 @@ impl Container {
 
 impl ContainerStatus {
     fn ended(&self) -> Vec<Attempt> {
-        // While a container waits for its restart, the count is still that of its last run.
+        // `last_state` normally describes the run before `restart_count`. But while a container waits for its
+        // restart, the count has not been raised yet.
         let is_waiting = self.state.running.is_none() && self.state.terminated.is_none();
         let last_count = self.restart_count.checked_sub(u32::from(!is_waiting));
         let states = [
@@ -232,8 +233,8 @@ impl ContainerStatus {
     }
 }
 
-/// Nanoseconds since the Unix epoch. A container that failed to start has the epoch itself as its start,
-/// which gives `None`.
+/// Converts a time to nanoseconds since the Unix epoch. Returns `None` for the epoch itself, which is the
+/// start time of a container that failed to start.
 fn nano(time: Option<&Time>) -> Option<i64> {
     time?.0.as_second().checked_mul(BILLION).filter(|nano| *nano > 0)
 }

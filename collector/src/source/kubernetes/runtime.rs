@@ -39,7 +39,7 @@ impl PodContainer {
     }
 }
 
-/// A container of containerd: one run of a pod's container.
+/// A container in containerd. Kubernetes creates a new one for each run of a pod's container.
 #[derive(Debug, Clone)]
 #[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
 pub struct RuntimeContainer {
@@ -58,8 +58,8 @@ pub struct RuntimeContainer {
 }
 
 impl RuntimeContainer {
-    /// Converts a CRI status. Returns `None` for a container that no kubelet has created. The kubelet sets
-    /// the labels read here; neither pod nor image can.
+    /// Converts a CRI status. Returns `None` for a container that the kubelet has not created. The kubelet
+    /// sets the labels read here, so neither the pod nor the image can forge them.
     fn of(status: &ContainerStatus) -> Option<Self> {
         let (metadata, label) = (status.metadata.as_ref()?, |key| status.labels.get(key).cloned());
         let exit = (status.state() == ContainerState::ContainerExited)
@@ -100,7 +100,8 @@ impl RuntimeContainer {
 pub fn exit(finished_nano: i64, code: i64, reason: &str) -> Exit {
     Exit {
         finished_nano,
-        // containerd gives this reason and a made-up code to a process that it finds dead.
+        // If containerd finds a process already dead, it reports the reason `Unknown` and a made-up exit
+        // code.
         code: (reason != "Unknown").then_some(code),
         oom_killed: reason == "OOMKilled",
     }

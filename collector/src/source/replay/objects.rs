@@ -1,6 +1,7 @@
-//! Splits a recording into its JSON objects, however a shell or an editor has saved it: UTF-8 or UTF-16, with
-//! any line ends, one object on a line or indented, in a list, or in the single quotes that `cmd.exe` passes
-//! on.
+//! Splits a file of recorded events into its JSON objects, however a shell or an editor has saved it.
+//!
+//! The file may be UTF-8 or UTF-16, with any line endings. Objects may be on one line or indented. They may
+//! be in a list, or in the single quotes that `cmd.exe` leaves in the output.
 
 use crate::source::engine_event::LineError;
 use encoding_rs::{Decoder, UTF_8, UTF_16BE, UTF_16LE};
@@ -48,7 +49,8 @@ pub struct Objects {
 impl Objects {
     /// Takes the next bytes. An empty slice is the end of the file.
     pub fn push(&mut self, bytes: &[u8]) {
-        // A byte order mark overrides this guess. JSON begins with ASCII, so UTF-16 has a zero byte.
+        // Guess the encoding: JSON begins with an ASCII character, which has a zero byte in UTF-16. A byte
+        // order mark overrides this guess.
         let decoder = self.decoder.get_or_insert_with(|| match bytes {
             [0, ..] => UTF_16BE.new_decoder(),
             [_, 0, ..] => UTF_16LE.new_decoder(),

@@ -17,20 +17,20 @@ struct PodmanEvent {
     image: Option<String>,
     /// RFC 3339, up to Podman 4.
     time: Option<String>,
-    /// Nanoseconds since the Unix epoch, from Podman 5 on.
+    /// Nanoseconds since the Unix epoch, in Podman 5 and later.
     #[serde(rename = "timeNano")]
     time_nano: Option<i64>,
-    /// Podman 4 omits a 0.
+    /// Podman 4 omits the exit code if it is 0.
     container_exit_code: Option<i64>,
     #[serde(rename = "health_status", alias = "HealthStatus", default)]
     health_status: String,
     attributes: Option<Labels>,
 }
 
-/// Reads an object in Podman's form, and returns it in the form of Podman's API.
+/// Parses an event printed by `podman events`, and returns it in the form that Podman's API uses.
 ///
 /// # Errors
-/// It lacks `Type` or `Status`, or has other types.
+/// The event lacks `Type` or `Status`, or a field has the wrong type.
 pub fn parse(text: &str) -> Result<EngineEvent, LineError> {
     let event: PodmanEvent = serde_json::from_str(text)?;
     let mut attributes = event.attributes.unwrap_or_default();

@@ -1,8 +1,8 @@
-//! The schedule of the sample shop, a Compose project with six services. It knows no clock.
+//! The schedule of the sample shop, a Compose project with six services. This module never reads the clock.
 //!
-//! `db`, `cache` and `proxy` always run. `web` and `worker` scale up by day, and get a rolling update every
-//! week. `reports` runs every night. On the 9th day the collector is down for some hours, and on the 17th the
-//! worker is in a crash loop.
+//! `db`, `cache` and `proxy` always run. `web` and `worker` scale up during the day, and get a rolling update
+//! every week. `reports` runs every night. On the 9th day the collector is down for some hours, and on the
+//! 17th the worker is in a crash loop.
 
 use crate::events::gap;
 use crate::events::own_event;
@@ -193,7 +193,7 @@ impl Shop {
         }
     }
 
-    /// Schedules the creation of a container. Its first run may begin a second later.
+    /// Schedules the creation of a container. Returns the container and its start time, one second later.
     fn create(&mut self, service: Service, number: i64, created_nano: i64) -> (Replica, i64) {
         let replica = Replica {
             service,
@@ -267,7 +267,8 @@ impl Shop {
     fn schedule_release(&mut self, week: i64) {
         let time = self.release_time(week);
         self.schedule_replicas(time, self.release_time(week + 1));
-        // Collectors describe long-running containers again every week, so that statements find them.
+        // Real collectors record the labels of long-running containers again every week, so that billing
+        // finds those containers. The sample does the same.
         for service in [DB, CACHE, PROXY] {
             let replica = Replica {
                 service,
@@ -300,7 +301,8 @@ impl Shop {
         }
     }
 
-    /// The collector goes down during the nightly job, and finds its container gone afterwards.
+    /// Schedules an outage: the collector goes down during the nightly job, and afterwards finds the job's
+    /// container gone.
     fn schedule_outage(&mut self, reports: Replica, started: i64) {
         let (down, up) = (started + 10 * MINUTE, started + 220 * MINUTE);
         self.schedule([

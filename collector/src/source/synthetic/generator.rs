@@ -1,5 +1,5 @@
-//! Generates synthetic events with the form and size (about 600 bytes) of a Swarm node's. Their ids compress
-//! as badly as real ones.
+//! Generates synthetic events with the form and size (about 600 bytes) of a Swarm node's events. Their ids
+//! are as incompressible as real ones.
 
 use e2l_ledger::event::{Event, EventKind, Facts, Observation};
 use rand::rngs::StdRng;
@@ -60,7 +60,7 @@ impl Generator {
         }
     }
 
-    /// Returns the event with this number. Containers take turns, and each begins at another point of
+    /// Returns the event with this number. Containers take turns, and each starts at a different position in
     /// [`ACTIONS`].
     pub fn event(&self, number: u64, time_nano: i64, received_nano: i64) -> Event {
         let container = number % self.containers;

@@ -47,7 +47,7 @@ fn take<'a, T: Deserialize<'a>>(body: &mut &'a [u8]) -> Result<T, HandleError> {
     Ok(value)
 }
 
-/// Decodes any message or stored record, as a whole.
+/// Decodes a message or a stored record. Trailing bytes are an error.
 pub(super) fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, HandleError> {
     decode(body).map_err(|error| HandleError::Malformed(error.to_string()))
 }

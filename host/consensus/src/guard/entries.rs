@@ -11,12 +11,12 @@ use openraft::{Entry, EntryPayload, LeaderId, LogId, Vote};
 /// message.
 const MAX_PROPOSAL: usize = MAX_BODY - (4 << 20);
 
-/// Most entries that a follower takes above the last one that it has applied.
+/// How far a follower's log may grow beyond its last applied entry, in entries.
 const MAX_UNAPPLIED: u64 = 1024;
 
 impl Guard {
-    /// Checks all entries of a message. After [`HandleError::Proposal`], those below the refused one are
-    /// acceptable.
+    /// Checks all entries of a message. If the error is [`HandleError::Proposal`], the entries before the
+    /// refused entry are acceptable.
     pub(super) fn check_entries(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -35,7 +35,8 @@ impl Guard {
         let committed = self.committed_id()?;
         let mut fresh = Vec::new();
         for entry in &request.entries {
-            // Raft accepts any id for a committed entry, so the message may have lied about the entry below.
+            // Raft does not compare ids at a committed index, so the message may have lied about the
+            // preceding entry. If that entry is the last committed one, use its stored id.
             let held_below = committed.filter(|id| id.index.saturating_add(1) == index);
             below = held_below.map(|id| id.leader_id).or(below);
             check_order(entry, index, below, present).map_err(|why| HandleError::Order {
@@ -63,8 +64,8 @@ impl Guard {
         })
     }
 
-    /// Checks a message's `prev_log_id`. If the log has a different, uncommitted entry at that index, Raft
-    /// truncates it there.
+    /// Checks a message's `prev_log_id`. If this node has a different entry at that index, Raft would
+    /// truncate the log there, so the entry must be replaceable.
     fn check_previous(&self, previous: &LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
         let index = previous.index;
         if self.held(index)?.is_none_or(|held| held.log_id == *previous) || self.is_below_blocks(index) {
@@ -73,14 +74,14 @@ impl Guard {
         self.check_replaceable(index, vote)
     }
 
-    /// Returns whether Raft will append the entry, because the log does not have it. Fails if it conflicts
-    /// with an entry that must stay.
+    /// Returns whether the entry is new to the log, so that Raft will append it. Fails if the entry conflicts
+    /// with a stored entry that must not be replaced.
     fn is_fresh(&self, sent: &Entry<TypeConfig>, vote: &Vote<u64>) -> Result<bool, HandleError> {
         let index = sent.log_id.index;
         if self.log.last_index().max(self.log.purged_index()) < Some(index) {
             return Ok(true);
         }
-        // Raft ignores an entry that is purged.
+        // If the stored entry is identical or was purged, Raft ignores the sent entry.
         let Some(held) = self.held(index)?.filter(|held| held != sent) else {
             return Ok(false);
         };
@@ -96,8 +97,8 @@ impl Guard {
             return Err(HandleError::Equivocation { index, term });
         }
         if self.is_below_blocks(index) {
-            // Raft ignores the entry. An honest leader may have inherited it, but never creates one at an
-            // applied index.
+            // Raft ignores the entry. An honest leader may pass on such an entry from an earlier leader, but
+            // never creates an entry at an index that is already applied.
             let applied = self.applied();
             return if is_own {
                 Err(HandleError::Applied { index, applied })
@@ -118,8 +119,8 @@ impl Guard {
         index <= self.applied() && index <= self.application.newest_block().ordered.index
     }
 
-    /// Checks that Raft may truncate the log at `index`. It may not if the entry is committed. Nor may a
-    /// leader take back entries of its own term: this node has already acknowledged them.
+    /// Checks that Raft may truncate the log at `index`. Committed entries must stay. So must entries that
+    /// the leader of `vote` has created in its current term, because this node has already acknowledged them.
     pub(super) fn check_replaceable(&self, index: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         if index <= self.known_committed()? {
             return Err(HandleError::Diverged(index));

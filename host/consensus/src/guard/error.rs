@@ -39,7 +39,7 @@ pub enum HandleError {
         /// Highest term that is accepted now.
         highest: u64,
     },
-    /// Entries with gaps or out of order.
+    /// An entry has the wrong index, term or leader, is too large, or tries to change the voters.
     #[error("entry {index} of term {term} does not follow: {why}")]
     Order {
         /// Index of the offending entry.
@@ -49,7 +49,7 @@ pub enum HandleError {
         /// The rule that the entry breaks.
         why: &'static str,
     },
-    /// An entry would replace one that is applied here.
+    /// An entry would replace an entry that this node has applied.
     #[error("entry {index} would replace one that is applied here (up to {applied})")]
     Applied {
         /// Index of the sent entry.
@@ -122,6 +122,6 @@ impl HandleError {
 /// Largest accepted Raft message, in bytes.
 pub const MAX_BODY: usize = 64 << 20;
 
-/// Most entries in one message, four times what a leader sends. A liar must not be able to fill one node's
-/// log much faster than that node can pass it on.
+/// Most entries in one message: four times what an honest leader sends. The limit keeps a malicious leader
+/// from filling one node's log much faster than that node can replicate the entries to the others.
 pub(super) const MAX_ENTRIES: usize = 256;

@@ -2,8 +2,8 @@
 //!
 //! openraft trusts its peers: it compares only log ids, takes voters from entries, and truncates its log on
 //! request. So [`Guard`] checks each request against this node's log and application, and [`responses`]
-//! checks each response against its request. A leader that sends unacceptable entries is refused for a while,
-//! or for its whole term.
+//! checks each response against its request. If a leader sends unacceptable entries, its messages are refused
+//! for a while, or for its whole term.
 
 mod decode;
 mod entries;
@@ -35,11 +35,12 @@ pub struct Guard {
     log: RaftLog,
     /// Index of the last entry applied.
     applied: Arc<AtomicU64>,
-    /// The highest commit index passed to Raft. Raft stores it in the log only after it has responded.
+    /// The highest commit index passed to Raft. The stored commit index can lag behind, because Raft writes
+    /// it only after responding.
     passed_commit: AtomicU64,
     refused: RefusedLeaders,
     voters: BTreeSet<u64>,
-    /// One lock per leader, held while the blocks for its snapshot pointer are fetched.
+    /// One lock per leader, held while this node fetches the blocks up to that leader's snapshot.
     fetching: SenderLocks,
 }
 
@@ -106,7 +107,8 @@ impl Guard {
         Ok(())
     }
 
-    /// Checks that `vote` makes the sender a leader, and that the sender is not refused for earlier messages.
+    /// Checks that `vote` names the sender as an elected leader, and that the sender is not being refused
+    /// because of its earlier messages.
     pub fn check_leader(&self, sender: u64, vote: &Vote<u64>) -> Result<(), HandleError> {
         self.check_vote(sender, vote)?;
         if !vote.committed {
@@ -121,7 +123,7 @@ impl Guard {
     pub fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteRequest<u64>, HandleError> {
         let request: VoteRequest<u64> = parse(body)?;
         self.check_vote(sender, &request.vote)?;
-        // Raft would take the sender for its leader.
+        // Given a vote that is marked as committed, Raft would follow the sender without an election.
         if request.vote.committed {
             return Err(HandleError::Malformed(
                 "a vote request claims that the election is already won".to_owned(),
@@ -156,8 +158,8 @@ impl Guard {
         let (height, header) = (message.pointer.height, message.pointer.header);
         let checked = self.application.catch_up(height, header).await;
         let last = log_id(&checked.map_err(|why| HandleError::Pointer { height, why })?);
-        // Otherwise this node's log would end in a later term than its vote, and the terms of its own next
-        // entries would decrease.
+        // Refuse a block that another leader has ordered in the sender's term or later. This node's log would
+        // end with an entry newer than its vote, so entries that it creates next could have a lower term.
         if last.leader_id != sender && last.leader_id.term >= sender.term {
             let why = format!(
                 "that block was ordered by {}, after the sender's election",
@@ -168,8 +170,8 @@ impl Guard {
         Ok(last)
     }
 
-    /// Checks that installing a snapshot that ends at `last` is safe. Raft would let a snapshot replace
-    /// entries that no `AppendEntries` request may replace.
+    /// Checks that it is safe to install a snapshot that ends at `last`. Raft lets a snapshot replace any
+    /// entry, so the snapshot must obey the same rules as an `AppendEntries` request.
     pub fn check_snapshot(&self, last: LogId<u64>, vote: &Vote<u64>) -> Result<(), HandleError> {
         let is_ignored = Some(last) <= self.committed_id()? || self.is_outdated(vote)?;
         let replaces = last.index <= self.known_committed()?
@@ -198,8 +200,8 @@ impl Guard {
         let term = request.vote.leader_id.term;
         let own = self.own_vote()?;
         if own > Some(request.vote) {
-            // A deposed leader's log may legitimately differ from this one, so skip the checks. Raft only
-            // responds with the later vote.
+            // The sender is a deposed leader, whose log may legitimately differ from this node's. Empty the
+            // request instead of checking it: Raft will only respond with this node's later vote.
             (request.prev_log_id, request.entries, request.leader_commit) = (None, Vec::new(), None);
         }
         let mut checked = self.check_entries(&request);
@@ -207,7 +209,8 @@ impl Guard {
         if let Err(HandleError::Proposal(refusal)) = &checked
             && self.can_wait(refusal)
         {
-            // Accept the entries before the early one. The leader resends the rest until those are applied.
+            // One entry cannot be validated yet, so accept only the entries before it. The leader keeps
+            // resending the rest.
             let first_early = refusal.index;
             request.entries.retain(|entry| entry.log_id.index < first_early);
             is_cut = true;
@@ -223,8 +226,8 @@ impl Guard {
             }
             checked => {
                 checked?;
-                // This node may have become leader, and committed entries, while a long request was
-                // validated.
+                // Validating a long request takes time, in which this node may have become leader and
+                // committed entries. If its vote has changed, ignore the sender's commit id.
                 let is_current = self.own_vote()? == own;
                 request.leader_commit = self.committed(&request)?.filter(|_| is_current);
                 Ok(ValidatedAppend {
@@ -255,12 +258,13 @@ impl Guard {
             return Ok(None);
         };
         if claimed.index.min(reach.index) <= self.known_committed()? {
-            // The commit id is not new. If its term were later, openraft would move its commit back, and
-            // stop.
+            // The commit index is not new, so drop the id. If the id had a later term, openraft would move
+            // its commit index backwards, and stop.
             return Ok(None);
         }
         if claimed.index > reach.index {
-            // The entries between are still to come.
+            // The leader has committed entries that this node has yet to receive. Commit no further than the
+            // request reaches.
             return Ok((claimed.leader_id >= reach.leader_id).then_some(reach));
         }
         let sent = request.entries.iter().map(|entry| entry.log_id);

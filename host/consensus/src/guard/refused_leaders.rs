@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a leader is refused if its block proposal may become acceptable. If no other leader is elected by
-/// then, the others evidently follow it, and this node must catch up.
+/// How long a leader is refused if its block proposal may become acceptable. If no new leader is elected in
+/// this time, the other nodes evidently follow the refused leader, and this node must catch up.
 const REFUSAL_PERIOD: Duration = Duration::from_secs(10);
 
 /// The term in which a leader is refused, and until when.
 struct Refused {
     term: u64,
-    /// `None` for as long as its term lasts.
+    /// `None` if the leader is refused for the rest of its term.
     until: Option<Instant>,
 }
 
@@ -22,7 +22,8 @@ struct Refused {
 pub(crate) struct RefusedLeaders(Mutex<BTreeMap<u64, Refused>>);
 
 impl RefusedLeaders {
-    /// Refuses a leader's messages for the rest of its term, or with `for_now` only for a few seconds.
+    /// Refuses a leader's messages for the rest of its term. If `for_now` is set, refuses them only for a few
+    /// seconds.
     pub fn refuse(&self, leader: u64, term: u64, for_now: bool, now: Instant) {
         let until = for_now.then(|| now + REFUSAL_PERIOD);
         self.0.lock().insert(leader, Refused { term, until });

@@ -1,6 +1,6 @@
 //! Validates other nodes' responses before openraft sees them, as [`Guard`](crate::guard::Guard) validates
-//! their requests. openraft trusts responses: a forged one could stop it, or make it leader without an
-//! election.
+//! their requests. openraft trusts responses: a forged response could stop openraft, or make this node the
+//! leader without an election.
 
 use crate::guard::terms::highest_term;
 use crate::storage::types::TypeConfig;
@@ -29,8 +29,9 @@ const SOMEBODY_ELSE: u64 = u64::MAX;
 /// `clock_nano` is the slowest of the voters' clocks.
 ///
 /// openraft adopts any later vote and repeats it in its own responses. So an honest node may report a vote
-/// that a liar has made up, even a vote for this node. That vote's term must count, or the two nodes could
-/// never elect each other. But the returned vote makes nobody a leader.
+/// that a malicious node has made up, even a vote for this node. This node must still adopt the vote's term,
+/// or the two honest nodes could never elect each other. So the term is kept, but the vote is rewritten so
+/// that it makes nobody a leader.
 pub(crate) fn checked_vote(
     asked: &Vote<u64>,
     found: Vote<u64>,
@@ -46,7 +47,8 @@ pub(crate) fn checked_vote(
     if found <= *asked {
         return Ok(found);
     }
-    // If this node has really won since it asked, dropping this late response does no harm.
+    // The response claims that this node has won the election. If that is true, this node already knows it,
+    // so dropping the response does no harm.
     if found_id == asked_id {
         return Err(InvalidResponse::NotWon(found_id.term));
     }

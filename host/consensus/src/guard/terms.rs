@@ -1,13 +1,14 @@
 //! Which terms a node accepts from others.
 //!
-//! A huge term would end all elections, so terms need a bound. All honest nodes need the same bound, or a
-//! liar could lift one of them to a term that the others refuse. The bound is therefore the slowest of the
-//! voters' clocks, in microseconds.
+//! After a term near `u64::MAX` no more elections could be held, so terms need a bound. All honest nodes need
+//! the same bound, or a malicious node could raise one node's term to a value that the others refuse. The
+//! bound is therefore the time on the slowest of the voters' clocks, in microseconds.
 
 /// Terms up to this one are accepted whatever the clocks say. Honest elections never get further.
 const HONEST_TERMS: u64 = 1 << 32;
-/// How far above its own term a node always accepts, so that elections continue when a clock is set back. A
-/// liar can raise the term by this much per disk write, which is slower than the clock's bound grows.
+/// A node always accepts terms up to this far above its own, so that elections continue when a clock is set
+/// back. A malicious node gains only this many terms per disk write, and the bound from the clocks grows
+/// faster than that.
 const STEP: u64 = 16;
 
 /// The highest term that a node in term `own` accepts. `clock_nano` is from

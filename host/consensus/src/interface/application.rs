@@ -143,15 +143,16 @@ pub trait Application: Send + Sync + 'static {
     /// No peer can prove one of the blocks now, or the last block has a different header.
     fn catch_up(&self, height: u64, header: [u8; 32]) -> BoxFuture<'_, Result<OrderedAt, String>>;
 
-    /// Returns the slowest of the voters' known clocks, in nanoseconds since the Unix epoch. The value bounds
-    /// the accepted terms, and is read for every message. The default is this node's clock.
+    /// Returns the time on the slowest of the voters' known clocks, in nanoseconds since the Unix epoch. The
+    /// value limits which Raft terms are accepted, and is read for every message. The default is this node's
+    /// clock.
     fn slowest_clock_nano(&self) -> i64 {
         let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
         i64::try_from(now.as_nanos()).unwrap_or(i64::MAX)
     }
 
-    /// Returns the log index of the newest block that this node has and that `node` reports as executed.
-    /// `None` if it is unknown.
+    /// Returns the log index of the newest block that both this node and, by its own report, `node` have
+    /// executed. `None` if the index is unknown.
     fn executed_index(&self, _node: u64) -> Option<u64> {
         None
     }

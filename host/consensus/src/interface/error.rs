@@ -19,7 +19,7 @@ pub enum ConsensusError {
     /// Raft does not start.
     #[error("ordering does not start: {0}")]
     Start(String),
-    /// This node is not the leader, or a majority did not confirm it in time.
+    /// This node is not the leader, or a majority did not confirm its leadership in time.
     #[error("leadership is not confirmed: {0}")]
     NotConfirmed(String),
 }

@@ -46,7 +46,7 @@ pub struct Leadership {
     pub term: u64,
     /// This node's role in the term.
     pub role: RaftRole,
-    /// The leader's id. `None` if it is unknown, or was silent for longer than the election timeout.
+    /// The leader's id. `None` if the leader is unknown, or was silent for longer than the election timeout.
     pub leader: Option<u64>,
 }
 
@@ -66,8 +66,8 @@ impl Leadership {
         self.role == RaftRole::Leader
     }
 
-    /// Returns whether this node's leadership under `vote` has ended. This view may lag behind the vote, so
-    /// being a candidate, or in an earlier term, does not count as ended.
+    /// Returns whether this node's leadership under `vote` has ended. `self` may be older than `vote`, so an
+    /// earlier term or the role of candidate does not mean that the leadership has ended.
     pub(crate) fn has_ended(&self, vote: &Vote<u64>) -> bool {
         match self.term.cmp(&vote.leader_id.term) {
             Ordering::Less => false,

@@ -16,16 +16,17 @@ pub struct RaftOptions {
     /// Lower bound of the random part of the election timeout. After the leader's last message a follower
     /// waits `election_timeout_max_ms` (the leader's lease), plus a random time between the two bounds.
     pub election_timeout_min_ms: u64,
-    /// The leader's lease, and the upper bound of the random part of the election timeout.
+    /// The leader's lease: how long a follower stays with its leader after the leader's last message. Also
+    /// the upper bound of the random part of the election timeout.
     pub election_timeout_max_ms: u64,
     /// Most entries in one message, at most 256. The message's bytes are bounded separately. A follower
     /// receives at most this many entries per round trip.
     pub max_payload_entries: u64,
     /// Number of new entries after which the log is purged up to the newest final block.
     pub purge_after: u64,
-    /// Number of entries that a purge keeps below that block, for followers that lag a little.
+    /// Number of entries that a purge keeps below the newest final block, for followers that lag a little.
     pub keep: u64,
-    /// Syncs the log, and draws the election timeouts.
+    /// Runs the log's disk syncs, and supplies the randomness of election timeouts.
     pub scheduler: Arc<dyn Scheduler>,
 }
 

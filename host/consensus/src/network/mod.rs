@@ -29,14 +29,14 @@ use tokio::time::{Instant, MissedTickBehavior, interval_at};
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The lowest bandwidth that timeouts allow for, in bytes per second.
 const MIN_BANDWIDTH: u64 = 32 << 10;
-/// How long a follower may take to fetch and execute the blocks up to a snapshot. It continues where it
-/// stopped when the snapshot is sent again.
+/// How long a follower may take to fetch and execute the blocks up to a snapshot. After a timeout the leader
+/// sends the snapshot again, and the follower continues where it stopped.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// Backoff in milliseconds after a node was unreachable or refused a message. The last value repeats.
 const PAUSES: [u64; 5] = [100, 100, 200, 400, 1000];
 
-/// Before it sends more bytes than this, a leader checks that the follower needs them. The slowest line takes
-/// a second for them.
+/// Before a leader sends more bytes of entries than this, it checks that the follower needs them. Sending
+/// this much takes a second at [`MIN_BANDWIDTH`].
 const LARGE: usize = 32 << 10;
 
 /// Creates openraft's connections to the other nodes.
@@ -50,8 +50,8 @@ pub struct Network {
     pub leadership: watch::Receiver<Leadership>,
     /// Interval between a leader's heartbeats.
     pub heartbeat: Duration,
-    /// How long a candidate delays a response with a later vote, so that granted votes arrive first. It does
-    /// not stand again meanwhile.
+    /// If a vote request is rejected with a later vote, the candidate holds that response back for this long,
+    /// so that granted votes reach openraft first. The candidate starts no new election meanwhile.
     pub others_first: Duration,
     /// Provides the other nodes' clocks and executed heights.
     pub application: Arc<dyn Application>,
@@ -61,12 +61,13 @@ pub struct Network {
 pub struct Connection {
     network: Network,
     target: u64,
-    /// Whether to send a heartbeat before the next entries: at first, and after a refusal. The follower then
-    /// knows its leader even if it refuses the entries, and can fetch that leader's blocks.
+    /// Whether to send a heartbeat before the next entries. Set on a new connection and after a refusal. The
+    /// heartbeat tells the follower who leads, so it can fetch the leader's blocks even if it refuses the
+    /// entries.
     needs_heartbeat: bool,
     window: Window,
-    /// The last entry that the follower lacked and accepted. It lacks the following ones too, so they are
-    /// sent without a probe.
+    /// The last entry that was new to the follower and that it accepted. The follower cannot have the entries
+    /// after it, so they are sent without calling [`Self::probe`].
     appended: Option<LogId<u64>>,
 }
 
@@ -158,7 +159,7 @@ impl Connection {
         .await
     }
 
-    /// Sends heartbeats as the leader of `vote` until the follower reports a later vote, and returns that
+    /// Sends heartbeats as the leader of `vote` until the follower reports a later vote. Returns the later
     /// vote.
     async fn heartbeats(&self, vote: Vote<u64>) -> Vote<u64> {
         let every = self.network.heartbeat;
@@ -193,16 +194,16 @@ impl Connection {
         }
     }
 
-    /// Returns whether a request directly follows the last entry that the follower lacked and accepted.
+    /// Returns whether a request's entries directly follow [`Self::appended`].
     fn continues(&self, request: &AppendEntriesRequest<TypeConfig>) -> bool {
         self.appended.is_some() && self.appended == request.prev_log_id
     }
 
-    /// Finds the answer to a message without sending its entries, if the node has them already or cannot
-    /// append them.
+    /// Uses requests without entries to find out whether the follower already has the entries of `request`,
+    /// or cannot append them. If so, returns the response. `None` means that the entries must be sent.
     ///
-    /// A new leader bisects the log to find each follower's last entry, and openraft sends whole entries at
-    /// every step.
+    /// This saves bandwidth: a new leader bisects the log to find each follower's last entry, and openraft
+    /// sends whole entries at every step.
     async fn probe(
         &self,
         request: &AppendEntriesRequest<TypeConfig>,
@@ -212,8 +213,8 @@ impl Connection {
             entries: Vec::new(),
             ..*request
         };
-        // Entries that the follower has not executed are always sent. It compares their content, because a
-        // liar can give two entries one id.
+        // Skip only entries that the follower has executed. The follower must compare the content of the
+        // rest, because a malicious leader can give two entries the same id.
         let executed = self.network.application.executed_index(self.target);
         let mut ids = request.entries.iter().map(|entry| entry.log_id);
         let last = ids.rfind(|id| Some(id.index) <= executed);
@@ -254,8 +255,8 @@ fn is_large(request: &AppendEntriesRequest<TypeConfig>) -> bool {
     request.entries.iter().map(entry_size).sum::<usize>() > LARGE
 }
 
-/// Returns how many of the sent entries the follower accepted. `None` if its log conflicts or it has a later
-/// vote.
+/// Returns how many of the sent entries the follower accepted. `None` if the follower reports a log conflict
+/// or a later vote.
 fn taken(sent: &AppendEntriesRequest<TypeConfig>, answer: &AppendEntriesResponse<u64>) -> Option<usize> {
     match answer {
         AppendEntriesResponse::Success => Some(sent.entries.len()),

@@ -1,7 +1,8 @@
 //! Flow control: how many entries a leader sends to one follower in one message.
 //!
-//! A follower accepts only what it can execute soon, and the rest is wasted bandwidth. So the window shrinks
-//! when a message is accepted in part, and grows by one when a full message is accepted whole.
+//! A follower accepts only the entries that it can execute soon, so sending more wastes bandwidth. The window
+//! shrinks when the follower accepts only part of a message. It grows by one when the follower accepts a
+//! whole window of entries.
 
 /// Smallest window, in entries.
 const MIN_WINDOW: usize = 4;

@@ -7,9 +7,10 @@ use tokio::time::Instant;
 /// Allowance for network delay: a message sent within the leader's lease may arrive this long after the lease
 /// ends.
 const MARGIN: Duration = Duration::from_millis(50);
-/// Timeout of the first pre-vote. It doubles with each pre-vote that finds no majority.
+/// Timeout of the first pre-vote (a poll that asks whether the other nodes would vote for this one). The
+/// timeout doubles with each pre-vote that finds no majority.
 const FIRST_POLL: Duration = Duration::from_secs(1);
-/// Longest timeout of a pre-vote.
+/// Upper limit for the doubling of [`FIRST_POLL`], the timeout of a pre-vote.
 const LONGEST_POLL: Duration = Duration::from_secs(4);
 
 /// The election timers of one node.
@@ -18,7 +19,7 @@ pub(crate) struct ElectionTimer {
     /// A node follows its leader for this long after the leader's last message.
     lease: Duration,
     /// Bounds of the random pause after the lease or after a failed election. Each pause is drawn anew, so
-    /// that two nodes do not keep standing at the same moment.
+    /// that two nodes do not keep starting elections at the same moment.
     pause: (Duration, Duration),
     heard: Option<Instant>,
     voted: Option<Instant>,
@@ -46,8 +47,8 @@ impl ElectionTimer {
         self.poll_timeout = FIRST_POLL;
     }
 
-    /// Returns the timeout for a pre-vote that begins now. It grows with each call until a leader is heard,
-    /// because the other nodes may be far away.
+    /// Returns the timeout for a pre-vote that begins now. The timeout grows with each call until a leader is
+    /// heard, because the other nodes may have a high latency.
     pub fn next_poll(&mut self) -> Duration {
         let longer = (self.poll_timeout * 2).min(LONGEST_POLL);
         std::mem::replace(&mut self.poll_timeout, longer)
@@ -65,8 +66,9 @@ impl ElectionTimer {
 
     /// Records a vote for another node, and postpones the next election to give that node time to win.
     pub fn voted(&mut self, now: Instant, chance: f64) {
-        // Only the first vote since the last leader counts. Otherwise a liar could invalidate every pre-vote
-        // by requesting another vote.
+        // Record only the first vote since a leader was last heard. A recorded vote invalidates this node's
+        // running pre-vote, so a malicious node could otherwise invalidate every pre-vote by requesting
+        // votes.
         if self.voted <= self.heard {
             self.voted = Some(now);
         }

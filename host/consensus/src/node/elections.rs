@@ -1,8 +1,9 @@
 //! Starts elections, with Raft's pre-vote extension.
 //!
-//! openraft 0.9 stands for election as soon as one node hears no leader, and its higher term then deposes a
-//! leader that all others still hear. So openraft's own elections are off. A node first asks the others
-//! whether they would vote for it, which changes no state, and stands only if a majority would.
+//! In openraft 0.9 a node stands for election as soon as it hears no leader. Its higher term then deposes a
+//! leader that all other nodes still hear. So openraft's own elections are off. A node first holds a pre-vote
+//! (a *poll* in the code): it asks the others whether they would vote for it, which changes no state. It
+//! stands for election only if a majority would.
 
 use crate::interface::application::Application;
 use crate::interface::scheduler::Scheduler;
@@ -23,23 +24,25 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// How many times longer than its pre-vote an election may take: it adds two disk writes to the round trip.
+/// An election may take this many times as long as its pre-vote, because voting adds two disk writes to the
+/// round trip.
 const ELECTION_FACTOR: u32 = 3;
-/// Time for a few elections.
+/// Time for the other nodes to hold a few elections after this node has stepped aside.
 const HOLD_BACK: Duration = Duration::from_secs(3);
-/// How many election timeouts longer a node waits after it has stepped aside.
+/// After [`Elections::step_aside`], a node starts no election for this many election timeouts plus
+/// [`HOLD_BACK`].
 const STEP_ASIDE_TIMEOUTS: u32 = 4;
 
-/// How long the other nodes leave a new network's first election to the designated first candidate. The wait
-/// is bounded because that node may never start.
+/// In a new network, one designated node starts the first election. The other nodes wait for it only this
+/// long, because it may never come up.
 const FOUNDER_FIRST: Duration = Duration::from_secs(30);
-/// Shortest pause between the first candidate's pre-votes.
+/// Shortest pause between the pre-votes of the node that starts a new group's first election.
 const FIRST_PAUSE: Duration = Duration::from_millis(5);
 
 /// How long a leader waits for a majority's acknowledgement before it starts another election.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A node's election state: when it last heard its leader, and whether it may stand itself.
+/// A node's election state: when it last heard its leader, and whether it may stand for election.
 pub(crate) struct Elections {
     timer: Mutex<ElectionTimer>,
     /// The earliest time at which this node may stand for election.
@@ -85,8 +88,8 @@ impl Elections {
             .wait(Instant::now(), least, self.scheduler.random());
     }
 
-    /// Keeps this node out of elections long enough for the others to time out and hold a few elections. For
-    /// a node that cannot do a leader's work.
+    /// Keeps this node out of elections long enough for the others to time out and hold a few elections. Use
+    /// it when this node cannot do a leader's work.
     pub fn step_aside(&self) {
         *self.held_back.lock() = Instant::now() + self.election_timeout * STEP_ASIDE_TIMEOUTS + HOLD_BACK;
     }
@@ -99,8 +102,8 @@ impl Elections {
     /// Returns whether a pre-vote that began at `poll` is outdated, because another node leads or is about
     /// to.
     ///
-    /// A leader sends its next heartbeat only when the last one was answered. On a link with high latency the
-    /// heartbeat therefore arrives after the lease has ended, but before the pre-vote's responses.
+    /// A leader sends its next heartbeat only after the previous heartbeat was answered. On a link with high
+    /// latency, a heartbeat can therefore arrive after the lease has ended, while the pre-vote is running.
     fn is_outdated(&self, poll: Instant) -> bool {
         self.hears_leader() || self.timer.lock().has_followed_since(poll)
     }
@@ -137,8 +140,8 @@ impl Elections {
 pub(crate) struct Candidate {
     pub node_id: u64,
     pub voters: BTreeSet<u64>,
-    /// Whether this node stands at once, because the group is new. The other nodes wait for their election
-    /// timeout.
+    /// Whether the group is new and this node is designated to start its first election at once. The other
+    /// nodes wait for their election timeout.
     pub is_first: bool,
     pub raft: Raft<TypeConfig>,
     pub elections: Arc<Elections>,
@@ -187,8 +190,8 @@ impl Candidate {
                 Duration::ZERO
             };
             self.elections.wait(least);
-            // In a new group the other nodes join a moment later, so retry soon. The pause doubles with each
-            // pre-vote.
+            // The other nodes of a new group may start a moment after this one, so retry soon. The pause
+            // doubles with each pre-vote.
             let is_early = self.is_first && started.elapsed() < self.others_first;
             if is_early && !would_win && !self.elections.is_outdated(started) {
                 self.elections
@@ -202,8 +205,8 @@ impl Candidate {
                 }
             } else if would_win {
                 stood = Instant::now();
-                // A deserted leader needs a new term: followers may refuse it for its whole term once it has
-                // sent an unacceptable entry.
+                // If this node still leads but has lost its followers, it needs a new term: after an
+                // unacceptable entry, followers may refuse a leader for the rest of its term.
                 let has_failed = leads && self.leave(metrics.current_term).await.is_err();
                 if has_failed || self.raft.trigger().elect().await.is_err() {
                     return;
@@ -219,20 +222,20 @@ impl Candidate {
         self.raft.vote(later).await.map(drop)
     }
 
-    /// Returns whether the log ends before the newest block's entry. This node's block proposals would then
-    /// be ignored.
+    /// Returns whether the log ends before the newest block's entry. If this node became leader with such a
+    /// log, its block proposals would be ignored.
     fn lacks_newest_block(&self) -> bool {
         let block = self.application.newest_block();
         block.height > 0 && self.raft.data_metrics().borrow().last_log < Some(log_id(&block.ordered))
     }
 
-    /// Installs a snapshot of this node's own newest block. Needed when the node has fetched blocks and no
-    /// leader will fill its log.
+    /// Installs a snapshot of this node's own newest block, so that the log continues after that block.
+    /// Needed when the node has fetched blocks from other peers and no leader will send it their entries.
     async fn install_newest_block(&self) -> Result<(), Fatal<u64>> {
         let _turn = self.appending.lock().await;
         let block = self.application.newest_block();
-        // openraft accepts snapshots only from a leader, so invent one. Its term is above the block's, so
-        // that terms in the log never decrease.
+        // openraft accepts snapshots only from a leader, so invent a leader. Its term is above the block's
+        // term, so that terms in the log never decrease.
         let term = self.raft.metrics().borrow().current_term.max(block.ordered.term);
         let vote = Vote::new_committed(term.saturating_add(1), NOBODY);
         let pointer = Pointer {

@@ -13,10 +13,11 @@ use std::fmt;
 use std::time::Duration;
 use tokio::sync::OwnedMutexGuard;
 
-/// Requests up to this many bytes are validated inline, which is cheaper than a hand-over to another thread.
-/// Raft's own task blocks on the same log anyway.
+/// Requests up to this many bytes are validated on the async task, which is cheaper than switching threads.
+/// Reading the log may block briefly, but Raft's own task does that too.
 const INLINE_BYTES: usize = 8 << 10;
-/// Delay of a response that makes the leader resend at once, to avoid a busy loop.
+/// Some responses make the leader resend its message at once. They are delayed this long to avoid a busy
+/// loop.
 const RESEND_DELAY: Duration = Duration::from_millis(20);
 
 impl RaftNode {
@@ -60,8 +61,8 @@ impl RaftNode {
     async fn vote(&self, sender: u64, body: &[u8]) -> Result<VoteResponse<u64>, HandleError> {
         let turn = self.queueing.take(sender).await;
         let (request, raft) = (self.guard.vote(sender, body)?, self.raft.clone());
-        // An honest candidate has won a pre-vote, so a majority hears no leader. Any other candidate would
-        // only depose a working leader.
+        // An honest candidate asks for votes only after a majority has told it that they hear no leader. So
+        // while the group has a working leader, deny the vote: it would only depose that leader.
         if self.is_led() {
             let vote = raft.server_metrics().borrow().vote;
             return Ok(VoteResponse::new(
@@ -77,8 +78,8 @@ impl RaftNode {
         Ok(answer)
     }
 
-    /// Validates an `AppendEntries` request and passes it to Raft. Requests take turns, because the log must
-    /// not change between the two steps.
+    /// Validates an `AppendEntries` request and passes it to Raft. Requests are handled one at a time,
+    /// because the log must not change between validating and appending.
     async fn append(
         &self,
         sender: u64,
@@ -121,14 +122,15 @@ impl RaftNode {
         Ok(answer)
     }
 
-    /// Validates a snapshot and passes it to Raft. It changes the log, so it takes the same lock as
-    /// appending.
+    /// Validates a snapshot and passes it to Raft. Installing a snapshot changes the log, so it takes the
+    /// same lock as appending.
     async fn install(&self, sender: u64, body: &[u8]) -> Result<SnapshotResponse<u64>, HandleError> {
         let message = self.guard.snapshot(sender, body)?;
         let last = self.guard.point(&message).await?;
         self.heard(&message.vote);
         if last.index <= self.guard.applied() {
-            // The leader has no newer snapshot, and resends this one at once.
+            // This node has applied the snapshot's entry already. The leader has no newer snapshot, and would
+            // resend this one at once.
             tokio::time::sleep(RESEND_DELAY).await;
         }
         let turn = self.appending.clone().lock_owned().await;
@@ -144,9 +146,11 @@ impl RaftNode {
         .await
     }
 
-    /// Adopts a later leader's vote before its message is validated. Otherwise this node could lead an
-    /// intermediate term and change its log after the validation. The message would then make terms in the
-    /// log decrease, or move the commit back, and openraft would panic.
+    /// If the sender's vote is later than this node's, adopts it before the sender's message is validated.
+    ///
+    /// Otherwise this node could win a term between its own and the sender's, and change its log after the
+    /// validation. The message could then make terms in the log decrease, or move the commit index backwards,
+    /// and openraft would panic.
     async fn follow(&self, sender: u64, vote: Vote<u64>) -> Result<(), HandleError> {
         let own = self.guard.own_vote()?.unwrap_or_default();
         if vote <= own {
@@ -164,8 +168,9 @@ impl RaftNode {
         answer.await.map(drop)
     }
 
-    /// Returns whether the group has a working leader: this node with a majority's recent acknowledgement, or
-    /// another node that was heard recently. A leader without followers must not block an election.
+    /// Returns whether the group has a working leader. Either this node leads and a majority has acknowledged
+    /// it recently, or this node has recently heard a leader. A leader without followers does not count,
+    /// because it must not block an election.
     fn is_led(&self) -> bool {
         let followed = self.raft.data_metrics().borrow().millis_since_quorum_ack;
         let is_followed = followed.is_some_and(|since| Duration::from_millis(since) <= self.lease);
@@ -180,8 +185,8 @@ impl RaftNode {
     }
 }
 
-/// Runs `call` while holding `turn` until openraft responds, even if the sender disconnects: its message
-/// would stay in openraft's queue.
+/// Runs `call`, and holds the lock `turn` until openraft responds. The lock is kept even if the sender
+/// disconnects, because the sender's message stays in openraft's queue.
 async fn holding_lock<T: Send + 'static, E: fmt::Display>(
     turn: OwnedMutexGuard<()>,
     call: impl Future<Output = Result<T, E>> + Send + 'static,
@@ -197,8 +202,8 @@ fn stopped(error: impl fmt::Display) -> HandleError {
     HandleError::Stopped(error.to_string())
 }
 
-/// Returns whether a request has neither entries nor a previous log id. Leaders send such heartbeats
-/// concurrently with slow requests, so they must not queue behind those.
+/// Returns whether a request has neither entries nor a previous log id. Leaders send such heartbeats while a
+/// slow request is in progress, so a heartbeat must not wait for other requests.
 fn is_bare_heartbeat(body: &[u8]) -> bool {
     decode::<AppendEntriesRequest<TypeConfig>>(body)
         .is_ok_and(|request| request.prev_log_id.is_none() && request.entries.is_empty())

@@ -1,8 +1,8 @@
 //! Runs one node of a Raft group.
 //!
-//! [`RaftNode`] joins openraft with the other rooms. `messages` passes incoming requests through the guard,
-//! [`elections`] decides when to stand, and [`tasks`] hands over block proposals, bounds the log and reports
-//! the leadership.
+//! [`RaftNode`] connects openraft to the other modules of this crate. `messages` passes incoming requests
+//! through the guard, and [`elections`] decides when to stand for election. [`tasks`] passes block proposals
+//! to Raft, limits the log's size and reports who leads.
 
 pub(crate) mod election_timer;
 pub(crate) mod elections;
@@ -66,8 +66,9 @@ pub struct RaftNode {
     proposals: mpsc::Sender<Proposed>,
     /// Held while entries are validated and appended, or a snapshot is installed.
     appending: Arc<Mutex<()>>,
-    /// One lock per sender, held while its vote request or bare heartbeat is in openraft's queue, which is
-    /// unbounded. Do not wait for `appending` while holding it.
+    /// One lock per sender, held while the sender's vote request or heartbeat is in openraft's queue. That
+    /// queue is unbounded, so each sender gets only one place in it. Do not wait for `appending` while
+    /// holding one of these locks.
     queueing: SenderLocks,
     /// How long a leader's last message, or a majority's last acknowledgement, counts as current.
     lease: Duration,
@@ -81,10 +82,10 @@ pub struct RaftNode {
 
 impl RaftNode {
     /// Starts the node as a follower. The log entries up to the application's newest block count as applied,
-    /// and an empty log begins there.
+    /// and an empty log begins after that block's entry.
     ///
-    /// In a new group, the leader that ordered that block stands for election at once. If it is not a voter,
-    /// the node with the lowest id does.
+    /// In a new group, the leader that ordered the newest block stands for election at once. If that leader
+    /// is no longer a voter, the node with the lowest id does.
     ///
     /// # Errors
     /// The log is corrupt, or begins above that block. The settings are unusable.
@@ -172,8 +173,8 @@ impl RaftNode {
         })
     }
 
-    /// Records whether enough of the other voters can reach this node. An unreachable node would get no
-    /// forwarded batches, so it stands in no election, and steps down if it is the leader.
+    /// Records whether enough of the other voters can reach this node. As leader, an unreachable node would
+    /// get no forwarded batches. So such a node does not stand for election, and steps down if it leads.
     pub async fn reached(&self, reached: bool) {
         self.elections.reached(reached);
         if !reached && self.leadership.borrow().is_leader() {
@@ -184,16 +185,17 @@ impl RaftNode {
         }
     }
 
-    /// Steps down, and stands in no election for some seconds. Use it when this node could not propose in the
-    /// next term either: a former leader's timer usually expires first, so it would keep winning.
+    /// Steps down, and does not stand for election for some seconds. Use it when this node could not propose
+    /// blocks in the next term either. Without the pause this node would keep winning, because a former
+    /// leader's election timer usually expires first.
     pub async fn step_aside(&self) {
         self.give_up_lead().await;
         self.elections.step_aside();
     }
 
     /// Steps down if this node is the leader, by voting for nobody in the next term. The others then time out
-    /// and elect a leader, which may be this node again. Returns once it has stepped down, or after about two
-    /// seconds of trying.
+    /// and elect a leader, which may be this node again. Returns once this node has stepped down, or after
+    /// about two seconds of trying.
     pub async fn give_up_lead(&self) {
         let mut leadership = self.leadership.subscribe();
         let led = leadership.borrow().clone();
@@ -201,7 +203,7 @@ impl RaftNode {
             return;
         }
         // openraft cannot step down on command, but grants a vote to any candidate whose log is at least as
-        // long as its own.
+        // long as its own. So request a vote for an invented candidate with the longest possible log.
         let request = VoteRequest::new(
             Vote::new(led.term.saturating_add(1), NOBODY),
             Some(LogId::new(CommittedLeaderId::new(u64::MAX, NOBODY), u64::MAX)),
@@ -212,7 +214,7 @@ impl RaftNode {
                 // Ordering has stopped.
                 Err(_) => return,
             }
-            // openraft refuses the vote while its own lease lasts.
+            // openraft refuses the vote until its leader lease has expired, so this may take several tries.
             let ended = leadership.wait_for(|now| !now.is_leader() || now.term > led.term);
             if tokio::time::timeout(GIVE_UP_PAUSE, ended).await.is_ok() {
                 return;
@@ -246,7 +248,8 @@ impl RaftNode {
         }
     }
 
-    /// Waits until a majority confirms that this node leads, and it has applied everything committed before.
+    /// Waits until a majority confirms that this node leads, and this node has applied all entries that were
+    /// committed before the call.
     ///
     /// # Errors
     /// This node is not the leader, or no majority answers within two seconds.
@@ -271,8 +274,8 @@ impl RaftNode {
         self.fatal.subscribe()
     }
 
-    /// Stops for good. The log can then be given to another group. The application may still be executing
-    /// entries.
+    /// Stops the node permanently. Its log can then be given to another group. The application may still be
+    /// executing entries when this returns.
     pub async fn shutdown(&self) {
         let tasks = self.tasks.lock().take();
         if let Some(tasks) = tasks {

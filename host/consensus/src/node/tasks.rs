@@ -27,7 +27,8 @@ pub(crate) async fn bound_log(raft: Raft<TypeConfig>, recent: Arc<Mutex<RecentEn
     while metrics.changed().await.is_ok() {
         let excess = recent.lock().excess();
         let Some(last) = excess else { continue };
-        // Only what a snapshot covers is purged, and a snapshot points to a final height.
+        // openraft purges only entries that a snapshot covers, so take a snapshot first. It points to the
+        // newest final block.
         let trigger = raft.trigger();
         if trigger.snapshot().await.is_err() || trigger.purge_log(last).await.is_err() {
             return;
@@ -57,8 +58,8 @@ pub(crate) async fn hand_over(raft: Raft<TypeConfig>, mut queue: mpsc::Receiver<
 
 /// Spawns the supervisor task, which publishes changes of leadership from Raft's metrics.
 ///
-/// If Raft stops or a task in `work` panics, it publishes the reason in `fatal` and ends. The tasks in `work`
-/// end with it.
+/// If Raft stops or a task in `work` panics, the supervisor publishes the reason in `fatal` and ends. The
+/// tasks in `work` end with the supervisor.
 pub(crate) fn follow(
     raft: &Raft<TypeConfig>,
     mut leaderless: watch::Receiver<bool>,

@@ -15,8 +15,8 @@ use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Most bytes of entries in one message to a follower; a single entry is sent regardless. So a follower on a
-/// slow link acknowledges regularly, and no message exceeds what a node accepts.
+/// Most bytes of entries in one message to a follower. An entry that is larger is sent alone. The limit lets
+/// a follower on a slow link acknowledge regularly, and keeps messages below the size that nodes accept.
 const MESSAGE_BYTES: usize = 2 << 20;
 
 /// The Raft log as openraft uses it: the durable log with a cache of its newest entries.
@@ -62,8 +62,8 @@ impl LogStore {
         self.recent.clone()
     }
 
-    /// Makes all reads from the disk fail from now on. openraft's tasks outlive it for a moment, and must not
-    /// read the next group's entries.
+    /// Makes all reads from the disk fail from now on. openraft's tasks keep running for a moment after its
+    /// shutdown, and must not read entries that the next Raft group writes to the same log.
     pub(crate) fn close(&self) {
         self.is_closed.store(true, Ordering::SeqCst);
     }
@@ -158,9 +158,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         io!(Logs, Write, self.log.save_committed(&bytes))
     }
 
-    /// Reports no commit id, or openraft would execute the committed entries before it starts. Execution can
-    /// wait for other peers' signatures, and those peers cannot reach a node that has not started. The leader
-    /// sends its commit id again anyway.
+    /// Always reports no commit id. Given a commit id, openraft would execute the committed entries during
+    /// its startup. That could deadlock: execution may wait for other peers' signatures, and those peers
+    /// cannot reach a node that is still starting. The leader sends its commit id again anyway.
     async fn read_committed(&mut self) -> Result<Option<LogId<u64>>> {
         Ok(None)
     }

@@ -1,7 +1,8 @@
-//! Fits the log and the ledger to openraft's traits.
+//! Adapts the log and the ledger to openraft's traits.
 //!
-//! [`types`] fixes openraft's type parameters. [`log_store`] keeps the entries, and [`state_machine`] passes
-//! committed ones to the application. Before Raft starts, [`startup`] aligns the log with the ledger.
+//! [`types`] defines openraft's type parameters. [`log_store`] keeps the entries, and [`state_machine`]
+//! passes committed entries to the application. Before Raft starts, [`startup`] aligns the log with the
+//! ledger.
 
 pub(crate) mod async_runtime;
 pub(crate) mod log_store;

@@ -7,7 +7,8 @@ use std::ops::Range;
 
 /// Most payload bytes in the cache: a few blocks at full load.
 const MAX_BYTES: usize = 8 << 20;
-/// Size of the log, in bytes, above which its older entries are purged, as far as their blocks are final.
+/// When the log exceeds this many bytes, its older entries are purged. Only entries of final blocks can be
+/// purged.
 const LOG_BYTES: usize = 64 << 20;
 
 /// Consecutive entries up to the end of the log. The oldest are evicted above [`MAX_BYTES`].

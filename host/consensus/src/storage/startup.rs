@@ -30,18 +30,19 @@ pub(crate) fn prepare(log: &RaftLog, node_id: u64, applied: LogId<u64>) -> Resul
     if held(log, applied.index)? != Some(applied) {
         log.reset_to(applied.index, &encode(&applied)?)?;
     }
-    // openraft starts from the applied entry. Clear the commit id, so that the guard passes a leader's commit
-    // id on again.
+    // openraft restarts from the applied entry, not from the stored commit id. Clear that id, or the guard
+    // would drop a leader's commit id as already known.
     Ok(log.save_committed(&encode(&None::<LogId<u64>>)?)?)
 }
 
-/// Returns the vote with which a node starts. Its term never decreases, even from one group to the next, so
-/// no node leads the same term twice.
+/// Returns the vote with which a node starts. The vote's term never decreases, even from one Raft group to
+/// the next, so no node leads the same term twice.
 fn first_vote(stored: Vote<u64>, node_id: u64, block_term: u64, is_new_log: bool) -> Vote<u64> {
     if is_new_log || stored.leader_id.term < block_term {
         return Vote::new(stored.leader_id.term.max(block_term), NOBODY);
     }
-    // A former leader may have lost its last entries, and would propose others in the same term.
+    // If this node was the leader, it must not simply go on leading. It may have lost its last entries, and
+    // would then propose different entries in the same term.
     Vote {
         committed: stored.committed && stored.leader_id.node_id != node_id,
         ..stored

@@ -23,7 +23,8 @@ pub struct StateMachine {
     log: RaftLog,
     /// Index of the last applied entry, shared with the guard.
     applied: Arc<AtomicU64>,
-    /// Whether openraft has yet to request its startup snapshot. Later requests are for sending to followers.
+    /// Whether openraft has yet to request the snapshot that it reads at startup. It requests later snapshots
+    /// to send them to followers.
     is_starting: bool,
 }
 
@@ -78,10 +79,12 @@ impl StateMachine {
     /// Clamps a snapshot for openraft's own use, so that it ends between the last purged and the last applied
     /// entry.
     ///
-    /// Fetched blocks may lie beyond the applied entry. With their snapshot, openraft would purge entries
-    /// that it has yet to apply, and ignore a leader's snapshot of the same block. Conversely, a snapshot of
-    /// this node's own newest block may have purged the log beyond the final block, and openraft would then
-    /// panic.
+    /// The newest final block may have been fetched from a peer, and lie beyond the applied entry. Given a
+    /// snapshot of that block, openraft would purge entries that it has yet to apply, and would ignore a
+    /// leader's snapshot of the same block.
+    ///
+    /// The log may also be purged beyond the newest final block, if this node has installed a snapshot of its
+    /// own newest block. openraft panics on a snapshot that ends below the purged entries.
     fn within_log(&self, mut snapshot: Snapshot<TypeConfig>) -> Result<Snapshot<TypeConfig>> {
         let (applied, last) = (self.last.unwrap_or_default(), &mut snapshot.meta.last_log_id);
         let purged = self
@@ -157,7 +160,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<Entry<TypeConfig>> = entries.into_iter().collect();
-        // openraft's trait requires this, although the guard admits no membership entry to the log.
+        // openraft's trait requires tracking membership entries, although the guard admits none to the log.
         for entry in &entries {
             if let EntryPayload::Membership(membership) = &entry.payload {
                 self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());

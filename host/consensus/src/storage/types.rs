@@ -107,7 +107,7 @@ pub(crate) fn membership(voters: &BTreeSet<u64>) -> StoredMembership<u64, EmptyN
 pub struct SnapshotMessage {
     /// The leader's vote.
     pub vote: Vote<u64>,
-    /// The final block. The receiver reads from that block where the log goes on.
+    /// The final block. The receiver continues its log after the entry that this block records.
     pub pointer: Pointer,
 }
 

@@ -1,5 +1,5 @@
-//! The last step of a block: the governance proposals that it has approved come into force, or begin their
-//! preparation.
+//! The last stage of executing a block. Each governance proposal that was approved in the block comes into
+//! force, or begins its preparation.
 
 use crate::block::run::{Approved, BlockRun, code_of, context};
 use crate::contracts::limits::migration_limits;
@@ -22,8 +22,8 @@ impl BlockRun<'_> {
     /// Puts this block's approved governance proposals in force from the next height on, in order. A proposal
     /// whose contracts need a preparation is queued instead.
     ///
-    /// Also advances the current preparation by one step, and makes the actors that are ready voters. Returns
-    /// the next configuration if it has changed.
+    /// Also advances the current preparation by one step, and promotes new actors whose peers have caught up
+    /// to voters. Returns the next configuration if it has changed.
     pub(crate) fn put_in_force(&mut self) -> Result<Option<InForce>, ExecutionError> {
         let mut changed: Option<InForce> = None;
         for approved in std::mem::take(&mut self.approved) {
@@ -42,8 +42,9 @@ impl BlockRun<'_> {
         self.promote_ready_actors(&mut changed);
         if let Some(next) = &mut changed {
             next.note_replaced_collector(self.config, self.time_nano);
-            // Verifiers tell configurations apart by their digests. If one came back, a peer could hide the
-            // changes in between.
+            // Verifiers tell configurations apart by their digests. If an earlier configuration came back
+            // unchanged, a peer could hide the changes in between. So make the digest differ by skipping a
+            // Raft id.
             if self.overlay().was_in_force(next)? {
                 next.next_raft_id = next.next_raft_id.saturating_add(1);
             }
@@ -75,8 +76,8 @@ impl BlockRun<'_> {
         Ok(next)
     }
 
-    /// Writes the next height's configuration and its consequences: revoked keys, quota resets, and closed
-    /// proposals.
+    /// Stores the next height's configuration. Also records the keys that it revokes, resets the affected
+    /// quotas, and closes the governance proposals that it makes obsolete.
     fn put_config(&mut self, next: &InForce) -> Result<(), ExecutionError> {
         let known = self.config.revocations.count;
         for (key, number) in next.revoked_since(known).iter().zip(known..) {
@@ -147,7 +148,8 @@ impl BlockRun<'_> {
         })
     }
 
-    /// Makes voters of the actors whose peers are ready, unless this block has changed or removed the actor.
+    /// Promotes to voter each actor whose peer has reported in this block that it has caught up. Skips an
+    /// actor that this block has changed or removed.
     fn promote_ready_actors(&mut self, changed: &mut Option<InForce>) {
         for ready in std::mem::take(&mut self.ready) {
             let mut next = changed.clone().unwrap_or_else(|| self.config.clone());
@@ -164,8 +166,8 @@ impl BlockRun<'_> {
         }
     }
 
-    /// Computes the configuration that results from a governance proposal, and runs the trials and migrations
-    /// of its contracts.
+    /// Computes the configuration that results from a governance proposal. Also runs the contracts'
+    /// migrations, and tests the contracts under the new limits (see [`super::trial`]).
     fn next_config(
         &mut self,
         before: &InForce,
@@ -200,8 +202,8 @@ impl BlockRun<'_> {
         Ok(Ok(next))
     }
 
-    /// Runs a contract's migration, if it has one. Its writes are kept or dropped together with the whole
-    /// governance proposal's.
+    /// Runs a contract's migration, if it has one. The migration's writes are kept only if the whole
+    /// governance proposal comes into force.
     fn migrate(
         &mut self,
         approved: &Approved,
@@ -243,11 +245,11 @@ impl BlockRun<'_> {
 }
 
 /// Returns why an open governance proposal must be closed when the configuration changes from `before` to
-/// `next`:
+/// `next`, if it must. There are two reasons:
 ///
-/// - Its proposer no longer votes. Former voters could otherwise fill the list of open proposals.
-/// - It was superseded and would fit again. For example, an actor leaves and later rejoins. An old proposal
-///   to remove it must not become valid again.
+/// - The proposer is no longer a voter. Former voters could otherwise fill the list of open proposals.
+/// - Another change had superseded the proposal, and it would apply again under `next`. For example, an actor
+///   leaves and later rejoins. An old proposal to remove that actor must not become valid again.
 fn why_obsolete(record: &ProposalRecord, before: &InForce, next: &InForce) -> Option<Refused> {
     if let Err(refused) = may_decide(&record.proposer, next) {
         return Some(refused);

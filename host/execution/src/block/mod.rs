@@ -1,8 +1,8 @@
 //! Executes one block proposal.
 //!
-//! [`proposal_check`] decides whether it yields a block at all. [`BlockRun`](run::BlockRun) then validates
-//! each envelope and runs its transactions. Last, [`activation`] puts approved governance proposals in force,
-//! after their contracts' [`preparation`], [`trial`] and migration.
+//! [`proposal_check`] decides whether the proposal yields a block at all. [`BlockRun`](run::BlockRun) then
+//! validates each envelope and runs its transactions. Last, [`activation`] puts approved governance proposals
+//! in force, after their contracts' [`preparation`], [`trial`] and migration.
 
 pub(crate) mod activation;
 pub(crate) mod preparation;

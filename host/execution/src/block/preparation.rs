@@ -1,5 +1,6 @@
-//! Preparations: an approved contract that exports `prepare` is called once per block until it is done. Its
-//! previous version stays active meanwhile.
+//! Preparations: if an approved contract exports `prepare`, that function is called once per block until it
+//! reports that it is done. Each such call is a *step*. The contract's previous version stays active
+//! meanwhile.
 //!
 //! The queue of preparations is part of the state. So every peer takes the same step in the same block, even
 //! after a restart or when it executes the block years later.
@@ -25,8 +26,8 @@ use std::sync::Arc;
 type Judged<T> = Result<Result<T, Refused>, ExecutionError>;
 
 impl BlockRun<'_> {
-    /// Returns whether a governance proposal's contracts need a preparation, or a refusal if it cannot come
-    /// into force.
+    /// Returns whether a governance proposal's contracts need a preparation, or a refusal if the proposal
+    /// cannot come into force.
     pub(crate) fn must_prepare(&mut self, before: &InForce, proposal: &GovernanceProposal) -> Judged<bool> {
         let prepared = match self.prepared_by(proposal) {
             Ok(prepared) => prepared,
@@ -47,7 +48,7 @@ impl BlockRun<'_> {
         Ok(may_prepare(before, proposal, &prepared).map(|()| true))
     }
 
-    /// Returns the governance proposal's contracts that export `prepare`, in its order.
+    /// Returns the governance proposal's contracts that export `prepare`, in the proposal's order.
     fn prepared_by(
         &mut self,
         proposal: &GovernanceProposal,
@@ -101,8 +102,8 @@ impl BlockRun<'_> {
         }
     }
 
-    /// Advances the first queued preparation by one step. If its proposal comes into force, `changed` holds
-    /// the new configuration.
+    /// Advances the first queued preparation by one step. If its governance proposal then comes into force,
+    /// puts the new configuration into `changed`.
     pub(crate) fn advance_preparation(
         &mut self,
         changed: &mut Option<InForce>,
@@ -164,8 +165,8 @@ impl BlockRun<'_> {
         Ok(!matches!(record.outcome, ProposalStatus::Active { .. }))
     }
 
-    /// Clears leftover keys, then calls each contract's `prepare`. Returns whether all contracts are prepared
-    /// now.
+    /// First removes keys left over under the new versions' key prefixes, then calls each contract's
+    /// `prepare`. Returns whether all contracts are prepared now.
     fn prepare(
         &mut self,
         preparation: &mut Preparation,
@@ -182,13 +183,14 @@ impl BlockRun<'_> {
             if removed < KEYS_PER_CLEARING {
                 preparation.contract += 1;
             }
-            // A step that removed keys ends here. Usually there are none, and this block goes on to prepare.
+            // Removing keys is all the work for this block. Usually there are no keys to remove, and
+            // `prepare` is called in the same block.
             if removed > 0 {
                 return Ok(Ok(false));
             }
         }
-        // Call finished contracts again: new transactions may have given them more work, and all must be done
-        // in the same block.
+        // Also call the contracts that were done in an earlier block. New transactions may have given them
+        // more work, and all contracts must be done in the same block.
         for definition in prepared {
             let limit = self.config.limits.preparation_steps();
             if preparation.steps >= limit {
@@ -243,9 +245,11 @@ impl BlockRun<'_> {
         Ok(refused.map(|()| done))
     }
 
-    /// Removes some of a failed preparation's keys, starting with the last contract. Returns whether more
-    /// remain. Keys under the prefix of a version that has become active meanwhile belong to that version,
-    /// and stay.
+    /// Removes some of the keys that a failed preparation has written, starting with the last contract.
+    /// Returns whether more keys remain.
+    ///
+    /// If a contract of the same name and version has become active meanwhile, the keys under the version's
+    /// prefix belong to that contract and are kept.
     fn undo(
         &mut self,
         preparation: &mut Preparation,
@@ -267,7 +271,8 @@ impl BlockRun<'_> {
         Ok(more)
     }
 
-    /// Removes up to [`KEYS_PER_CLEARING`] keys under a version's prefix. Returns how many.
+    /// Removes up to [`KEYS_PER_CLEARING`] keys under the prefix where a contract version prepares its state.
+    /// Returns how many were removed.
     fn clear(&mut self, definition: &ChaincodeDefinition) -> Result<usize, ExecutionError> {
         let keys = KeySpace::new(definition.name.as_str().into());
         let range = keys.below(&prepared_prefix(&definition.version));
@@ -279,8 +284,8 @@ impl BlockRun<'_> {
         Ok(removed)
     }
 
-    /// Returns the caller that preparation steps and the migration see: the deciding approver, with this
-    /// block's height and time.
+    /// Returns the caller that a contract sees during its preparation and migration: the administrator who
+    /// gave the deciding approval, with this block's height and time.
     fn approver(&self, preparation: &Preparation) -> Provenance {
         Provenance {
             transaction: preparation.transaction,
@@ -292,13 +297,14 @@ impl BlockRun<'_> {
     }
 }
 
-/// Lets the next steps remove what the preparation has written.
+/// Switches a preparation to its undo phase, in which the next blocks remove what it has written.
 fn begin_undo(preparation: &mut Preparation, prepared: &[ChaincodeDefinition]) {
     preparation.phase = PreparationPhase::Undo;
     preparation.contract = prepared.len().saturating_sub(1) as u32;
 }
 
-/// No quota pays for a preparation, so all its steps together may write only as much as a migration.
+/// Checks the total that a preparation has written. No quota is charged for a preparation, so all its steps
+/// together may write only as much as one migration.
 fn check_total(total: Written, limits: &Limits, definition: &ChaincodeDefinition) -> Result<(), Refused> {
     if total.writes <= limits.migration_writes && total.bytes <= limits.migration_write_bytes() {
         return Ok(());
@@ -323,7 +329,8 @@ fn is_active(config: &InForce, definition: &ChaincodeDefinition) -> bool {
     active.is_some_and(|active| active.version == definition.version)
 }
 
-/// Checks that the governance proposal applies to `config`, and that its contracts may be prepared there.
+/// Checks that the governance proposal can be applied to `config`, and that its contracts may be prepared
+/// under `config`.
 fn may_prepare(
     config: &InForce,
     proposal: &GovernanceProposal,
@@ -332,8 +339,8 @@ fn may_prepare(
     proposal.apply(config).map_err(cannot_apply)?;
     let bad = |why: String| refuse(ValidationCode::BadConfiguration, why);
     if proposal.collector().is_some() {
-        // The collector component's approval is proven by the block of the last vote, so it cannot be
-        // delayed: see `CollectorApproval`.
+        // A change of the collector component is proven by the block with the deciding approval (see
+        // `CollectorApproval`). So the change cannot wait for a preparation.
         return Err(bad(format!(
             "it changes chaincode `{COLLECTOR}`, which comes into force at once: deploy what prepares itself by another proposal"
         )));

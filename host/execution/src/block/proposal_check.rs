@@ -19,7 +19,7 @@ pub struct ChainTip {
     pub time_nano: i64,
     /// Whether a preparation is under way, which permits empty blocks: see [`is_preparing`].
     pub preparing: bool,
-    /// The quota that the next proposal's leader has used up to the last block.
+    /// How much of its quota the next proposal's leader has used, as of the last block.
     pub leader: QuotaUse,
 }
 
@@ -34,7 +34,8 @@ pub fn is_preparing(view: &View) -> Result<bool, StoreError> {
 /// Why a block proposal is void: Raft has ordered it, but it yields no block.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VoidProposal {
-    /// The proposal contains certificates of its leader, and is not signed with the first of them.
+    /// The proposal includes certificates of its leader, but is not signed with the first of those
+    /// certificates.
     #[error("it is not signed with the first certificate of its leader that it brings")]
     OtherCertificate,
     /// The proposal is for another network, its Merkle roots are wrong, or it exceeds a limit.
@@ -72,7 +73,8 @@ pub enum VoidProposal {
     /// The proposal has no envelopes, and no preparation needs a block.
     #[error("it is empty, and no preparation is under way that needs a block")]
     Empty,
-    /// The named leader has used up its daily quota with envelopes and certificates that were refused.
+    /// The leader has used up its daily quota, which is charged for each refused envelope and certificate
+    /// that it proposes.
     #[error(
         "its leader, {0}, has had so much ordered that was refused that it proposes nothing more today: see what its peer does"
     )]
@@ -87,8 +89,8 @@ pub enum VoidProposal {
     },
 }
 
-/// Checks a block proposal's content, leader and signature: everything that does not depend on the chain's
-/// tip.
+/// Checks a block proposal's content, leader and signature: everything that does not depend on the last
+/// block.
 ///
 /// # Errors
 /// The first rule that the proposal breaks.
@@ -110,8 +112,8 @@ pub fn check_proposal(
     certificate.check(config, header.time_nano)?;
     proposal.check(network, &config.limits)?;
     signatures.verify(&header.digest(), &proposal.signature, certificate)?;
-    // Otherwise a leader could sign one header with two keys, and each peer would note another one in its
-    // state.
+    // If the proposal includes certificates of its leader, the first must be the signer's. Otherwise a leader
+    // could sign one header with two keys, and peers would record different keys in their states.
     let mut brought = proposal
         .certificates
         .iter()

@@ -1,7 +1,8 @@
-//! Gives an actor back the quota that a thief may have used.
+//! Resets an actor's used quota when a key is revoked or an authority is removed, because a thief may have
+//! used up the quota.
 //!
-//! An actor cannot cause a reset alone. The approvals for a revocation, or for new authorities, could also
-//! raise the quota.
+//! This is no way around the quota. An actor cannot make either change alone, and the voters who approve the
+//! change could just as well raise the quota.
 
 use crate::block::run::BlockRun;
 use crate::error::ExecutionError;
@@ -11,8 +12,8 @@ use e2l_ledger::{InForce, Role, StateKey};
 const WRITERS: [Role; 4] = [Role::Peer, Role::Collector, Role::Admin, Role::Finance];
 
 impl BlockRun<'_> {
-    /// Resets the quota of each holder of a key that `next` revokes, and all quotas of an actor that loses an
-    /// authority.
+    /// Resets the quota of each member whose key `next` revokes. If `next` removes one of an actor's
+    /// authorities, resets all quotas of that actor.
     pub(crate) fn reset_quotas(&mut self, next: &InForce) -> Result<(), ExecutionError> {
         let before = self.config;
         let revoked = next.revoked_since(before.revocations.count);

@@ -21,8 +21,8 @@ use e2l_store::{HEADER_RUN_LEVEL, LogNode};
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// Most bytes of the reason for a refused governance call. A reason may quote a stored proposal, and a block
-/// full of such results would fit into no message.
+/// Most bytes in the error text of a refused governance call. The text may quote a stored proposal, so
+/// without a limit a block full of refusals could be too large to send.
 const MAX_REASON: usize = 1024;
 
 /// The working state of the block that is being executed.
@@ -35,8 +35,8 @@ pub(crate) struct BlockRun<'a> {
     pub(crate) time_nano: i64,
     /// The block's session with each contract, by contract name.
     sessions: HashMap<Arc<str>, Session<CallHost>>,
-    /// The block's writes. `None` only while a session has borrowed it for a call. Boxed, because each call
-    /// moves it several times.
+    /// The block's writes. `None` only while a contract call has borrowed the overlay. Boxed, because each
+    /// call moves the overlay several times.
     pub(crate) overlay: Option<Box<Overlay>>,
     pub(crate) results: Vec<TransactionResult>,
     outputs: OutputShares,
@@ -47,7 +47,7 @@ pub(crate) struct BlockRun<'a> {
     leader: Member,
     /// Bytes of refused envelopes and certificates in the block proposal, which are charged to the leader.
     refused_bytes: u64,
-    /// Number of calls in this block by each actor's admin and finance members.
+    /// For each actor, the number of calls that its admin and finance members have made in this block.
     admin_calls: HashMap<String, usize>,
     /// The governance proposals that this block has approved, in order.
     pub(crate) approved: Vec<Approved>,
@@ -112,7 +112,7 @@ impl<'a> BlockRun<'a> {
     }
 
     /// Puts new certificates on the ledger. A certificate is left out if it is not trusted, or if its actor
-    /// has registered too many. Envelopes signed with it are then refused.
+    /// has registered too many. Envelopes signed with such a certificate are refused.
     pub(crate) fn register_certificates(&mut self, certificates: &[Vec<u8>]) -> Result<(), ExecutionError> {
         for der in certificates {
             if !self.register_certificate(der)? {
@@ -122,8 +122,8 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Stores one certificate, if it is acceptable. Returns false if the leader's quota must be charged for
-    /// it.
+    /// Stores one certificate, if it is acceptable. Returns `false` if the certificate must be charged to the
+    /// leader's quota.
     fn register_certificate(&mut self, der: &[u8]) -> Result<bool, ExecutionError> {
         let Ok(certificate) = Certificate::parse(der) else {
             return Ok(false);
@@ -141,8 +141,8 @@ impl<'a> BlockRun<'a> {
         self.overlay().put_system(key, der.to_vec());
         let used = used.after_certificate(der.len() as u64, quota, self.time_nano);
         self.overlay().put_system(StateKey::quota(member), used.encode());
-        // No valid envelope needs a reader's certificate. Charge the leader, so that it cannot fill the
-        // ledger at its readers' expense.
+        // Readers send no envelopes, so the ledger does not need their certificates. Charge the leader for
+        // these, or it could fill the ledger using its readers' quota.
         Ok(!matches!(member.role, Role::Client | Role::Auditor))
     }
 
@@ -152,8 +152,9 @@ impl<'a> BlockRun<'a> {
         proposal: &SignedProposal,
         inspections: &[Arc<Inspection>],
     ) -> Result<Option<InForce>, ExecutionError> {
-        // No digest covers the leader's signature. Peers agree on its certificate only if the proposal brings
-        // that certificate.
+        // The proposal's digest does not cover the leader's signature, so peers may hold signatures made with
+        // different certificates. They are sure to agree only if the proposal itself includes the
+        // certificate.
         if proposal.brought_signer().is_some() {
             self.note_leader(&proposal.signature.certificate)?;
         }
@@ -171,8 +172,8 @@ impl<'a> BlockRun<'a> {
             .map_or(Ok(()), |certificate| self.note_holder(&certificate))
     }
 
-    /// Records who holds a key that has just signed. A certificate alone does not prove possession: an actor
-    /// can issue one for anybody's public key.
+    /// Records which member holds a key, once the key has signed something. A certificate alone does not
+    /// prove possession: an actor can issue one for anybody's public key.
     fn note_holder(&mut self, certificate: &Certificate) -> Result<(), ExecutionError> {
         let key = StateKey::holder(&certificate.key_digest(), &certificate.member().actor);
         let digest = certificate.digest().0.to_vec();
@@ -198,7 +199,7 @@ impl<'a> BlockRun<'a> {
         Ok(der.and_then(|der| Certificate::parse(&der).ok()))
     }
 
-    /// Charges the block proposal's refused bytes to the quota of the peer that proposed it.
+    /// Charges the size of the block proposal's refused envelopes and certificates to the leader's quota.
     fn charge_leader(&mut self) -> Result<(), ExecutionError> {
         if self.refused_bytes == 0 {
             return Ok(());
@@ -243,8 +244,9 @@ impl<'a> BlockRun<'a> {
         self.count_use(envelope, first)
     }
 
-    /// Adds a batch's failed calls to the count in its sender's head, so that a collector can learn, with
-    /// proof, that some of its events were refused. `first` is the index of the batch's first result.
+    /// Adds the number of a batch's failed calls to the sender's [`SenderHead`] record. From that record a
+    /// collector can learn, with proof, that some of its events were refused. `first` is the index of the
+    /// batch's first result.
     fn note_failures(&mut self, sender: &Member, first: usize) -> Result<(), ExecutionError> {
         let failed = failures(self.results.get(first..).unwrap_or_default());
         if failed > 0 {
@@ -261,8 +263,8 @@ impl<'a> BlockRun<'a> {
         Ok(head.unwrap_or_default())
     }
 
-    /// Validates an envelope's signature, order and quota. If it is valid, records it in the state so that it
-    /// cannot be replayed.
+    /// Validates an envelope's signature, order and quota. A valid envelope is recorded in the state, so that
+    /// it cannot be replayed.
     fn judge(
         &mut self,
         envelope: &Envelope,
@@ -333,8 +335,8 @@ impl<'a> BlockRun<'a> {
         Ok(used.unwrap_or_default())
     }
 
-    /// Charges an envelope's bytes, fuel and writes to its sender's quota. `first` is the index of its first
-    /// result.
+    /// Charges an envelope's bytes, fuel and writes to its sender's quota. `first` is the index of the
+    /// envelope's first result.
     fn count_use(&mut self, envelope: &Envelope, first: usize) -> Result<(), ExecutionError> {
         let (sender, quota) = (envelope.sender(), self.config.limits.actor_daily_bytes);
         let results = self.results.get(first..).unwrap_or_default();
@@ -425,8 +427,8 @@ impl<'a> BlockRun<'a> {
         Ok(())
     }
 
-    /// Counts a call by an admin or finance member. Returns `false` if its actor has exceeded this block's
-    /// limit.
+    /// Counts a call by an admin or finance member. Returns `false` if the member's actor has now made more
+    /// such calls than one block allows.
     fn count_call(&mut self, sender: &Member) -> bool {
         if !matches!(sender.role, Role::Admin | Role::Finance) {
             return true;
@@ -536,7 +538,7 @@ impl<'a> BlockRun<'a> {
         } else {
             return Ok(Some(outcome));
         };
-        // The call's writes are dropped, so the contract must not remember them either.
+        // The call's writes are dropped, so discard the contract's memory too: it may reflect those writes.
         session.begin_anew();
         Ok(Some(Outcome::Failed { kind, fuel, detail }))
     }
@@ -613,7 +615,7 @@ pub(crate) fn code_of(failure: Failure) -> ValidationCode {
     }
 }
 
-/// A governance proposal that has enough approvals, and the call that cast the deciding one.
+/// A governance proposal that has enough approvals, and the call that gave the deciding approval.
 pub(crate) struct Approved {
     pub(crate) proposal: Digest,
     pub(crate) caller: Provenance,

@@ -4,13 +4,12 @@
 //! until the block is stored. The limits on one call are not enough: a thousand short calls could each return
 //! 64 KiB and write 1 MiB.
 //!
-//! Every actor has an equal share, so one actor's calls do not use up another's. A leader can still put so
-//! many calls of one actor into a block that they exceed its share.
+//! So every actor gets an equal byte budget per block, its *share*, which other actors' calls cannot use up.
+//! A leader can still make an actor exceed its share, by putting many of the actor's calls into one block.
 
 use std::collections::HashMap;
 
-/// Per-actor byte budgets for one block. All have the same size, and one actor's calls do not use up
-/// another's.
+/// Per-actor byte budgets for one block, all of the same size.
 struct Shares {
     size: usize,
     used: HashMap<String, usize>,
@@ -43,7 +42,7 @@ impl Shares {
     }
 }
 
-/// Bytes that every call may return, whatever is left of its actor's share.
+/// Bytes that every call may return without being charged to its actor's per-block budget.
 const FREE_OUTPUT: usize = 128;
 /// Bytes that the calls of all actors may return beyond [`FREE_OUTPUT`], in one block.
 const SHARED_OUTPUT: usize = 8 << 20;
@@ -73,8 +72,8 @@ impl OutputShares {
             })
     }
 
-    /// Charges the error text of a rejected or failed call to its actor's share, and returns it. A text that
-    /// does not fit is cut to [`FREE_OUTPUT`] bytes.
+    /// Charges the error text of a rejected or failed call to its actor's share, and returns the text. A text
+    /// that does not fit is cut to [`FREE_OUTPUT`] bytes.
     pub(crate) fn reason(&mut self, actor: &str, mut text: String) -> Vec<u8> {
         if self.take(actor, text.len()).is_err() {
             text.truncate(text.floor_char_boundary(FREE_OUTPUT));
@@ -84,12 +83,14 @@ impl OutputShares {
     }
 }
 
-/// Bytes that every call may write, besides as many as its argument has. The events contract needs less.
+/// Every call may write this many bytes, plus the size of its argument, without being charged to its actor's
+/// per-block budget. The events contract needs less.
 const FREE_WRITES: usize = 32 << 10;
-/// Bytes that one actor's calls may write beyond that, in one block. Any one call fits.
+/// Each actor's per-block budget for writes beyond [`FREE_WRITES`], in bytes. It is enough for any single
+/// call.
 const WRITE_SHARE: usize = 16 << 20;
 
-/// How much of its share each actor has used in this block, bytes.
+/// The written bytes that are charged to each actor in this block.
 pub(crate) struct WriteShares(Shares);
 
 impl WriteShares {

@@ -1,5 +1,5 @@
-//! Tries a new configuration before it comes into force: each contract is called under its limits with the
-//! largest event that a collector may send.
+//! Tests a new configuration before it comes into force. In such a *trial*, each contract is called under the
+//! new limits with the largest event that a collector may send.
 //!
 //! A configuration in which contracts run out of fuel, memory or writes would keep every event off the
 //! ledger. A call's cost is deterministic, so all peers reach the same result.
@@ -23,15 +23,16 @@ use std::sync::Arc;
 
 /// The contract function that collectors call.
 const FUNCTION: &str = "createEvent";
-/// The actions that are tried. A contract may do more for some of them, as `eventdb-v2` does.
+/// The event actions with which each contract is tested. A contract may do more work for some actions, as
+/// `eventdb-v2` does.
 const ACTIONS: [&str; 3] = ["create", "start", "die"];
-/// Attributes by which the events contract indexes a container, besides the agreed labels.
+/// Attributes by which the events contract indexes a container, besides the labels in the configuration.
 const INDEXED: [&str; 4] = ["name", "image", SWARM_SERVICE, STACK];
 /// Bytes of the two length prefixes of an attribute's name and value.
 const LENGTH_PREFIXES: usize = 8;
 
-/// How much of its fuel and written bytes a trial must leave unused. Other events of the same length cost up
-/// to a quarter more than the trial's.
+/// How much of the limits on fuel and written bytes a test call must leave unused. A margin is needed because
+/// a real event can cost up to a quarter more than the test event of the same length.
 #[derive(Clone, Copy)]
 enum Margin {
     None,
@@ -71,7 +72,7 @@ struct ExceededLimit {
     detail: String,
 }
 
-/// A contract that is to be tried, with the margin that it must keep.
+/// A contract to test, with the margin that it must stay below the limits.
 pub(crate) struct Trial<'a> {
     definition: &'a ChaincodeDefinition,
     margin: Margin,
@@ -80,15 +81,19 @@ pub(crate) struct Trial<'a> {
 /// The trials that a change of the configuration requires.
 #[derive(Default)]
 pub(crate) struct Trials<'a> {
-    /// Contracts that can run on the present state.
+    /// Contracts that can be tested on the present state.
     pub before_migrations: Vec<Trial<'a>>,
-    /// New contracts that migrate. They may not understand the state before their migration.
+    /// New contracts that have a migration. They are tested after it, because they may not understand the old
+    /// state.
     pub after_migrations: Vec<Trial<'a>>,
 }
 
 impl BlockRun<'_> {
-    /// Decides which contracts of `next` to try, and with which margin. No contract has to do better than its
-    /// predecessor does under `before`, so a limit that is already too low blocks no change.
+    /// Decides which contracts of `next` to test, and with which margin.
+    ///
+    /// A contract needs only the margin that its predecessor keeps under `before`. If the predecessor already
+    /// exceeds a limit, the contract is not tested, so that a limit that is too low cannot block every
+    /// change.
     pub(crate) fn plan_trials<'a>(
         &mut self,
         approved: &Approved,
@@ -117,7 +122,8 @@ impl BlockRun<'_> {
         Ok(trials)
     }
 
-    /// The widest margin that a contract keeps under a configuration. `None` if a limit is too low for it.
+    /// Returns the widest margin that a contract keeps under a configuration. `None` if the contract exceeds
+    /// a limit even without a margin.
     fn margin_of(
         &mut self,
         approved: &Approved,
@@ -135,7 +141,8 @@ impl BlockRun<'_> {
         Ok(None)
     }
 
-    /// Runs trials under a configuration. Refuses it if a limit is too low for a contract.
+    /// Tests contracts under the configuration `next`. Refuses the configuration if a contract exceeds a
+    /// limit.
     pub(crate) fn try_contracts(
         &mut self,
         approved: &Approved,
@@ -212,16 +219,18 @@ fn exceeded(outcome: Outcome) -> Option<ExceededLimit> {
         Failure::OutOfMemory => "the bound on a call's memory",
         Failure::OutputTooLarge => "the bound on a call's output",
         Failure::WriteLimit => "the bound on a call's writes",
-        // A fault of the contract, or a call that it does not know.
+        // These failures are not caused by a configured limit: the contract has a bug, or does not know the
+        // function.
         Failure::Trapped | Failure::StackOverflow | Failure::IllegalAccess => return None,
     };
     Some(ExceededLimit { limit, detail })
 }
 
-/// Returns the trial's sender: a collector of the deciding actor, with a name of the greatest length.
+/// Returns the sender of the test event: an invented collector of the actor that gave the deciding approval,
+/// with the longest possible name.
 ///
-/// No certificate has a name that starts with a hyphen. So that actor cannot record the trial's container in
-/// advance, which would make the trial cheaper.
+/// The name starts with a hyphen, which no certificate's name can. So the actor cannot record the test
+/// container in advance, which would make the test call cheaper.
 fn collector_of(caller: &Provenance) -> Provenance {
     let sender = Member {
         actor: caller.sender.actor.clone(),
@@ -234,8 +243,8 @@ fn collector_of(caller: &Provenance) -> Provenance {
     }
 }
 
-/// Builds the most expensive event: a new container's first, with every indexed attribute, padded with others
-/// to the size limit.
+/// Builds the most expensive event: the first event of a new container, with every indexed attribute. Further
+/// attributes pad the event to the size limit.
 fn largest_event(config: &NetworkConfig, caller: &Provenance, action: &str) -> Event {
     let filed = INDEXED
         .into_iter()

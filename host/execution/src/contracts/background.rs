@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 
-/// Most components that are queued or kept. The oldest is evicted, and compiled on demand instead.
+/// Most components that are queued or whose results are kept. Beyond that the oldest is evicted, and compiled
+/// when it is needed.
 const MAX_JOBS: usize = 8;
 
 type Compiled = Result<Admitted, AdmissionError>;
@@ -22,7 +23,7 @@ struct Job {
     cancelled: Arc<AtomicBool>,
 }
 
-/// The handle to a job's result. Dropping it cancels the job's trial compilation.
+/// The handle to a job's result. Dropping the handle cancels the job's test compilation in a child process.
 struct Ticket {
     digest: Digest,
     compiled: Receiver<Compiled>,
@@ -93,7 +94,8 @@ impl BackgroundCompiler {
         self.queue.changed.notify_one();
     }
 
-    /// The result for a component. Waits if it is being compiled. `None` if compiling has not begun.
+    /// Takes the compilation result for a component, and waits if compilation is in progress. `None` if
+    /// compilation has not begun.
     pub(crate) fn take(&mut self, digest: &Digest) -> Option<Compiled> {
         let at = self.begun.iter().position(|ticket| ticket.digest == *digest)?;
         let ticket = self.begun.remove(at)?;
@@ -104,7 +106,7 @@ impl BackgroundCompiler {
         ticket.compiled.recv().ok()
     }
 
-    /// Drops a component's result, and stops its trial.
+    /// Drops a component's result, and cancels its compilation.
     pub(crate) fn forget(&mut self, digest: &Digest) {
         self.begun.retain(|ticket| ticket.digest != *digest);
         self.queue.withdraw(digest);
@@ -148,7 +150,8 @@ impl Queue {
         while let Some(job) = self.next() {
             match runtime.admit_ahead(&job.bytes, &StaticLimits::of_accepted(), &job.cancelled) {
                 _ if job.cancelled.load(Ordering::Relaxed) => {}
-                // The component may never be approved. If it is, it is compiled again then.
+                // This machine is at fault, not the component. Only warn: the component may never be
+                // approved, and is compiled again if it is.
                 Err(error) if !error.is_verdict() => tracing::warn!(
                     digest = %job.digest, %error,
                     "a proposed component is not compiled ahead: do not approve it before you know why"

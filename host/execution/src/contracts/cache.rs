@@ -130,7 +130,8 @@ impl ContractCache {
         }
     }
 
-    /// Frees the components that were compiled ahead for a proposal that will not come into force.
+    /// Frees the components that were compiled in the background for a proposal that will not come into
+    /// force.
     pub(crate) fn forget_proposed(&mut self, proposal: &GovernanceProposal) {
         for definition in proposal.definitions() {
             self.ahead.forget(&definition.digest);

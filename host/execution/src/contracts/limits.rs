@@ -4,13 +4,15 @@ use e2l_ledger::Limits;
 use e2l_ledger::governance::Written;
 use e2l_runtime::CallLimits;
 
-/// Fuel of a query, as a multiple of a transaction's. It can be higher because only one peer runs a query.
+/// Fuel of a query, as a multiple of a transaction's fuel. A query may use more because only one peer runs
+/// it.
 const QUERY_FUEL: u64 = 20;
 
 /// Most bytes that a query may return.
 const QUERY_OUTPUT_BYTES: usize = 4 << 20;
 
-/// Write limits of one preparation step, in number and bytes, as a multiple of a transaction's.
+/// A call of a contract's `prepare` may write this many times as much as a transaction, in number and in
+/// bytes.
 const PREPARATION_WRITES: u32 = 4;
 
 /// The limits of a transaction's call.
@@ -18,8 +20,8 @@ pub(crate) fn call_limits(limits: &Limits) -> CallLimits {
     CallLimits::of_transaction(limits.fuel_per_call)
 }
 
-/// The limits of a migration. A block's writes stay in memory until it is stored, so its `earlier` migrations
-/// count too.
+/// The limits of a migration. `earlier` is what the block's earlier migrations have written. It counts
+/// against the limits, because all of a block's writes stay in memory until the block is stored.
 pub(crate) fn migration_limits(limits: &Limits, earlier: Written) -> CallLimits {
     CallLimits {
         fuel: limits.migration_fuel(),
@@ -29,8 +31,8 @@ pub(crate) fn migration_limits(limits: &Limits, earlier: Written) -> CallLimits 
     }
 }
 
-/// The limits of one preparation step, which runs at the end of a block and may write as much as a few
-/// transactions.
+/// The limits of one call of a contract's `prepare`. The call runs at the end of a block, and may write as
+/// much as a few transactions.
 pub(crate) fn preparation_limits(limits: &Limits) -> CallLimits {
     let call = call_limits(limits);
     CallLimits {

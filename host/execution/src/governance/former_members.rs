@@ -24,12 +24,12 @@ pub(crate) fn records(before: &NetworkConfig, next: &NetworkConfig) -> Vec<(Stat
     records
 }
 
-/// Returns why a governance proposal from `before` to `next` may not use one of its names or signing keys, if
-/// any.
+/// Checks whether a governance proposal, which turns `before` into `next`, reuses a name or a signing key
+/// that it must not. If so, returns the reason.
 ///
-/// - An actor may return only with the authorities that it had. Otherwise somebody else could continue its
-///   histories.
-/// - A peer's name never returns. The former peer's certificate would be the new one's too.
+/// - A former actor's name may return only with the same authorities. Otherwise somebody else could continue
+///   that actor's histories.
+/// - A peer's name never returns, because the former peer's certificate would be valid for the new peer too.
 /// - A signing key never returns. A new peer does not know what the key has signed, so it could sign a second
 ///   chain.
 pub(crate) fn name_conflict(
@@ -48,7 +48,8 @@ pub(crate) fn name_conflict(
             )));
         }
     }
-    // Two replacements in one proposal can lead back to the present name.
+    // Check the current names too: a proposal that replaces a peer twice can end with the name that the peer
+    // has now.
     for (member, _) in peers_only_in(next, before) {
         if before.peer_of(&member).is_some() || overlay.has(&StateKey::former_peer(&member))? {
             return Ok(Some(format!(

@@ -2,8 +2,8 @@
 //! [`e2l_ledger::governance`].
 //!
 //! Administrators propose, approve and reject; peers declare that they are ready to vote, and which engine
-//! profiles they support. A [`Governance`] call only records that. An approved proposal comes into force at
-//! the end of the block.
+//! profiles they support. A [`Governance`] call only records these votes and declarations. An approved
+//! proposal comes into force at the end of the block.
 
 pub(crate) mod former_members;
 
@@ -32,7 +32,8 @@ const MAX_OPEN_OF_ACTOR: usize = 8;
 /// reads these lists.
 const MAX_ENGINES_BYTES: usize = 4096;
 
-/// One call to the governance contract. Its writes go to the overlay's current call.
+/// One call to the governance contract. Its writes stay in the [`Overlay`] until the caller keeps or drops
+/// them.
 pub(crate) struct Governance<'a> {
     pub(crate) overlay: &'a mut Overlay,
     pub(crate) chaincodes: &'a mut ContractCache,
@@ -107,8 +108,9 @@ impl Governance<'_> {
         }
     }
 
-    /// Handles a staging actor's peer reporting that it has caught up. The request names the configuration,
-    /// so that a liar cannot replay it when the actor is staging again.
+    /// Handles the report of a *staging* actor's peer that it has caught up. A staging actor is one that is
+    /// to become a voter. The request names the current configuration, so that it cannot be replayed if the
+    /// actor is ever staging again.
     fn ready(&self, config_root: &[u8]) -> Result<Effect, Refused> {
         let sender = &self.caller.sender;
         if !self.config.is_staging_peer(sender) {
@@ -126,8 +128,8 @@ impl Governance<'_> {
         Ok(Effect::Ready(sender.actor.clone()))
     }
 
-    /// Records the engine profiles of the other releases installed beside a voting peer, replacing its
-    /// earlier declaration.
+    /// Records the engine profiles of the other releases that are installed on a voting peer's machine.
+    /// Replaces the peer's earlier declaration.
     fn can_execute(&mut self, argument: &[u8]) -> Judged<Effect> {
         let sender = &self.caller.sender;
         if !self.config.is_voting_peer(sender) {
@@ -180,8 +182,8 @@ impl Governance<'_> {
         };
         let alone = self.may_decide_alone(&record.proposal)?;
         let verdict = judge!(record.vote(self.vote(true), self.config, alone));
-        // Compile only once the proposal is sure to be recorded: it then counts towards the actor's limit of
-        // open proposals.
+        // Start compiling only now that the proposal is sure to be recorded. The limit on an actor's open
+        // proposals then also limits the compilations that the actor can cause.
         for (digest, bytes) in to_compile {
             self.chaincodes.compile_ahead(digest, bytes);
         }
@@ -204,7 +206,8 @@ impl Governance<'_> {
                 format!("there is no proposal {id} on the ledger"),
             );
         };
-        // An approved proposal's record stays open until the end of its block.
+        // A proposal that was approved earlier in this block has left the index, but its record says "open"
+        // until the block ends.
         if record.is_open(self.caller.height) && !self.index()?.open.contains_key(&id) {
             return refused(
                 ValidationCode::ProposalClosed,
@@ -230,9 +233,9 @@ impl Governance<'_> {
         self.store_vote(id, record, verdict)
     }
 
-    /// An approval replaces its actor's rejection only if it was signed afterwards. Otherwise a leader could
-    /// keep an approval back, and order it after the rejection. A request's last height shows at which height
-    /// it was signed.
+    /// If the caller's actor has rejected the proposal, checks that this approval was signed after the
+    /// rejection. Otherwise a leader could hold an old approval back, and order it after the rejection. The
+    /// request's expiry height shows at which height the request was signed.
     fn check_newer_than_rejection(&self, record: &ProposalRecord) -> Result<(), Refused> {
         let earlier = record.votes.get(&self.caller.sender.actor);
         let (Some(rejection), Envelope::Request(request)) =
@@ -253,7 +256,7 @@ impl Governance<'_> {
     }
 
     /// Checks that a proposal can be applied now, and does not lock the caller's actor out. If that actor
-    /// gets new authorities, one of them must have issued the caller's certificate.
+    /// gets new authorities, one of those authorities must have issued the caller's certificate.
     fn check_approvable(&self, proposal: &GovernanceProposal) -> Judged<()> {
         let next = judge!(apply(self.overlay, self.config, proposal)?);
         let own = self.own_certificate()?;
@@ -271,8 +274,8 @@ impl Governance<'_> {
         )
     }
 
-    /// Drops the votes whose certificates are no longer trusted, such as those of revoked keys. A certificate
-    /// that has merely expired still counts.
+    /// Drops the votes whose certificates are no longer trusted, for example because the key was revoked. A
+    /// vote whose certificate has merely expired still counts.
     fn leave_out_void_votes(&self, record: &mut ProposalRecord) -> Result<(), ExecutionError> {
         for (actor, vote) in std::mem::take(&mut record.votes) {
             let certificate = self.certificate(&vote.certificate)?;
@@ -409,8 +412,8 @@ impl Governance<'_> {
             }
             brought.push((digest, bytes));
         }
-        // Components already on the ledger are not read, because a call pays only for its own bytes. They are
-        // compiled when they come into force.
+        // For a component that is already on the ledger, only check that it exists: the caller's quota is not
+        // charged for reading it. It is compiled when it comes into force.
         for digest in &wanted {
             if self.overlay.has(&StateKey::component(digest))? {
                 continue;
@@ -488,8 +491,9 @@ pub(crate) fn apply(overlay: &Overlay, before: &InForce, proposal: &GovernancePr
     }
 }
 
-/// Checks that a quorum of the voting peers has declared support for an engine profile. The other peers would
-/// stop, and with too few left the actors could not even change it back.
+/// Checks that a quorum of the voting peers has declared support for a new engine profile. Peers without that
+/// support stop when the profile comes into force. If no quorum were left, the actors could not even change
+/// the profile back.
 fn check_engine(overlay: &Overlay, config: &InForce, engine: &EngineProfile) -> Judged<()> {
     let (mut voters, mut able) = (0, Vec::new());
     for (actor, peer) in config.voters() {

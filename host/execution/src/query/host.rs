@@ -1,5 +1,5 @@
 //! A query's read-only view of the state. The store verifies each value as it is read. Log reads and scans
-//! are only recorded here; the peer verifies them before it sends the answer.
+//! are only recorded here, and the peer verifies them before it sends the answer.
 
 use crate::state::call_host::{failed, record};
 use crate::state::key_space::KeySpace;
@@ -15,16 +15,16 @@ const MAX_NOTED: usize = 64 << 20;
 /// Estimated memory of one [`ReadRun`] besides its key and digests, in bytes.
 const NOTE: usize = 128;
 
-/// Consecutive entries of a log that a query has read.
+/// Consecutive entries that a query has read from one of the contract's append-only logs.
 #[derive(Debug, Clone)]
 pub struct ReadRun {
-    /// State key of the log's head.
+    /// State key of the log's [`LogHead`].
     pub log: StateKey,
-    /// The log's head when it was read.
+    /// The log's length and Merkle hashes at the time of the read.
     pub head: LogHead,
     /// Position of the first entry.
     pub from: u64,
-    /// Position after the last entry that the read should have returned, according to the head.
+    /// Position after the last entry that the read should have returned, given the log's length in `head`.
     pub end: u64,
     /// Digests of the entries that the read returned.
     pub entries: Vec<Digest>,
@@ -65,7 +65,8 @@ impl Reads {
         let digests = run.entries.len() + run.head.length.count_ones() as usize;
         self.bytes += NOTE + run.log.as_bytes().len() + digests * size_of::<Digest>();
         match self.runs.last_mut() {
-            // Merge adjacent runs: the runtime reads a page of entries in several strides.
+            // Merge adjacent ranges: the runtime splits a contract's request for many entries into several
+            // reads.
             Some(last) if last.end == run.from && last.log == run.log && last.head == run.head => {
                 last.end = run.end;
                 last.entries.extend(run.entries);
@@ -106,7 +107,7 @@ impl QueryHost {
         }
     }
 
-    /// Ends the query if its caller has gone, or if it has read too much.
+    /// Fails if the query's caller has stopped waiting, or if the query has read too much.
     fn check_running(&self) -> Result<(), HostError> {
         if self.asked.strong_count() == 0 {
             return Err(HostError("its caller has gone".into()));

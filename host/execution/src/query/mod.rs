@@ -1,6 +1,7 @@
 //! Runs contracts' query functions on the state of one height.
 //!
-//! A [`QueryRunner`] returns each answer with the [`Reads`] that it rests on, for the peer to verify.
+//! A [`QueryRunner`] returns each answer together with the [`Reads`] from which it was computed, for the peer
+//! to verify.
 
 pub(crate) mod host;
 
@@ -51,7 +52,7 @@ pub struct QueryRunner {
 }
 
 impl QueryRunner {
-    /// A runner that compiles each contract at its first query.
+    /// Creates a runner that compiles each contract when the contract is first queried.
     /// [`Executor::query_runner`](crate::Executor::query_runner) avoids that wait.
     pub fn new(runtime: Arc<Runtime>, components: Arc<dyn Components>) -> Self {
         Self::of(ContractCache::new(runtime, components))
@@ -94,7 +95,7 @@ impl QueryRunner {
 
     /// Calls a query function on the state `view`, whose block has `header`.
     ///
-    /// The caller must verify the returned [`Reads`] before it trusts the answer, even if that is a
+    /// The caller must verify the returned [`Reads`] before it trusts the answer, even if the answer is a
     /// rejection.
     pub fn query(
         &self,

@@ -1,4 +1,5 @@
-//! A writing call's access to the state: its contract's key space in the block's overlay.
+//! State access for a contract call that may write. The call sees only its contract's keys, through the
+//! block's [`Overlay`].
 
 use crate::state::key_space::KeySpace;
 use crate::state::overlay::{Overlay, SharedArgument, Value};
@@ -125,7 +126,7 @@ pub(crate) fn record(entry: LogEntry) -> LogRecord {
     }
 }
 
-/// Returns the agreed keys of the labels by which contracts index containers.
+/// Returns the names of the labels by which contracts index containers, from the configuration.
 pub(crate) fn label_keys(config: &NetworkConfig) -> Arc<[String]> {
     config.labels.iter().cloned().collect()
 }

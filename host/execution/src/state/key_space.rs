@@ -19,7 +19,8 @@ impl KeySpace {
         StateKey::value(&self.chaincode, key)
     }
 
-    /// Returns the state key of the head of one of the contract's logs.
+    /// Returns the state key under which the length and Merkle hashes of one of the contract's logs are
+    /// stored.
     pub(crate) fn log(&self, log: &[u8]) -> StateKey {
         StateKey::log(&self.chaincode, log)
     }
@@ -32,7 +33,7 @@ impl KeySpace {
     /// The keys that begin with `prefix`, which must end in a slash.
     pub(crate) fn below(&self, prefix: &str) -> Range<StateKey> {
         let name = prefix.strip_suffix('/').unwrap_or(prefix);
-        // The next character after the slash.
+        // `0` is the character after `/` in ASCII.
         let end = format!("{name}0");
         self.key(prefix.as_bytes())..self.key(end.as_bytes())
     }

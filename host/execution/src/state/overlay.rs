@@ -20,7 +20,7 @@ use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Most bytes of a cached value, with its key.
+/// A value is cached only if it has at most this many bytes together with its key.
 const MAX_CACHED: usize = 512;
 
 /// A log entry that this block has appended, and that is not stored yet.
@@ -29,7 +29,7 @@ struct Appended {
     value: Value,
 }
 
-/// A log that the block has touched.
+/// A contract's append-only log that this block has appended to.
 struct BlockLog {
     key: StateKey,
     /// Hash of `key`.
@@ -52,13 +52,14 @@ impl BlockLog {
 
 /// State caches that one block passes to the next. Results are the same with empty caches.
 pub struct Caches {
-    /// Heads of logs as of the newest finished block, each with the hash of its key.
+    /// Each log's [`LogHead`] as of the newest finished block, with the hash of the log's key.
     heads: LruCache<StateKey, (Digest, LogHead)>,
     /// Small values as of the newest finished block.
     values: RefCell<LruCache<StateKey, Vec<u8>>>,
-    /// The index for scans. It reflects every write, including the current call's.
+    /// The existing keys in order, for range scans. Reflects every write, including the current call's.
     keys: ScanIndex,
-    /// Value digests of all configurations after the genesis's. `None` until a change needs them.
+    /// Digests of all configurations that have followed the genesis. `None` until a change of the
+    /// configuration needs them.
     configs: Option<HashSet<Digest>>,
 }
 
@@ -73,22 +74,22 @@ impl Default for Caches {
     }
 }
 
-/// The state as a block in execution sees it: the stored state, then the block's writes, then the current
-/// call's.
+/// The state as seen while a block is executed. It has three layers: the stored state, the block's writes so
+/// far, and the current call's writes.
 pub struct Overlay {
     base: Arc<View>,
     caches: Caches,
-    /// The agreed keys of the labels by which contracts index containers.
+    /// The names of the labels by which contracts index containers, from the configuration.
     pub label_keys: Arc<[String]>,
     /// New inner nodes of the Merkle log of headers, which the store must keep.
     pub header_nodes: Vec<LogNode>,
     written: BTreeMap<StateKey, Option<Vec<u8>>>,
-    /// Each log's index in `logs`. Keys are long and looked up at each append, so the standard hasher would
-    /// cost 1% of an event's time.
+    /// Each log's index in `logs`. The keys are long and are looked up at each append, so this map uses a
+    /// faster hasher. The standard one would cost 1% of an event's execution time.
     places: HashMap<StateKey, usize, lru::DefaultHasher>,
     logs: Vec<BlockLog>,
     call: CallWrites,
-    /// Keys whose writes were dropped, and which the scan index has not looked up again yet.
+    /// Keys whose writes were dropped. The [`ScanIndex`] has yet to be corrected for them.
     dropped: Vec<StateKey>,
     savepoint: Option<savepoint::Savepoint>,
 }
@@ -111,7 +112,7 @@ struct PendingAppend {
 /// All changes of one block to the state.
 #[derive(Default)]
 pub struct Writes {
-    /// New values of state keys, log heads among them; `None` removes.
+    /// New values of state keys, including each changed [`LogHead`]. `None` removes the key.
     pub state: Vec<(StateKey, Option<Vec<u8>>)>,
     /// The new root and the changed pages of the state's Merkle map.
     pub map: MapUpdate,
@@ -175,7 +176,8 @@ impl Overlay {
     /// # Errors
     /// The store cannot be read.
     pub fn was_in_force(&mut self, config: &NetworkConfig) -> Result<bool, StoreError> {
-        // The state does not keep the genesis's configuration after the first change.
+        // The configuration of the genesis is gone from the state after the first change, so take its digest
+        // from the first header.
         let first = self.base.header(0)?.map(|header| header.config_root);
         Ok(first == Some(config.root()) || self.configs()?.contains(&Domain::Value.hash(&config.encode())))
     }
@@ -218,13 +220,14 @@ impl Overlay {
         self.call.written.insert(key, value);
     }
 
-    /// Writes a system record directly to the block. Use it only between calls.
+    /// Writes a system record directly into the block's writes, bypassing the current call. Use it only
+    /// between calls.
     pub fn put_system(&mut self, key: StateKey, value: Vec<u8>) {
         self.caches.keys.update(&key, true);
         self.written.insert(key, Some(value));
     }
 
-    /// Removes a record directly in the block. Use it only between calls.
+    /// Like [`Self::put_system`], but removes the record.
     pub fn remove_system(&mut self, key: StateKey) {
         self.caches.keys.update(&key, false);
         self.written.insert(key, None);
@@ -380,16 +383,16 @@ impl Overlay {
         (self.call.written.len() + self.call.appends.len()) as u64
     }
 
-    /// Copies the current call's entries that would be [costly to read](Value::copy_if_costly) from its
-    /// transaction.
+    /// Copies the values of the current call's log entries where a reference into the transaction would be
+    /// [costly to read](Value::copy_if_costly).
     pub fn copy_costly_references(&mut self, transaction_bytes: usize) {
         for append in &mut self.call.appends {
             append.value.copy_if_costly(transaction_bytes);
         }
     }
 
-    /// Bytes of the keys and values that the current call has written. A reference to its argument counts
-    /// only the log's name.
+    /// Bytes of the keys and values that the current call has written. For a log entry that only refers to
+    /// the call's argument, only the log's name counts.
     pub fn bytes_of_call(&self) -> usize {
         let values = self.call.written.iter();
         let values = values.map(|(key, value)| key.local().len() + value.as_ref().map_or(0, Vec::len));
@@ -420,7 +423,8 @@ impl Overlay {
         for append in self.call.appends.drain(..) {
             self.logs[append.log].pending.clear();
         }
-        // Forget the logs that only this call has opened. No share of the block pays for their names.
+        // Forget the logs that only this call has opened. A failed call is not charged for its writes, so the
+        // logs' names must not keep using memory.
         while let Some(log) = self.logs.pop_if(|log| log.entries.is_empty()) {
             self.places.remove(&log.key);
         }

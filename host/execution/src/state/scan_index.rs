@@ -1,8 +1,8 @@
-//! An ordered index of the keys that exist, for scans.
+//! An ordered index of the keys that exist, for range scans.
 //!
-//! A database iterator also passes deleted keys. Their number differs between peers, so fuel cannot pay for
-//! them. With this index a scan takes time only for the keys that it returns. The index covers only ranges
-//! that were scanned, so a contract that never scans costs no memory here.
+//! A database iterator also spends time on deleted keys. Their number differs between peers, so that time
+//! cannot be charged as fuel. With this index a scan takes time only for the keys that it returns. The index
+//! covers only ranges that were scanned, so a contract that never scans costs no memory here.
 
 use e2l_ledger::StateKey;
 use std::collections::BTreeSet;

@@ -64,7 +64,8 @@ pub fn permit(chain: &Chain, certificate: &Certificate, action: Action) -> Resul
         .check(&chain.configs.trusted(), chain.process.now_nano())
         .map_err(|error| refusal_status(&refusal(Reason::Unauthentic, error.to_string())))?;
     let member = certificate.member();
-    // The peer of a future voter submits a request to report that it has caught up.
+    // The peer of an actor that is about to become a voter may submit too: it reports with a request that it
+    // has caught up.
     let joins = matches!(action, Action::Submit) && chain.config().is_staging_peer(member);
     if action.allows(member.role) || joins {
         return Ok(());
@@ -87,8 +88,8 @@ pub fn current_peer(peers: &Peers, certificate: &Certificate) -> Result<u64, Sta
     peer_in(&peers.chain.config(), certificate.member())
 }
 
-/// Like [`current_peer`], but also accepts a peer that is admitted by a configuration change that is not
-/// final yet. That peer may bring the change's quorum certificate.
+/// Like [`current_peer`], but also accepts a peer that an executed configuration change adds, even if the
+/// change is not final yet. The new peer may be the one that delivers the change's quorum certificate.
 ///
 /// # Errors
 /// The same as [`current_peer`].

@@ -15,7 +15,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Status, Streaming};
 
-/// Most signatures in a message that are verified on the async worker. More go to a blocking thread.
+/// A message with at most this many signatures is verified on the async worker, a larger one on a blocking
+/// thread.
 const MAX_INLINE_SIGNATURES: usize = 16;
 /// Least time before a reply repeats the same vote.
 const REPEAT: Duration = Duration::from_secs(3);
@@ -50,8 +51,9 @@ impl Announcements {
                 let Some(mut request) = request else {
                     return Ok(None);
                 };
-                // Decoded lists take far more memory than their wire form, so no long list may wait for a
-                // thread: surplus evidence is dropped, and too many votes are refused at once.
+                // A decoded list takes far more memory than its encoding, so a long list must not stay in
+                // memory while it waits for a thread. So we drop surplus evidence, and refuse too many votes
+                // at once.
                 request.evidence.truncate(MAX_PASSED_ON);
                 request.evidence.shrink_to_fit();
                 let reply = if request.votes.len() + request.evidence.len() <= MAX_INLINE_SIGNATURES
@@ -73,7 +75,8 @@ impl Announcements {
 
     fn answer(&mut self, announced: &AnnounceRequest) -> Result<AnnounceReply, Status> {
         let peers = &self.peers;
-        // Checked again: since the stream began, the certificate may have expired or its peer been removed.
+        // Authorize again: since the stream began, the certificate may have expired, or the caller may have
+        // been removed.
         announcing_peer(peers, &self.certificate)?;
         let actor = &self.certificate.member().actor;
         take_votes(peers, &announced.votes).map_err(|error| {
@@ -107,7 +110,8 @@ impl Announcements {
         Ok(reply)
     }
 
-    /// Adds this peer's newest vote to `reply`, in case its own announcements do not reach the caller.
+    /// Adds this peer's newest vote to `reply`, in case this peer's own `Announce` calls do not reach the
+    /// caller.
     fn repeat_votes(&mut self, announced: &AnnounceRequest, reply: &mut AnnounceReply) {
         let (peers, actor) = (&self.peers, &self.certificate.member().actor);
         if self.repeated.is_some() && !announced.votes.is_empty() && peers.contacts.is_linked(actor) {

@@ -130,14 +130,15 @@ fn block_with(chain: &Chain, height: u64, header: &BatchHeader) -> Result<Option
     let block = if is_final {
         verified_block(chain, height)?.map(|(block, _)| block)
     } else {
-        // Not verified here: the caller gets no answer before the block is final.
+        // The block is not final, so it cannot be verified yet. The caller gets no answer before it is final.
         chain.newest().view.block(height)?
     };
     Ok(block.filter(|block| executed_batch(block, header).is_some()))
 }
 
-/// Answers a batch that no index finds. Batches are executed without gaps, so a batch at or below the head of
-/// its incarnation must be on the ledger, and the index is then damaged.
+/// Answers a batch that neither index finds. A sender's batches are executed without gaps. So if the sender's
+/// last executed batch has the same incarnation and an equal or higher number, then this batch must be on the
+/// ledger, and the index is damaged.
 fn not_found(integrity: &Integrity, header: &BatchHeader) -> Result<Resolution, BlockReadError> {
     let head = integrity
         .chain

@@ -33,7 +33,7 @@ fn report(integrity: &Integrity, error: &NoProof) {
         NoProof::DamagedLog { key, why, .. } => (Damaged::Log(key.clone()), why),
         NoProof::DamagedHeader { height, why } => (Damaged::Block(*height), why),
         NoProof::DamagedIndex { id, why } => (Damaged::Lookup(*id), why),
-        // State cannot be repaired piecemeal: only replaying all blocks gives it.
+        // A single state value cannot be repaired: the state can only be rebuilt by replaying all blocks.
         NoProof::DamagedState(why) => return integrity.chain.must_restore(why),
         _ => return,
     };

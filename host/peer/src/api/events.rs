@@ -43,8 +43,8 @@ pub fn event_stream(
     .boxed()
 }
 
-/// The last block that a stream reads. It holds no snapshot, because a long-lived snapshot keeps old data on
-/// the disk.
+/// The last block that a stream reads. This type holds no database snapshot, because a long-lived snapshot
+/// keeps old data on the disk.
 #[derive(Clone, Copy)]
 struct End {
     height: u64,
@@ -89,8 +89,8 @@ struct BackwardSearch {
     height: u64,
     wanted: u64,
     count: u64,
-    /// The events found so far, or `None` once they are too many to buffer. The search may cross the whole
-    /// ledger, and meet any number of gaps.
+    /// The events found so far, or `None` once there are too many to buffer. The buffer needs a bound,
+    /// because the search may cross the whole ledger and collect any number of recorded gaps.
     kept: Option<EventBuffer>,
 }
 
@@ -98,7 +98,8 @@ struct BackwardSearch {
 struct ForwardScan {
     height: u64,
     left: u64,
-    /// For a request of the newest events: the last block to read, and how many events to skip first.
+    /// Set if the caller asked for the newest events: the last block to read, and how many events to skip
+    /// first.
     newest: Option<(End, usize)>,
 }
 
@@ -166,7 +167,7 @@ impl Cursor {
         Ok(self.follow_from(down.end.height + 1))
     }
 
-    /// Returns the step after the newest events are sent: follow from `height`, or end.
+    /// Returns what to do after the newest events are sent: follow the ledger from `height`, or end.
     fn follow_from(&self, height: u64) -> Next {
         if !self.follow {
             return Next::Nothing;
@@ -212,8 +213,8 @@ impl Cursor {
             Some((end, surplus)) => {
                 let left_out = surplus.min(found.events.len());
                 found.events.drain(..left_out);
-                // Report no progress before the last chunk: a caller that fails over to another peer must
-                // start again.
+                // Report no progress before the last chunk. If the caller fails over to another peer before
+                // then, it must repeat its whole request for the newest events.
                 let looked_at = if last == end.height { last } else { 0 };
                 (0, looked_at, Some((end, surplus - left_out)))
             }
@@ -289,7 +290,8 @@ fn pages(
             events: take_page(&mut events),
             gaps: take_page(&mut gaps),
         };
-        // Only the last page advances the caller's resume height, because only then is its block complete.
+        // A caller reconnects from the height that a message reports. Only the last page raises that height,
+        // because the earlier pages may end in the middle of a block.
         pages.push_back(reply(page, end, complete, false));
     }
     pages.push_back(reply(FoundEvents { events, gaps }, end, looked_at, caught_up));

@@ -15,10 +15,10 @@ const MAX_FORWARDED_BYTES: usize = 16 << 20;
 /// Admits the envelopes of one `Forward` message to the leader's pool.
 pub struct ForwardHandler {
     intake: Arc<Intake>,
-    /// Unpacked bytes that may still be checked. Refused envelopes count too.
+    /// How many more unpacked bytes of this message may be checked. Refused envelopes count too.
     room: usize,
-    /// Whether a block was read for evidence. That is costly, so only a message's first conflict becomes
-    /// evidence.
+    /// Whether a block was already read to build evidence. Reading a block is costly, so only a message's
+    /// first conflicting batch becomes evidence.
     has_read_block: bool,
 }
 

@@ -62,7 +62,7 @@ pub struct LedgerApi {
     pub monitor: Arc<Monitor>,
     /// Admits submitted envelopes.
     pub intake: Arc<Intake>,
-    /// Checks that a future voter's peer can be reached.
+    /// Used to check that the peer of an actor that is about to become a voter can be reached.
     pub peers: Arc<Peers>,
 }
 
@@ -118,7 +118,7 @@ impl LedgerApi {
                 .as_ref()
                 .is_some_and(|known| known.at.header.height >= height)
         });
-        // A timeout shows as a missing snapshot below.
+        // Ignore a timeout: the lookup below then finds no snapshot, and reports the error.
         let _ = tokio::time::timeout(HEIGHT_WAIT, reached).await;
         self.chain.heights.final_at(height).ok_or_else(|| {
             refusal_status(&refusal(
@@ -143,8 +143,8 @@ fn head_reply(head: &SenderHead, height: u64) -> SenderHeadReply {
     }
 }
 
-/// Returns the signed header of `sender`'s last batch in the pool, or no bytes. The sender may have forgotten
-/// that it signed that batch.
+/// Returns the signed header of `sender`'s last batch in the pool, or empty bytes if there is none. The
+/// sender needs it if it has forgotten that it signed that batch.
 fn waiting_batch(intake: &Intake, sender: &Member) -> bytes::Bytes {
     let Some(pooled) = intake.pool.last_of(sender) else {
         return bytes::Bytes::new();
@@ -190,7 +190,7 @@ impl Ledger for LedgerApi {
         };
         // Read the pool before the ledger, so that a batch that is executed in between is not missed.
         let waiting = waiting_batch(&self.intake, &sender);
-        // An empty ledger has no block to prove the head with.
+        // An empty ledger has no block with which to prove the sender's last batch.
         if prove && self.chain.newest().header.height > 0 {
             let proven = prove_sender_head(&self.reader, sender).await;
             let proven = proven.map_err(|error| read_error_status(&self.integrity, error.into()))?;
@@ -477,8 +477,8 @@ impl Ledger for LedgerApi {
         let height = self.finalized()?.at.header.height;
         let mut chaincodes = Vec::new();
         for definition in &self.chain.config().chaincodes {
-            // A contract that cannot describe itself is listed without functions, so that the others stay
-            // usable.
+            // If a contract cannot describe itself, list it without functions, so that the other contracts
+            // stay usable.
             let description = self.reader.queries.describe(&definition.name).await?;
             chaincodes.push(Chaincode {
                 name: definition.name.clone(),
@@ -500,7 +500,7 @@ impl Ledger for LedgerApi {
     }
 }
 
-/// Most endorsements in a block's reply. The finality proof is sent in full besides.
+/// Most endorsements in a `GetBlockReply`. The finality proof is a separate field, and is never cut.
 const MAX_VOTES: usize = 64;
 
 /// Returns a verified final block with its endorsements and finality proof, or `None` above the newest
@@ -513,7 +513,7 @@ pub fn block_reply(chain: &Chain, height: u64) -> Result<Option<GetBlockReply>, 
         return Ok(None);
     };
     let votes = chain.store.votes(height)?.into_iter();
-    // Invalid votes are only skipped here; the scrubber reports them.
+    // Invalid votes are only skipped here. The background integrity check reports them.
     let votes = votes.filter(|(actor, vote)| is_valid_vote(chain, height, actor, vote));
     let votes = votes.take(MAX_VOTES);
     let endorsements = votes.map(|(_, vote)| vote.encode().into()).collect();

@@ -27,7 +27,8 @@ use tonic::{Request, Response, Status, Streaming};
 
 /// Most blocks in the reply to one `FetchBlocks` call.
 const MAX_BLOCKS: u32 = 512;
-/// Most log references in the reply to one `FetchLog` call.
+/// Most entries of a contract's log in the reply to one `FetchLog` call. Each is a reference to a
+/// transaction.
 const MAX_REFERENCES: u32 = 32 * 1024;
 /// Implements the gRPC service `Peering`.
 pub struct PeeringApi {
@@ -100,8 +101,8 @@ impl Peering for PeeringApi {
             }
             return Err(Status::unavailable("this peer does not vote in that Raft group"));
         };
-        // A Raft snapshot makes this peer fetch blocks from others. Those replies must not count against the
-        // memory quota of the calling leader.
+        // If the message is a Raft snapshot, this peer fetches blocks from other peers. Those blocks must not
+        // count against the memory limit of the calling leader.
         let body = outside_call(raft.handle(authenticated, sender, kind, body))
             .await
             .map_err(|error| {
@@ -181,7 +182,7 @@ impl Peering for PeeringApi {
                 .saturating_add(u64::from(limit.min(MAX_BLOCKS)))
                 .saturating_sub(1),
         );
-        // Each is read when the caller has taken the one before.
+        // Read each block only after the caller has taken the previous one.
         let blocks = try_unfold(
             (self.integrity.clone(), first),
             move |(integrity, height)| async move {

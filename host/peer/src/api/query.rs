@@ -1,4 +1,4 @@
-//! Contract queries. The result is returned only if every value that it read matches the state root.
+//! Contract queries. A result is returned only if every value that the query read matches the state root.
 
 use super::errors::read_error_status;
 use crate::chain::Executed;

@@ -13,7 +13,8 @@ use e2l_transport::wire::{EvidenceReply, IncidentsReply, IncidentsRequest};
 /// Most incidents in one reply.
 const PAGE: usize = 500;
 
-/// Returns one page of incidents before `request.before`, oldest first, with the cursor for the page before.
+/// Returns one page of the incidents before `request.before`, oldest first. The reply includes the cursor for
+/// the next older page.
 ///
 /// # Errors
 /// The store cannot be read.

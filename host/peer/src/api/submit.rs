@@ -26,8 +26,8 @@ const WAITER_BYTES: usize = 768;
 
 /// The sending end of a stream's replies.
 type Replies = mpsc::Sender<Result<SubmitReply, Status>>;
-/// An envelope in the pool: its tag, the receiver of its answer, and the memory that is reserved while it
-/// waits.
+/// An envelope in the pool: the caller's tag for it, the receiver of its answer, and the memory that is
+/// reserved while it waits.
 type Waiting = (u64, oneshot::Receiver<Answer>, Reserved);
 
 /// Signals that the stream has ended, so no further reply is sent.
@@ -45,8 +45,8 @@ pub(super) struct Submission {
 impl Submission {
     /// Reads envelopes in order, and replies to each when it is final or refused.
     ///
-    /// Reading and replying run concurrently. Both wait for the caller's share of blocking threads, so
-    /// neither may keep the other from being polled.
+    /// Reading and replying run concurrently. Each caller may use only a limited number of blocking threads,
+    /// and both futures wait for those threads. So neither future may keep the other from being polled.
     pub(super) async fn serve(self, peers: Arc<Peers>, requests: Streaming<SubmitRequest>) {
         if let Err(why) = peers.links.check_staging(self.certificate.member()).await {
             let _ = self.replies.send(Err(Status::failed_precondition(why))).await;
@@ -61,7 +61,8 @@ impl Submission {
         }
     }
 
-    /// Admits envelopes until the caller or this peer stops. Replies at once where no block must be awaited.
+    /// Admits envelopes until the caller or this peer stops. Replies at once if the answer does not depend on
+    /// a block becoming final.
     async fn read(
         &self,
         mut requests: Streaming<SubmitRequest>,
@@ -71,8 +72,8 @@ impl Submission {
         loop {
             let request = tokio::select! {
                 request = requests.next() => request,
-                // Admitted envelopes are still answered if there is time. The caller sends the rest to
-                // another peer.
+                // Stop reading. Envelopes that are already admitted are still answered if there is time. The
+                // caller sends the rest to another peer.
                 _ = stopping.wait_for(|stopping| *stopping) => None,
             };
             let SubmitRequest {
@@ -131,8 +132,8 @@ impl Submission {
         Ok(())
     }
 
-    /// Adds an outcome proof if part of a batch has failed. The collector sends that part again, and must not
-    /// have to trust one peer for this.
+    /// If some transactions of a batch have failed, adds a proof of the batch's outcome. The collector will
+    /// send those transactions again, and must not have to take one peer's word that they failed.
     async fn proven(&self, answer: Answer) -> Answer {
         let settled = match answer {
             Ok(settled) if settled.transaction_ids.is_empty() && settled.has_failures() => settled,
@@ -159,8 +160,8 @@ impl Submission {
         ))
     }
 
-    /// Looks up the answer to a batch that is already on the ledger. The lookup uses the caller's own share
-    /// of threads, so repeated lookups delay nobody else.
+    /// Looks up the answer to a batch that is already on the ledger. The lookup counts against the caller's
+    /// own limit of blocking threads, so repeated lookups delay nobody else.
     async fn look_up(&self, pooled: Pooled) -> Resolution {
         // A few packed bytes can unpack to a megabyte, which stays in memory while this call waits for a
         // thread.

@@ -1,10 +1,10 @@
 //! Alarms: the conditions that need an operator.
 //!
 //! Each [`Cause`] has at most one alarm, and belongs to one [`Kind`]. The kind gives the alarm its code, its
-//! severity and its section in docs/how-to/alarms.md. The code that detects a cause raises its alarm, and
-//! clears it when the cause is gone.
+//! severity and its section in docs/how-to/alarms.md. Whichever module detects a cause raises its alarm, and
+//! clears the alarm when the cause is gone.
 //!
-//! A cause has no parameter but an actor, so the configuration bounds the number of alarms.
+//! The only parameter that a cause can have is an actor, so the number of actors bounds the number of alarms.
 
 use e2l_transport::wire::Alarm;
 use parking_lot::Mutex;
@@ -96,7 +96,7 @@ pub enum Cause {
     Halted,
     /// This peer's key has signed a block that its ledger lacks.
     CannotSign,
-    /// No installed release has the execution engine that the network requires.
+    /// No installed `e2l-peer` program has the execution engine that the network requires.
     MissingEngine,
     /// Pending work does not become final, or there is no leader.
     Standstill,
@@ -114,7 +114,7 @@ pub enum Cause {
     Backdated(String),
     /// This peer's certificate expires soon.
     CertificateExpires,
-    /// The ledger fills this peer's disk within 30 days.
+    /// The ledger will fill this peer's disk within 30 days.
     DiskFills,
     /// Collectors of the actor send no heartbeats.
     SilentCollectors(String),

@@ -1,7 +1,8 @@
-//! The [`Process`] that all rooms share: settings, alarms, shutdown and the [`Platform`].
+//! The [`Process`] that all rooms (the peer's top-level modules) share: settings, alarms, shutdown and the
+//! [`Platform`].
 //!
-//! Rooms read the wall clock, run blocking work and connect to peers only through the platform. Timers and
-//! tasks are tokio's. So the same rooms run on the operating system and in the simulator.
+//! Rooms read the wall clock, run blocking work and connect to peers only through the platform. For timers
+//! and tasks they use tokio. So the same code runs on the operating system and in the simulator.
 
 mod alarms;
 mod components;
@@ -70,8 +71,8 @@ impl Process {
         tokio::spawn(async move { process.shutdown.unless_panicked(task).await })
     }
 
-    /// Runs disk or CPU-heavy work on a blocking thread. Inside a gRPC call, it first waits for a thread from
-    /// the caller's share.
+    /// Runs disk or CPU-heavy work on a blocking thread. Each gRPC caller may occupy only a limited number of
+    /// threads, so inside a call this first waits until the caller is below its limit.
     ///
     /// # Errors
     /// The work has panicked, or the process is ending.

@@ -4,8 +4,8 @@ use futures::FutureExt;
 use std::panic::AssertUnwindSafe;
 use tokio::sync::watch;
 
-/// The shutdown signal, in two steps: any task can request a shutdown, and the daemon then begins it, which
-/// ends all open-ended calls.
+/// The shutdown signal. It has two steps: any task can *request* a shutdown, and the daemon then *begins* it.
+/// Beginning the shutdown ends all long-lived gRPC calls.
 #[derive(Debug, Default)]
 pub struct Shutdown {
     reason: watch::Sender<Option<String>>,
@@ -39,7 +39,7 @@ impl Shutdown {
         ));
     }
 
-    /// Begins the shutdown, which ends all open-ended calls.
+    /// Begins the shutdown, which ends all long-lived gRPC calls.
     pub fn begin(&self) {
         self.begun.send_replace(true);
     }

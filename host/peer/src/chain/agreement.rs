@@ -32,7 +32,7 @@ pub struct Agreement {
     signer_store: Mutex<SignerStore>,
     state: Mutex<State>,
     outbox: Outbox,
-    /// The final height, and whether this peer has halted. Also notifies when the key is released.
+    /// The final height, and whether this peer has halted. Also notifies on [`release`](Self::release).
     progress: watch::Sender<(u64, bool)>,
 }
 
@@ -41,17 +41,17 @@ struct State {
     chain: ExecutedChain,
     /// For each key, the highest block of this peer's chain that it has signed.
     reached: BTreeMap<PublicKey, u64>,
-    /// For each actor, the lowest height at which its peer has signed a conflicting block. Removed when that
-    /// peer signs this chain at or above the height.
+    /// For each actor, the lowest height at which its peer has signed a conflicting block. The entry is
+    /// removed when that peer signs this peer's chain at or above that height.
     conflicts: BTreeMap<String, u64>,
 }
 
 impl Agreement {
-    /// Loads the state from the stores. The key signs nothing new and joins no Raft group until
-    /// [`release`](Self::release) is called.
+    /// Loads the state from the stores. Until [`release`](Self::release) is called, this peer signs nothing
+    /// new and joins no Raft group.
     ///
     /// `versions` are all configurations that the ledger has executed, and `configs` has the final ones.
-    /// `group` is the group that the Raft log belongs to.
+    /// `group` is the Raft group that the Raft log belongs to.
     ///
     /// # Errors
     /// The headers from the final block on cannot be read, or do not form a chain.
@@ -62,7 +62,7 @@ impl Agreement {
         configs: Arc<Configs>,
     ) -> Result<Self, StoreError> {
         let (chain, last_final) = ExecutedChain::load(store.clone(), versions)?;
-        // A crash may have lost the final height, and kept a later sealed one.
+        // After a crash, the stored sealed height may be above the stored final height. Ignore it then.
         let sealed_height = Some(store.sealed_height()).filter(|sealed| *sealed <= last_final.id.height);
         let sealed_height = sealed_height.unwrap_or(0);
         let voters = chain.signers_at(sealed_height).voters();
@@ -114,7 +114,8 @@ impl Agreement {
         self.progress.subscribe()
     }
 
-    /// Waits until `holds` is true. It may depend on the final height, the halt or the Raft group.
+    /// Waits until `holds` returns true. The condition may depend on the final height, on whether this peer
+    /// has halted, and on its Raft group.
     pub async fn until(&self, holds: impl Fn(&Self) -> bool) {
         let mut progress = self.watch();
         while !holds(self) {
@@ -123,8 +124,8 @@ impl Agreement {
         }
     }
 
-    /// Allows the key to sign, after other peers have reported what it signed before the start. Call
-    /// [`sign`](Self::sign) afterwards.
+    /// Allows the key to sign. Call it once other peers have reported what the key signed before this process
+    /// started, and call [`sign`](Self::sign) afterwards.
     pub fn release(&self) {
         self.state.lock().replica.hold(false);
         self.progress.send_modify(|_| {});
@@ -140,7 +141,8 @@ impl Agreement {
         self.state.lock().chain.tip().next_group()
     }
 
-    /// Returns whether the executed header with the digest `opener` has opened a Raft group.
+    /// Returns whether `opener` is the header digest of an executed block that introduces a configuration,
+    /// and so starts a Raft group.
     pub fn knows_group(&self, opener: &[u8]) -> bool {
         self.state.lock().chain.has_opener(opener)
     }
@@ -241,8 +243,8 @@ impl Agreement {
         self.state.lock().conflicts.get(actor).copied()
     }
 
-    /// Returns the signer file's highest block, and whether the ledger contains it. The key signs only if it
-    /// does.
+    /// Returns the highest block in the signer file, and whether the ledger contains that block. If the
+    /// ledger lacks it, the key signs nothing.
     pub fn signed(&self) -> Option<(BlockId, bool)> {
         let state = self.state.lock();
         let signed = state.replica.signer_file().signed?;
@@ -284,7 +286,8 @@ impl Agreement {
         state.chain.push(header, next);
         state.replica.on_executed(&state.chain);
         let brought = state.chain.config_at(header.height + 1);
-        // The voters of a resume must find each other before its block can become final.
+        // After a resume, put its configuration in force at once: the new voters must connect to each other
+        // before the resume block can become final.
         if brought.epoch > state.chain.config_at(header.height).epoch {
             for (from, config) in state.chain.changes(state.final_height() + 1..=header.height) {
                 self.configs.enter(from, config);
@@ -346,7 +349,7 @@ impl Agreement {
             let done = match &action {
                 Action::Sign(block) => self.vote(state, *block),
                 Action::StoreCertificate(certificate) => self.finalize(state, certificate.header.id.height),
-                // These wait for the disk, so `sign` and `join_group` do them.
+                // These actions block on the disk, so they are left to `sign` and `join_group`.
                 Action::SyncSignerFile(_) | Action::CreateGroup(_) => break,
             };
             written = written.and(done);
@@ -381,7 +384,8 @@ impl Agreement {
     fn finalize(&self, state: &State, height: u64) -> Result<(), StoreError> {
         let mut written = self.store.save_final_height(height);
         for (from, config) in state.chain.changes(state.final_height() + 1..=height) {
-            // Sync first: a signer may leave with this change, and would not send its vote again.
+            // Sync the votes first. This change may remove one of its signers, who would not send its vote
+            // again after a crash here.
             written = written.and_then(|()| self.store.sync());
             self.configs.enter(from, config);
         }
@@ -408,8 +412,8 @@ impl State {
         *known = height.min(*known);
     }
 
-    /// Counts the stored votes of `height`. Unreadable votes are skipped: the scrubber finds that damage, and
-    /// other peers have the quorum certificate.
+    /// Counts the stored votes of `height`. Unreadable votes are skipped: the background integrity check
+    /// finds that damage, and other peers have the quorum certificate.
     fn count_stored(&mut self, store: &LedgerStore, height: u64, own_key: PublicKey) {
         for (_, vote) in store.votes(height).unwrap_or_default() {
             self.count(&vote, own_key);
@@ -418,8 +422,8 @@ impl State {
 
     /// Counts a voter's signature on an executed block.
     ///
-    /// This peer's own vote is counted when it is signed, not here. An own vote above the signer file shows
-    /// that the files are an old copy.
+    /// This peer's own vote is counted when it is signed, not here. But if this peer's key has voted for a
+    /// higher block than the signer file records, then the peer runs on an old copy of its files, and halts.
     fn count(&mut self, vote: &SignedVote, own_key: PublicKey) {
         let Vote { height, header, .. } = vote.vote;
         let signed = self

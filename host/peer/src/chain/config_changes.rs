@@ -6,12 +6,12 @@ use e2l_ledger::Canonical;
 use e2l_ledger::proof::{Anchor, ConfigChange, FinalHeaderProof};
 use e2l_store::{StoreError, View};
 
-/// Size at which a reply takes no further change. Other actors decide how large a change is, and callers may
-/// have slow links.
+/// Once a reply has this many bytes, no further change is added. Other actors decide how large a change is,
+/// and callers may have slow links.
 const ANSWER_BYTES: usize = 64 << 10;
 
-/// Returns, in order, the first final changes that apply from a height above `after` or in an epoch above
-/// `epoch`. Callers ask again for the rest.
+/// Returns the final configuration changes that take effect above the height `after`, or in an epoch above
+/// `epoch`, oldest first. If they do not fit into one reply, callers ask again for the rest.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -35,7 +35,7 @@ pub fn config_changes(chain: &Chain, after: u64, epoch: u64) -> Result<Vec<Confi
 /// Builds the proof of the configuration change that the final block in `finality` makes.
 ///
 /// # Errors
-/// A resume certifies the block, and the resume's block cannot be read.
+/// The change is final through a resume, and the resume's block cannot be read.
 pub fn change_of(
     anchor: &Anchor,
     view: &View,

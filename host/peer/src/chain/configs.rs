@@ -7,10 +7,10 @@ use e2l_store::{StoreError, View};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// The configuration in force, and the trusted configuration.
+/// The configuration in force, and the trusted configuration: the newest one that is known to be final.
 ///
-/// They differ while this peer lags: a change can be proven to it before it has executed the change. It then
-/// orders by the older configuration, and authenticates members by the newer.
+/// The two differ if this peer lags, and has received the proof of a change that it has not executed yet. The
+/// peer then orders blocks under the older configuration, and authenticates members under the newer one.
 pub struct Configs {
     anchor: Arc<Anchor>,
     next: watch::Sender<Arc<InForce>>,
@@ -32,7 +32,7 @@ impl Configs {
         &self.anchor
     }
 
-    /// Returns the configuration in force: that of the height after the final one.
+    /// Returns the configuration in force, which applies to the block after the newest final one.
     pub(super) fn next(&self) -> Arc<InForce> {
         self.next.borrow().clone()
     }
@@ -45,8 +45,8 @@ impl Configs {
     /// Puts `config` in force, because the block that introduces it is final here or is a resume. `from` is
     /// the height after that block.
     pub fn enter(&self, from: u64, config: &Arc<InForce>) {
-        // A resume's base may introduce a configuration that becomes final only after the resume has replaced
-        // it.
+        // If a resume's base introduces a configuration, the base may become final only after the resume's
+        // own configuration is in force. Do not go back to the earlier epoch then.
         if config.epoch < self.next().epoch {
             return;
         }
@@ -66,7 +66,7 @@ impl Configs {
         self.trusted.subscribe()
     }
 
-    /// Updates the trusted configuration. Call it after adding a change to the anchor.
+    /// Updates the trusted configuration. Call it after adding a change to the [`Anchor`].
     pub fn on_proven(&self) {
         self.trusted.send_if_modified(|known| {
             let newest = self.anchor.newest();
@@ -77,8 +77,8 @@ impl Configs {
     }
 }
 
-/// A peer that lags trusts the newest proven configuration. Otherwise it could not reach the others to catch
-/// up.
+/// A peer that lags trusts the newest proven configuration. Otherwise it could not connect to the other peers
+/// to catch up.
 impl Trust for Configs {
     fn config(&self) -> Arc<InForce> {
         self.trusted()
@@ -101,7 +101,7 @@ pub fn load_configs(anchor: &Anchor, view: &View) -> Result<(), StoreError> {
             .try_into()
             .map_err(|_| corrupt("its key names no height".to_owned()))?;
         let from = u64::from_be_bytes(from);
-        // A damaged header is repaired later, like any block.
+        // Skip this check if the header is damaged. The header is repaired later, like any block.
         if let Ok(Some(header)) = view.header(from.saturating_sub(1))
             && header.config_root != known.root()
         {

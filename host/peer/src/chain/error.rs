@@ -1,4 +1,4 @@
-//! The errors of appending blocks and of reading senders' heads.
+//! The errors of appending a block, and of reading a sender's head (the record of its last executed batch).
 
 use e2l_execution::ExecutionError;
 use e2l_ledger::DecodeError;
@@ -35,7 +35,7 @@ impl From<HeadError> for ChainError {
     }
 }
 
-/// Why a sender's head cannot be read.
+/// Why a sender's head, the record of its last executed batch, cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum HeadError {
     /// The store failed.

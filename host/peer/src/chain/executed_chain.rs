@@ -68,14 +68,16 @@ impl ExecutedChain {
                 .ok_or_else(|| StoreError::missing_block(height))
         };
         let mut periods = versions.iter().map(|version| {
-            // A damaged header is repaired later. Until then, take its digest from its child.
+            // If this header is damaged, it is repaired later. Until then, take its digest from the next
+            // header.
             let opener = header(version.from.saturating_sub(1)).map(|header| header.digest());
             let opener = opener.or_else(|_| header(version.from.max(1)).map(|child| child.previous))?;
             Ok::<_, StoreError>(Period::new(version.from, version.config.clone(), opener))
         });
         let genesis = periods.next().ok_or_else(|| StoreError::missing_block(0))??;
         let later = periods.collect::<Result<_, _>>()?;
-        // The key signs these blocks again, so each must be an ancestor of the tip.
+        // This peer will sign the blocks from the final height upwards again, so check that each is an
+        // ancestor of the tip.
         let (mut recent, mut digest) = (VecDeque::new(), tip.header_digest);
         let mut last_final = (BlockId { height: 0, digest }, digest);
         for height in (store.final_height().min(tip.height)..=tip.height).rev() {
@@ -194,7 +196,8 @@ impl ExecutedChain {
         let (period, next) = (self.signing_period(id.height), self.period_at(id.height + 1));
         let opened = Some(next).filter(|next| next.group.opened_by.height == id.height);
         e2l_core::Header {
-            // A group keeps its id, also if its opener's stored header is damaged or repaired.
+            // If the block starts a Raft group, use the id that the group has recorded. A group's id must not
+            // change when the stored header is damaged or repaired.
             id: opened.map_or(id, |next| next.group.opened_by),
             parent,
             group: period.group,

@@ -29,8 +29,8 @@ pub struct BlockExecutor {
     tip: Header,
     /// The configuration of the next height.
     config: Arc<InForce>,
-    /// Whether the executor's state is ahead of the store, after a result was discarded. No further block is
-    /// executed.
+    /// Whether a block was executed but not stored, so that the executor's state is ahead of the store. No
+    /// further block is executed then.
     is_spoiled: bool,
 }
 
@@ -94,7 +94,8 @@ impl BlockExecutor {
             return Err(ChainError::Stopped);
         }
         let checked = self.chain.engine.check(&self.config);
-        // The release with the required execution engine can take over only after this peer stops.
+        // If the network requires another execution engine, stop: only then can the `e2l-peer` program with
+        // that engine take over.
         Ok(checked.inspect_err(|error| self.chain.process.shutdown.request(error.to_string()))?)
     }
 
@@ -149,7 +150,8 @@ impl BlockExecutor {
         self.write(execution)
     }
 
-    /// Checks a block proposal that did not come through Raft. `admitted` is the agreement's verdict on it.
+    /// Checks a block proposal that did not come through Raft. `admitted` is the result of asking the
+    /// agreement rules whether the block may be executed now.
     fn check_foreign(
         &self,
         proposal: &SignedProposal,

@@ -32,8 +32,8 @@ impl ExecutorThread {
         })
     }
 
-    /// Executes a fetched block. Only one block is queued at a time, so cancelled fetches cannot pile blocks
-    /// up.
+    /// Executes a fetched block. Only one block is queued at a time, so that blocks of cancelled fetches
+    /// cannot pile up.
     ///
     /// # Errors
     /// [`ChainError::Stopped`], or those of [`BlockExecutor::import`].

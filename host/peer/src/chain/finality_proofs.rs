@@ -33,7 +33,7 @@ pub enum NoProof {
     DamagedLog {
         /// Name of the log.
         log: String,
-        /// State key of the log's head.
+        /// State key of the record that summarizes the log.
         key: StateKey,
         /// The check that has failed.
         why: String,
@@ -73,7 +73,7 @@ pub enum NoProof {
         /// The check that has failed.
         why: String,
     },
-    /// A sender's head cannot be read.
+    /// The record of a sender's last batch cannot be read.
     #[error(transparent)]
     Head(#[from] HeadError),
     /// A record does not match the transaction that it points to.
@@ -153,7 +153,9 @@ pub fn stored_proof(
     let (mut header, mut descendants) = (read(height)?, Vec::new());
     for certified in height..=view.height().min(height.saturating_add(WINDOW)) {
         if certified > height {
-            // Only a resume can prove a block across the window's limit or across a configuration change.
+            // A later block's quorum certificate proves `height` only if the two are less than `WINDOW`
+            // blocks apart, with no configuration change in between. The certificate of a resume is the
+            // exception.
             let below: &Header = descendants.last().unwrap_or(&header);
             let is_in_reach = certified - height < WINDOW && below.next_config_root == below.config_root;
             if !is_in_reach && !anchor.resumes_at(certified) {

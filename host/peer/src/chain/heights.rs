@@ -33,8 +33,8 @@ pub struct Finalized {
     pub at: Arc<Executed>,
 }
 
-/// The snapshots from the recent final heights up to the newest executed one. They are kept together so that
-/// a repair can renew them all.
+/// The snapshots from the recent final heights up to the newest executed one. They are kept in one place, so
+/// that all of them can be refreshed after a repair.
 pub struct Heights {
     store: LedgerStore,
     newest: RwLock<Executed>,
@@ -146,8 +146,9 @@ impl Heights {
         past.iter().find(|at| at.header.height == height).cloned()
     }
 
-    /// Renews the newest snapshot after a repair, which existing views do not see. Older snapshots cannot be
-    /// renewed: they are dropped now or with the next block.
+    /// Takes the newest snapshot again after a repair, because existing snapshots do not show the repaired
+    /// data. Snapshots of older heights cannot be taken again, so they are dropped, either now or with the
+    /// next block.
     pub fn renew_views(&self) {
         self.past.lock().clear();
         let view = Arc::new(self.store.view());

@@ -85,7 +85,8 @@ pub struct Chain {
 }
 
 impl Chain {
-    /// Loads the chain from `store`. `signer` is the signing key, its signer file, and the Raft log's group.
+    /// Loads the chain from `store`. `signer` is the signing key, its signer file, and the Raft group that
+    /// the Raft log belongs to.
     ///
     /// # Errors
     /// The store cannot be read.
@@ -101,7 +102,8 @@ impl Chain {
         let view = Arc::new(store.view());
         let executed = Anchor::checked(genesis);
         load_configs(&executed, &view)?;
-        // The voters of a resume must find each other before its block can become final.
+        // If the newest block is a resume, put its configuration in force at once: the new voters must
+        // connect to each other before that block can become final.
         let in_force = if executed.resumes_at(tip.height) {
             tip.height
         } else {
@@ -127,7 +129,7 @@ impl Chain {
         Ok(Arc::new(chain))
     }
 
-    /// Returns the configuration in force: that of the height after the final one.
+    /// Returns the configuration in force, which applies to the block after the newest final one.
     pub fn config(&self) -> Arc<InForce> {
         self.configs.next()
     }
@@ -172,8 +174,9 @@ impl Chain {
     /// # Errors
     /// `candidate` is not this peer's, or the configuration does not trust its certificate.
     pub fn take_identity(&self, candidate: Identity) -> Result<bool, String> {
-        // If the others already refuse the current certificate, this peer cannot fetch blocks. So it must not
-        // wait until it has executed the configuration change.
+        // Usually the candidate is checked against the configuration in force. But if a newer configuration
+        // refuses the current certificate, this peer cannot fetch the blocks that lead to it. So use that
+        // newer configuration then.
         let proven = self.configs.trusted();
         let is_refused = self
             .me
@@ -235,7 +238,8 @@ impl Chain {
         Ok(decode_head(record)?)
     }
 
-    /// Returns how much of their shared quota the members with `sender`'s actor and role have used.
+    /// Returns how much of `sender`'s quota is used. All members with the same actor and role share one
+    /// quota.
     ///
     /// # Errors
     /// The store cannot be read, or the record is corrupt.
@@ -254,8 +258,8 @@ impl Chain {
         Ok(der.and_then(|der| Certificate::parse(&der).ok()))
     }
 
-    /// Signs the executed blocks as far as the signing rule allows, and raises an alarm if the key cannot
-    /// sign. Blocks on the disk.
+    /// Signs the executed blocks as far as the signer file allows, and raises an alarm if the key cannot
+    /// sign. Does blocking disk I/O.
     ///
     /// # Errors
     /// The signer file cannot be written. The peer must stop.
@@ -322,7 +326,7 @@ impl Chain {
     }
 }
 
-/// Reads a sender's head from its state record.
+/// Decodes a sender's head, the record of its last executed batch, from the state.
 ///
 /// # Errors
 /// The record is not a sender head.

@@ -5,7 +5,7 @@ use e2l_ledger::{Canonical, SignedVote};
 use std::collections::VecDeque;
 use tokio::sync::watch;
 
-/// Most votes that are kept. A peer that has missed more fetches quorum certificates.
+/// Most votes that are kept. Another peer that has missed more votes fetches quorum certificates instead.
 pub const MAX_OUTBOX_VOTES: usize = 512;
 
 /// The canonical encodings of the votes, by ascending height.

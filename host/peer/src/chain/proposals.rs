@@ -51,8 +51,8 @@ fn is_of_peer(chain: &Chain, certificate: &Certificate) -> bool {
         .any(|version| certificate.check_issued(&version.config).is_ok())
 }
 
-/// Returns the Raft log position that a block proposal was signed for. If the signer is not a peer at that
-/// height, the leader's id is 0, which no node has.
+/// Returns the Raft log position that a block proposal was signed for. If the signer is not a peer at the
+/// proposal's height, the returned leader id is 0, which no Raft node has.
 pub fn ordered_at(anchor: &Anchor, proposal: &ProposalHeader) -> OrderedAt {
     let config = anchor.config_at(proposal.height);
     OrderedAt {

@@ -1,14 +1,15 @@
 //! Checks that the certificate of a fetched block's leader was on the ledger at that block's height.
 //!
 //! No digest covers a leader's signature, so a leader can sign its old block again with a later certificate.
-//! A peer that repaired its ledger with that copy would fail audits, and nobody could restore from it.
+//! If a peer repaired its ledger with the re-signed block, that ledger would fail audits, and no other peer
+//! could restore from it.
 
 use super::Chain;
 use e2l_ledger::{Certificate, Digest, SignedProposal};
 use e2l_store::StoreError;
 
-/// Checks the leader's certificate in a block proposal that the actor `sender` has sent for an already
-/// executed height.
+/// Checks the leader's certificate in a block proposal for an already executed height. `sender` is the actor
+/// whose peer has sent the proposal.
 ///
 /// # Errors
 /// No block up to that height carries the certificate. Or an earlier block cannot be read, and `sender` is
@@ -21,8 +22,8 @@ pub async fn check_signer_was_known(
     if proposal.brought_signer().is_some() {
         return Ok(());
     }
-    // Usually the block directly below has the same signer. Only a forged copy makes this search reach the
-    // genesis.
+    // Usually the previous block has the same signer. The search reaches the genesis only if the proposal is
+    // forged.
     for height in (1..proposal.header.height).rev() {
         match has_certificate(chain, height, &proposal.signature.certificate) {
             Ok(true) => return Ok(()),

@@ -6,10 +6,10 @@ use super::finality_proofs::{NoProof, final_header};
 use e2l_ledger::{Digest, Domain, Header, SigningKey};
 use e2l_store::{LedgerStore, StoreError};
 
-/// Stores a signed receipt for the block that this peer writes next.
+/// Signs the header of the block that this peer writes next, and stores the signature. This *tip receipt*
+/// never leaves this peer, and is unrelated to a transaction's receipt.
 ///
-/// A vote cannot serve this purpose: it is signed after the block is written, and not every peer votes. The
-/// receipt never leaves this peer.
+/// A vote cannot serve this purpose: a vote is signed after the block is written, and not every peer votes.
 ///
 /// # Errors
 /// The store cannot be written.
@@ -17,19 +17,20 @@ pub fn sign_receipt(store: &LedgerStore, key: &SigningKey, header: &Header) -> R
     store.save_tip_receipt(header.height, &key.sign(&receipt_digest(header)))
 }
 
-/// Returns the digest that a receipt signs. No protocol message is signed in this hash domain.
+/// Returns the digest that a tip receipt signs. No protocol message is signed in this hash domain.
 fn receipt_digest(header: &Header) -> Digest {
     Domain::Value.hash(&[b"tip receipt 1".as_slice(), header.digest().as_bytes()].concat())
 }
 
-/// Returns why the newest header cannot be trusted, or `None` if it has a receipt or a finality proof.
+/// Returns why the newest header cannot be trusted, or `None` if it has a tip receipt or a finality proof.
 ///
 /// # Errors
 /// The store cannot be read.
 pub fn tip_fault(chain: &Chain) -> Result<Option<String>, StoreError> {
     let header = chain.newest().header;
-    // A new key that starts from a backup has signed no receipt. Its peer serves nothing until it has the
-    // block that admits the key, which commits to this header.
+    // If a peer with a new key starts from a backup, that key has signed no tip receipt. Skipping the check
+    // is safe: the peer serves nothing until it has the block that adds its key, and that block commits to
+    // this header.
     let (config, key) = (chain.config(), chain.agreement.key().public_key());
     let is_admitted = config
         .peer_of(chain.me.member())

@@ -102,8 +102,8 @@ pub fn verified_block(
 /// See [`BlockReadError`].
 pub fn verified_proof(chain: &Chain, height: u64) -> Result<FinalHeaderProof, BlockReadError> {
     let damaged = |why: String| BlockReadError::Damaged { height, why };
-    // Read the final height first, because the block may become final after the search for its proof has
-    // failed.
+    // Read the final height before searching for the proof. Otherwise a block that becomes final just after a
+    // failed search would look damaged.
     let is_final = height <= chain.agreement.final_height();
     final_header(chain, height).map_err(|error| match error {
         NoProof::NotEndorsed(_) if is_final => {
@@ -140,7 +140,8 @@ pub fn is_valid_vote(chain: &Chain, height: u64, actor: &str, vote: &SignedVote)
             .voter_with(&vote.key)
             .is_some_and(|voter| voter.name == actor)
     };
-    // A vote that arrived before its block was checked against an earlier configuration.
+    // If a vote arrived before its block, it was checked against an earlier configuration. So accept the
+    // actor's key from any configuration.
     let is_actors = has_key(&chain.anchor.signers_at(height))
         || chain
             .anchor
@@ -150,8 +151,8 @@ pub fn is_valid_vote(chain: &Chain, height: u64, actor: &str, vote: &SignedVote)
     (vote.vote.network, vote.vote.height) == (chain.network, height) && is_actors && vote.is_authentic()
 }
 
-/// Verifies the leader's signature on a block, which no Merkle root covers. Returns the fault, if any. The
-/// leader's certificate must be on the ledger from its first block proposal on.
+/// Verifies the leader's signature on a block, because no Merkle root covers that signature. Returns the
+/// fault, if any. A leader's first block proposal must have put its certificate on the ledger.
 ///
 /// # Errors
 /// The store cannot be read.

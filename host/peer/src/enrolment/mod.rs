@@ -25,7 +25,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Days for which a collector's certificate is valid. The collector renews it halfway.
+/// Days for which a collector's certificate is valid. The collector renews it after half of that time.
 const CERTIFICATE_DAYS: i64 = 365;
 
 /// The enrolment tokens and the enrolment authority. All methods block, except those of [`Trust`].
@@ -36,7 +36,8 @@ pub struct Enrolment {
     file: PathBuf,
     /// The content of `file`.
     register: RwLock<Register>,
-    /// Held while the file is written, so that handshakes need not wait for the disk.
+    /// Held while the file is written. It is separate from the lock on `register`, so that TLS handshakes
+    /// need not wait for the disk.
     writing: Mutex<()>,
 }
 
@@ -95,7 +96,8 @@ impl Enrolment {
     /// Issues a certificate for `key`, with the name in `caller`. `caller` is a token's certificate, or a
     /// trusted certificate that is to be renewed.
     ///
-    /// `previous` can prove that the key has had this name before, which a restored peer has forgotten.
+    /// A restored peer may have forgotten which key has which name. The collector's `previous` certificate
+    /// can then prove that `key` already had this name.
     ///
     /// # Errors
     /// The caller may not have that certificate, or this peer cannot issue it.
@@ -150,8 +152,8 @@ impl Enrolment {
         })
     }
 
-    /// Returns whether `caller` may be renewed. Certificates of the actor's main authority may not, because
-    /// their issuer chose their expiry.
+    /// Returns whether the certificate `caller` may be renewed. Only those from an enrolment authority may:
+    /// if the actor's main authority issued a certificate, its expiry was chosen deliberately.
     fn may_renew(&self, caller: &Certificate, config: &InForce) -> bool {
         self.is_own_collector(caller.member())
             && caller.check(config, self.chain.process.now_nano()).is_ok()

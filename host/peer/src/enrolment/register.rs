@@ -157,8 +157,8 @@ impl Register {
     /// Binds a name to a key, which costs one use of the token. Repeating the request with the same key is
     /// free, in case a reply was lost.
     ///
-    /// A name stays with its key; otherwise any host with a cluster's token could take over another host's
-    /// history. Only a token for exactly that name can bind it to a new key.
+    /// A name stays bound to its key. Otherwise, if many hosts share a token, any of them could take over
+    /// another host's history. Only a token made for exactly that name can bind the name to a new key.
     pub fn enrol(&mut self, request: &Request<'_>) -> Result<(), Refusal> {
         let name = request.name.to_owned();
         let token = self.tokens.get_mut(&request.token).ok_or(Refusal::NotEnrolled)?;

@@ -8,8 +8,9 @@ use parking_lot::Mutex;
 
 /// Most pieces of evidence against one member. One is enough to act on, and a liar must not fill the disk.
 const MAX_PER_MEMBER: usize = 16;
-/// Most pieces of evidence against the members of one actor in one role. An actor can create any number of
-/// members. Roles count separately, or an actor's collectors could crowd out the evidence against its peer.
+/// Most pieces of evidence against the members of one actor in one role. This limit is needed because an
+/// actor can create any number of members. It is per role, so that evidence against an actor's collectors
+/// cannot crowd out evidence against its peer.
 const MAX_PER_ACTOR: usize = 128;
 /// Most pieces of evidence that an alarm describes.
 const NAMED: usize = 3;
@@ -72,8 +73,8 @@ impl EvidenceBook {
         })
     }
 
-    /// Adds `piece` if it is new and within the bounds, after `keep` has stored it. Returns whether it was
-    /// added.
+    /// If `piece` is new and within the bounds, stores it with `keep` and then adds it. Returns whether it
+    /// was added.
     ///
     /// # Errors
     /// Those of `keep`.

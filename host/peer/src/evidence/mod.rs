@@ -53,8 +53,8 @@ impl EvidencePool {
 /// Compares a vote with its signer's earlier votes, in the store or in `heard`, and keeps a contradiction as
 /// evidence. No other vote may be stored between this call and storing this vote.
 ///
-/// Returns whether to store the vote: it must be new, and either match this peer's chain or be among its
-/// key's first two at that height.
+/// Returns whether to store the vote. A vote is stored if it is new, and either matches this peer's chain or
+/// is one of the first two that its key has signed at that height.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -65,7 +65,8 @@ pub fn check_vote(
 ) -> Result<bool, StoreError> {
     let chain = &evidence_pool.chain;
     let Vote { height, header, .. } = vote.vote;
-    // Honest peers vote for rising heights, so the store is usually not read.
+    // An honest peer votes in ascending order of height, so there is usually no earlier vote to read from the
+    // store.
     let stored = match chain.store.newest_vote_height(actor) {
         Some(newest) if newest >= height => chain.store.votes(height)?,
         _ => Vec::new(),
@@ -75,7 +76,8 @@ pub fn check_vote(
     if rivals.iter().any(|other| other.vote == vote.vote) {
         return Ok(false);
     }
-    // The earlier votes may come from a thief of the key. They must not crowd out the true vote.
+    // If the key was stolen, the earlier votes may be the thief's. So a vote that matches this peer's chain
+    // is stored even beyond the limit.
     if rivals.len() >= MAX_STATEMENTS {
         return Ok(chain.header_at(height) == Some(header));
     }
@@ -119,7 +121,8 @@ pub fn signed_batch((batch, certificate): (&SignedBatch, &Certificate)) -> Signe
     }
 }
 
-/// Keeps `batch` as evidence, together with the batch of the same number that `block` has executed.
+/// Keeps two conflicting batches as evidence: `batch`, and the batch with the same number that `block` has
+/// executed.
 ///
 /// # Errors
 /// The store cannot be read or written.
@@ -195,19 +198,20 @@ pub fn check_proposals(
 /// The store cannot be written.
 pub fn receive(evidence_pool: &EvidencePool, pieces: &[Bytes]) -> Result<(), StoreError> {
     let pieces = pieces.iter().take(MAX_PASSED_ON);
-    // Peers repeat all their evidence after each start.
+    // A peer resends all its evidence after each start, so skip known pieces without verifying them.
     let new = pieces.filter(|piece| !evidence_pool.book.has(piece));
     let mut decoded = new.filter_map(|piece| Evidence::decode(piece).ok());
     decoded.try_for_each(|evidence| convict(evidence_pool, &evidence))
 }
 
-/// Returns whether `evidence` against a peer uses a key that was already retired at the newest sealed block.
-/// Nobody guards a retired key, so it must not convict its former holder.
+/// Returns whether `evidence` against a peer uses a key that was no longer in use at the newest sealed block.
+/// Nobody guards such a retired key, so its signatures must not count against its former holder.
 fn has_retired_key(chain: &Chain, evidence: &Evidence, guilty: &Member) -> bool {
     let settled = chain.agreement.sealed_height();
     let mut configs = chain.anchor.versions();
     configs.drain(..configs.partition_point(|version| version.from <= settled + 1) - 1);
-    // An actor cannot take back what it has signed by leaving.
+    // If the actor has left the network, the evidence still counts. Otherwise it could escape blame by
+    // leaving.
     if configs
         .first()
         .is_some_and(|first| first.config.actor(&guilty.actor).is_none())
@@ -220,7 +224,8 @@ fn has_retired_key(chain: &Chain, evidence: &Evidence, guilty: &Member) -> bool 
             peer.is_none_or(|(_, peer)| peer.signing_key != lower.key)
         }),
         Evidence::Proposals(one, other) => {
-            // Expiry is judged by a block's time, so that a wrong clock hides nothing.
+            // Check expiry against the sealed block's time, so that a wrong local clock cannot suppress
+            // evidence.
             let header = chain.newest().view.header(settled).ok().flatten();
             let time_nano = header.map_or(i64::MIN, |header| header.time_nano);
             let mut signers = [one, other]

@@ -56,8 +56,8 @@ impl RawEnvelope {
         usize::try_from(claimed).unwrap_or(usize::MAX).max(bytes.len())
     }
 
-    /// Returns the size limit for `sender`'s role, in bytes. Packing makes incompressible data slightly
-    /// larger.
+    /// Returns the size limit for the role `sender`, in bytes. The limit for packed envelopes is slightly
+    /// higher, because compression enlarges incompressible data.
     fn limit(&self, sender: Role) -> u64 {
         let limit = match sender {
             // A governance proposal carries WebAssembly components.
@@ -157,7 +157,8 @@ fn check_code_unless_recorded(
     header: &BatchHeader,
     config: &NetworkConfig,
 ) -> Result<(), Refusal> {
-    // The leader checks against the block time, which can be ahead of the clocks.
+    // The leader checks against the block's time, which can be ahead of the wall clock. So use the later of
+    // the two.
     let time_nano = chain.process.now_nano().max(chain.newest().header.time_nano);
     let Err(refused) = check_code(header, config, time_nano) else {
         return Ok(());
@@ -201,8 +202,8 @@ pub fn add_to_pool(intake: &Intake, pooled: Pooled) -> Result<Admission, Refusal
     taken.unwrap_or_else(|error: HeadError| Err(unreadable(&error)))
 }
 
-/// Returns whether `envelope` is a request that was already ordered. Replaying it would fill the ledger in
-/// its sender's name.
+/// Returns whether `envelope` is a request that was already ordered. If it were accepted again, anyone could
+/// fill the ledger in its sender's name by replaying it.
 pub fn is_request_on_ledger(chain: &Chain, envelope: &Envelope) -> bool {
     let Envelope::Request(request) = envelope else {
         return false;
@@ -262,7 +263,7 @@ fn unreadable(error: &HeadError) -> Refusal {
     )
 }
 
-/// Keeps a batch as evidence, together with the different batch of the same number in the pool.
+/// Keeps two conflicting batches as evidence: `pooled`, and the batch with the same number in the pool.
 fn report_rival(intake: &Intake, pooled: &Pooled) -> Result<(), StoreError> {
     let Envelope::Batch(batch) = &*pooled.envelope else {
         return Ok(());

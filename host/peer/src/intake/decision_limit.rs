@@ -1,8 +1,8 @@
-//! Lets an actor approve and reject governance proposals after a stolen admin key has used up its quota and
-//! its reserve.
+//! Rate-limits *decisions* (approvals and rejections of governance proposals) that exceed an actor's quota.
 //!
-//! Blocks accept one more quota than a peer usually admits. A peer spends that margin slowly, and separately
-//! for each key, so the thief cannot use it up.
+//! A thief with an admin key can use up the actor's quota and its reserve, but the actor must still be able
+//! to decide. Execution accepts one quota's worth more than peers usually admit. A peer admits decisions from
+//! that margin slowly, and separately for each key, so the thief cannot use the margin up.
 
 use e2l_ledger::Digest;
 use parking_lot::Mutex;
@@ -10,8 +10,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Each key may submit one decision per interval. Even the smallest quota refills by several decisions in
-/// this time.
+/// Each key may submit one decision per interval. In this time, even the smallest quota refills enough for
+/// several decisions.
 const INTERVAL: Duration = Duration::from_secs(10);
 
 /// The digest and the time of each key's decision within the last [`INTERVAL`].

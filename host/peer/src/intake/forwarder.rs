@@ -1,6 +1,7 @@
 //! Forwards the pool's envelopes to the leader in order, and again when the leader changes.
 //!
-//! If this peer hears no leader, it uses the leader that the other peers report, which it may still reach.
+//! If this peer gets no Raft messages from a leader, it may still be able to call the leader. So it then
+//! forwards to the leader that the other peers report.
 
 use super::Intake;
 use super::admission::QUOTA_RETRY_MS;
@@ -19,29 +20,31 @@ use tokio::time::Instant;
 
 /// Most bytes in one message. A single larger envelope is still sent.
 const MAX_BYTES: usize = 4 << 20;
-/// Smallest size limit of a message, in bytes. It is reached on slow links.
+/// The size limit of a message shrinks on slow links, but not below this many bytes.
 const SLOW_LINE_BYTES: usize = 128 << 10;
-/// A message that takes longer makes the next one smaller.
+/// If sending a message takes longer than this, the next message is made smaller.
 const SLOW_MESSAGE: Duration = Duration::from_secs(2);
 /// Pause after the leader has not accepted all envelopes.
 const PAUSE: Duration = Duration::from_millis(20);
-/// How long the leader may lack a batch's predecessor before the batch is refused. It may still be executing
-/// the predecessor.
+/// If the leader reports that a batch's predecessor is missing, the batch is retried for this long before it
+/// is refused. The leader may still be executing the predecessor.
 const GAP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Milliseconds after which a sender may retry an envelope that only the leader refuses.
+/// If this peer has admitted an envelope but the leader refuses it, the sender is told to retry after this
+/// many milliseconds.
 const RETRY_MS: u64 = 1000;
 
-/// How often a peer that hears no leader checks which leader the other peers report.
+/// How often to check which leader the other peers report, while Raft knows no leader here.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Envelopes that still wait after this time are forwarded again. The leader may have dropped them, and no
-/// block would show that.
+/// Envelopes that still wait after this time are forwarded again, because the leader may have dropped them
+/// without telling this peer.
 const RESEND_AFTER: Duration = Duration::from_secs(25);
 
 /// Numbers the rounds of forwarding. In each new round, all waiting envelopes are sent again.
 ///
-/// A new leader starts a round even within the same term, in which case one of the two leaders lies.
+/// A change of leader starts a new round even if the Raft term stays the same. (One of the two leaders is
+/// then lying.)
 #[derive(Debug, Default)]
 struct ForwardingRounds {
     number: u64,
@@ -63,8 +66,8 @@ impl ForwardingRounds {
     }
 }
 
-/// Returns the term and Raft id of the leader. A peer that hears no leader, such as a non-voter, uses the one
-/// that the other peers report.
+/// Returns the term and Raft id of the leader. If Raft knows no leader here, as on a non-voter, returns the
+/// leader that the other peers report.
 fn leader(peers: &Peers, leadership: &Leadership) -> Option<(u64, u64)> {
     let named = || reported_leader(peers, Instant::now()).map(|named| (named.term, named.raft_id));
     leadership
@@ -107,8 +110,8 @@ pub async fn forward(intake: Arc<Intake>, peers: Arc<Peers>, mut leadership: wat
         });
         if let Some((link, round, waiting)) = to {
             let (began, sent) = (Instant::now(), waiting.iter().map(Pooled::size).sum());
-            // Large messages have long timeouts, so switch to a new leader at once instead of waiting for a
-            // lost one.
+            // A large message has a long timeout. If the leader changes meanwhile, abandon the call instead
+            // of waiting for that timeout.
             tokio::select! {
                 taken = forward_some(&intake, &link, round, waiting, &mut gaps) => if !taken {
                     tokio::time::sleep(PAUSE).await;
@@ -129,13 +132,14 @@ pub async fn forward(intake: Arc<Intake>, peers: Arc<Peers>, mut leadership: wat
 /// Returns the size limit of the next message, from the last message's limit, size and duration. Sizes are in
 /// bytes.
 ///
-/// A new batch waits for the message in flight. One actor can fill every message, so no message should take
-/// long.
+/// A new batch must wait until the current message is sent, and one busy actor can fill every message. So the
+/// limit is chosen to keep each message short in time.
 fn next_room(room: usize, sent: usize, took: Duration) -> usize {
     let fits =
         (sent as u128 * SLOW_MESSAGE.as_millis() / took.as_millis().max(1)).min(MAX_BYTES as u128) as usize;
     let next = if sent > room {
-        // That was one oversized envelope. The other actors get the same size in their turn.
+        // The last message was a single envelope above the limit. To be fair, allow the other actors as many
+        // bytes in the next one.
         sent
     } else if took > SLOW_MESSAGE {
         fits
@@ -184,8 +188,8 @@ async fn forward_some(
                 gaps.remove(sender);
                 intake.pool.forwarded(&pooled.envelope.source(), round);
             }
-            // Drop an envelope over its quota: it would fill every message to the leader, and crowd out
-            // others.
+            // The sender's actor is over its quota. Drop the envelope: if it stayed, it would be resent in
+            // every message to the leader, and crowd out other envelopes.
             Reason::Busy if outcome.retry_after_ms >= QUOTA_RETRY_MS => {
                 let refused = Refusal {
                     retry_after_ms: QUOTA_RETRY_MS,

@@ -90,13 +90,13 @@ impl BlockListener for Intake {
     fn on_executed(&self, block: &Block) {
         let left = self.pool.executed(block, heads_after(block));
         let refused = block.outcomes().filter(|outcome| outcome.refused);
-        // This list includes the refused envelope: the block does not answer callers that sent it with
-        // another signature.
+        // This list includes the refused envelope itself. A caller may have sent that envelope with a
+        // different signature, and the block does not answer such a caller.
         let chained: Vec<_> = refused
             .flat_map(|outcome| self.pool.drop_envelope(outcome.envelope))
             .collect();
         self.waiters.executed(block);
-        // Callers whose batches are in the block already have their answer, so this does not reach them.
+        // Callers whose batches are in the block have just been answered, so they do not get this refusal.
         let why = "it does not follow its sender's last batch on the ledger any more: send it again";
         let dropped = refusal(Reason::Unavailable, why);
         for batch in chained.iter().chain(&left.batches) {

@@ -1,7 +1,8 @@
 //! Drops envelopes that have become invalid in the pool, and forgets callers that have hung up.
 //!
-//! A block would refuse such envelopes, and charge their bytes to the leader's quota. An actor could use up
-//! that quota, for example with certificates that expire soon.
+//! A block would refuse such envelopes, and charge their bytes to the leader's quota. If they were not
+//! dropped, an actor could use up the leader's quota, for example by signing with certificates that expire
+//! soon.
 
 use super::Intake;
 use super::forwarder::refuse;
@@ -15,17 +16,20 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use tokio::sync::watch;
 
-/// A leader stops proposing an actor's batches when its quota is exceeded by 1/96, which refills in 15
-/// minutes. Unexecuted blocks are not counted. Execution allows twice the quota. With only that limit, one
-/// collector could lock out its actor's other collectors for a day.
+/// A leader stops proposing an actor's batches once the actor is 1/96 over its quota, an excess that refills
+/// in 15 minutes. Blocks that are not executed yet do not count.
+///
+/// Execution itself allows twice the quota. If that were the only limit, one collector could overdraw so far
+/// that the actor's other collectors are locked out for a day.
 const OVERDRAFT_DIVISOR: u64 = 96;
 
 /// Cleans up every second until the process ends. Every peer forgets callers that have hung up. Followers
-/// also drop envelopes whose certificate is no longer valid, because no block tells them what the leader has
+/// also drop envelopes whose certificate is no longer valid, because they never learn what the leader has
 /// dropped.
 ///
-/// A leader instead checks envelopes when it selects them. It must not drop what it has proposed: the sender
-/// could then submit other batches with the same numbers, and the leader would pay for their refusal.
+/// A leader instead checks envelopes when it selects them for a block. If it dropped a batch that it has
+/// already proposed, the sender could submit another batch with the same number. That batch would be refused,
+/// at the cost of the leader's quota.
 pub async fn drop_expired(intake: Arc<Intake>, leadership: watch::Receiver<Leadership>) {
     loop {
         intake.process.tick().await;
@@ -57,8 +61,8 @@ pub async fn drop_expired(intake: Arc<Intake>, leadership: watch::Receiver<Leade
     }
 }
 
-/// Drops from `cut` and from the pool the envelopes that a block at `time_nano` would refuse, and the same
-/// collectors' later batches.
+/// Filters `cut`, the envelopes selected for a block proposal. Drops those that a block at `time_nano` would
+/// refuse, and their senders' later batches. They are also removed from the pool.
 pub fn without_stale(intake: &Intake, mut cut: Vec<Pooled>, time_nano: i64) -> Vec<Pooled> {
     let (mut interrupted, mut quotas) = (HashSet::new(), Quotas::default());
     cut.retain(|pooled| {
@@ -91,8 +95,8 @@ fn check_again(chain: &Chain, pooled: &Pooled, time_nano: i64) -> Result<(), Str
     Ok(())
 }
 
-/// The quota that the envelopes of one block proposal will use. Fuel and writes are not known yet, and
-/// governance decisions are not charged for them.
+/// Estimates how much quota the envelopes of one block proposal will use. Fuel and writes are left out: they
+/// are not known before execution, and governance decisions are not charged for them.
 #[derive(Default)]
 struct Quotas {
     used: HashMap<StateKey, QuotaUse>,
@@ -105,7 +109,7 @@ impl Quotas {
     fn charge(&mut self, chain: &Chain, pooled: &Pooled, time_nano: i64) -> Result<(), String> {
         let (sender, quota) = (pooled.envelope.sender(), chain.config().limits.actor_daily_bytes);
         let key = StateKey::quota(sender);
-        // If the quota cannot be read, execution decides.
+        // If the quota cannot be read, keep the envelope and leave the check to execution.
         let Some(mut used) = self
             .used
             .get(&key)
@@ -145,7 +149,8 @@ fn has_ended(certificate: &Certificate, config: &InForce, time_nano: i64) -> boo
         || config.actor(&certificate.member().actor).is_none()
 }
 
-/// Refuses an envelope with a retryable reason. When the sender retries, admission gives it the exact reason.
+/// Refuses an envelope with a reason that asks its sender to retry. The admission check of that retry then
+/// reports the exact reason.
 fn send_back(intake: &Intake, pooled: &Pooled, why: &str) {
     let why = format!("it has become invalid while it waited: {why}");
     refuse(intake, pooled, &refusal(Reason::Unavailable, why));

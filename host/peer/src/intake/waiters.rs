@@ -49,8 +49,8 @@ impl Waiters {
         receiver
     }
 
-    /// Forgets callers that have hung up, or whose envelope was not admitted. Call it regularly: nothing else
-    /// may ever remove them.
+    /// Forgets callers that have hung up, or whose envelope was not admitted. Call it regularly, or their
+    /// entries may stay forever.
     pub fn forget_gone(&self) {
         let mut inner = self.inner.lock();
         inner
@@ -78,7 +78,8 @@ impl Waiters {
         }
     }
 
-    /// Records the answers from an executed block. Its callers now wait for finality.
+    /// Records the answers from an executed block. The callers whose envelopes are in the block now wait for
+    /// it to become final.
     pub fn executed(&self, block: &Block) {
         let mut inner = self.inner.lock();
         if inner.pending.is_empty() {
@@ -122,8 +123,10 @@ fn keep_present<T>(waiting: &mut Vec<T>, sender: impl Fn(&T) -> &oneshot::Sender
     !waiting.is_empty()
 }
 
-/// Splits `waiting` into the callers that `envelope`'s outcome answers, and those that keep waiting. A leader
-/// may order a forgery in an honest sender's name, whose refusal must not answer for the genuine envelope.
+/// Splits `waiting` into the callers that `envelope`'s outcome answers, and those that keep waiting.
+///
+/// A leader may order a forged envelope in an honest sender's name. The forgery is refused, but the caller
+/// that sent the genuine envelope must keep waiting.
 fn split_answered(
     waiting: Vec<Waiter>,
     envelope: &Envelope,
@@ -163,9 +166,9 @@ pub fn answers(block: &Block) -> Vec<(&Envelope, Answer)> {
         let (envelope, results) = (outcome.envelope, outcome.results);
         if let (true, Some(result)) = (outcome.refused, results.first()) {
             let message = String::from_utf8_lossy(&result.output).into_owned();
-            // A leader can cause this refusal by omitting the certificate or backdating the block, and can
-            // still order the envelope later. So the sender must retry. If its certificate really is bad,
-            // admission then says so.
+            // A leader can provoke `BadCreatorSignature` by omitting the certificate or backdating the block,
+            // and can still order the envelope later. So tell the sender to retry. If its certificate really
+            // is bad, the admission check of the retry says so.
             let reason = match result.code {
                 ValidationCode::BadCreatorSignature => Reason::Unavailable,
                 code => reason_of(code),

@@ -1,7 +1,8 @@
 //! A backup of a running peer: a RocksDB checkpoint of its ledger, with the genesis and the components that
 //! the genesis names.
 //!
-//! A backup has no key, Raft log or signer file. So it can only seed a new peer, and never start the old one.
+//! A backup has no key, Raft log or signer file. So it can give a new peer its first blocks, but cannot bring
+//! the old peer back.
 
 use crate::base::{PeerOptions, data_dir};
 use crate::chain::Chain;
@@ -75,7 +76,7 @@ impl Backups {
         }
         files.extend(files_in(&checkpoint.directory.join("ledger"), "data/ledger")?);
         let pieces = stream::iter(files).flat_map(move |(name, path)| {
-            // The stream owns the checkpoint.
+            // Move the checkpoint into the stream, so that its directory exists until the stream is dropped.
             let _ = &checkpoint;
             pieces_of(path).map_ok(move |piece| BackupReply {
                 path: name.clone(),

@@ -76,7 +76,7 @@ pub enum Damaged {
     Block(u64),
     /// The index entries of the intact block at this height.
     Index(u64),
-    /// The references of a contract's log, by the state key of its head.
+    /// The entries of a contract's log, which refer to values in blocks. The log is named by its state key.
     Log(StateKey),
     /// An incident, a piece of evidence or another local record, by its full name.
     Record(String),

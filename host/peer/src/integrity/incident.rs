@@ -20,7 +20,7 @@ pub struct Incident {
     pub found_by: String,
     /// The check that failed first.
     pub why: String,
-    /// How many damaged records were quarantined for inspection.
+    /// How many damaged records were quarantined, that is, kept aside for inspection.
     pub quarantined: usize,
     /// The actors whose peers supplied the intact data, or `nobody` if it is lost. `None` until the repair.
     pub repaired_from: Option<String>,

@@ -1,6 +1,7 @@
-//! Groups related damage into one incident: adjacent blocks, or several logs at the same time.
+//! Groups related damage into one incident: adjacent blocks, or several contract logs that are damaged at the
+//! same time.
 //!
-//! So a lost column family becomes one incident, and not one per block.
+//! So the loss of a RocksDB column family becomes one incident, and not one per block.
 
 use super::damage::{Damage, Damaged};
 use super::incident::Incident;
@@ -13,7 +14,7 @@ use std::mem::{Discriminant, discriminant};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a repaired incident can still absorb related damage.
+/// How long related damage is still added to an incident that is already repaired.
 const GROUPING_TIME: Duration = Duration::from_secs(10);
 
 /// The incidents that may still grow.
@@ -34,8 +35,8 @@ impl IncidentLog {
         saved
     }
 
-    /// Records that `what` is repaired from the actor `from`, and how many more records were quarantined. The
-    /// last repair clears the alarm.
+    /// Records that `what` is repaired with data from the actor `from`, and how many more records were
+    /// quarantined. Clears the alarm if no damage is left.
     ///
     /// # Errors
     /// The record cannot be written.
@@ -149,8 +150,8 @@ impl IncidentGroup {
         }
     }
 
-    /// Returns whether `what` belongs to this incident: it must be of the same kind, and a block must be
-    /// adjacent.
+    /// Returns whether `what` belongs to this incident. It must be the same kind of damage and, if it has a
+    /// height, lie within or next to the incident's heights.
     fn takes(&self, what: &Damaged) -> bool {
         let height = what.height();
         let (first, last) = (self.incident.height, self.incident.last_height);

@@ -1,8 +1,8 @@
 //! Checks right after a start that the transaction index is complete.
 //!
-//! A removed index entry looks like a transaction that never existed. So this peer answers "no such
-//! transaction" only after it has looked up the transactions of all blocks. The scrubber does the same and
-//! more, but far more slowly.
+//! If an index entry was removed, its transaction seems never to have existed. So this peer answers "no such
+//! transaction" only after it has looked up the transactions of all blocks. The scrubber (the background
+//! integrity check) also does this, but far more slowly.
 
 use super::Integrity;
 use super::damage::{Damaged, Fault, check_index_entries};
@@ -19,8 +19,8 @@ const REST: u32 = 3;
 /// Pause before a block with a damaged index is checked again, while it is being repaired.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Checks the index entries of all current blocks, and reports damage for repair. Later blocks are written
-/// together with their entries.
+/// Checks the index entries of all blocks that exist now, and reports damage for repair. Later blocks need no
+/// check, because they are written together with their entries.
 pub async fn check_index(integrity: Arc<Integrity>) {
     let (mut next, last) = (1, integrity.chain.newest().header.height);
     let begun = Instant::now();
@@ -66,8 +66,8 @@ fn check_some(chain: &Chain, heights: RangeInclusive<u64>) -> (u64, Option<Fault
     (after, None)
 }
 
-/// Checks one block's index entries. The block itself is vouched for by the headers above it, up to the
-/// newest, which was verified at the start.
+/// Checks one block's index entries. The block itself is not verified: the chain of headers links it to the
+/// newest header, which was verified at the start.
 fn check(chain: &Chain, height: u64) -> Result<(), Fault> {
     let block = chain.store.view().block(height);
     match block.map_err(|error| Fault::of(&error, Damaged::Block(height)))? {

@@ -1,9 +1,9 @@
-//! Fetches the references of a damaged contract log from another peer.
+//! Fetches a damaged contract log from another peer. A log's entries are *references* to values in blocks.
 //!
-//! Only the root of the whole log shows whether that peer lies. So the log is fetched twice. The first time,
-//! each page is hashed and dropped. The pages are kept only the second time, so a liar cannot fill the memory
-//! with false ones. It can still send true values in place of references to them, which takes as much memory
-//! as the log's values.
+//! The other peer may lie, and only the Merkle root of the whole log reveals that. So the log is fetched
+//! twice. The first time, each page is hashed and dropped. Pages are kept only the second time, so a liar
+//! cannot fill the memory with false pages. It can still send the true values instead of references to them,
+//! which takes as much memory as the log's values.
 
 use crate::sync::Link;
 use e2l_ledger::{LogHead, StateKey};
@@ -12,8 +12,8 @@ use e2l_store::View;
 /// References in one request. An honest peer sends exactly this many, unless its log ends.
 const PAGE: u32 = 16 * 1024;
 
-/// Fetches the references of all entries that `view` commits to. Hashing takes long, so do not run this on a
-/// tokio worker.
+/// Fetches the references of all entries that `log` has in `view`. Hashing takes long, so do not run this on
+/// a tokio worker.
 ///
 /// # Errors
 /// The other peer fails, or sends another log.
@@ -28,8 +28,8 @@ pub async fn fetch_references(link: &Link, view: &View, log: &StateKey) -> Resul
     read_twice(&committed, |before| pages.after(before)).await
 }
 
-/// Reads a log that must end with the head `committed`. `page_after` fetches the page after a head, which is
-/// never empty, and computes the head after that page.
+/// Reads a log twice, and checks that it matches `committed`. A [`LogHead`] summarizes the entries so far.
+/// `page_after` takes a head, and returns the next page (never empty) and the head after that page.
 async fn read_twice<T, F>(committed: &LogHead, page_after: impl Fn(LogHead) -> F) -> Result<Vec<T>, String>
 where
     F: Future<Output = Result<(Vec<T>, LogHead), String>>,
@@ -76,8 +76,8 @@ impl Pages<'_> {
         let mut head = before;
         match self.view.append_references(&mut head, &page) {
             Ok(true) => {
-                // Hashing may stop early. The rest is fetched again, so the work ends soon after a liar has
-                // gone.
+                // Hashing may have covered only part of the page. Drop the rest and fetch it again, so that
+                // no long work remains if a lying peer disconnects.
                 page.truncate((head.length - from) as usize);
                 Ok((page, head))
             }

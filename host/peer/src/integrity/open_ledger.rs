@@ -19,8 +19,8 @@ use e2l_store::{
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Most steps of the state check at a start: enough for about 150,000 keys, in half a second. Damage found
-/// now is repaired without a second start. The scrubber checks a larger state.
+/// Most steps of the state check at a start: enough for about 150,000 keys, in half a second. Damage that is
+/// found this early is repaired without a restart. A larger state is checked later, in the background.
 const STEPS_AT_START: usize = 100;
 
 /// Suffix of the directory names of ledgers that were set aside.
@@ -132,7 +132,8 @@ impl LedgerOpener<'_> {
     fn try_open(&self, log: &RaftLog) -> Result<OpenLedger, ExecutionError> {
         let dir = self.options.data_dir.join(data_dir::LEDGER);
         let store = LedgerStore::open(&dir, &self.options.store())?;
-        // A crash or a full disk may have ended the last start between creating the ledger and marking it.
+        // The ledger may be empty without being marked for a restore, if a crash or a full disk ended the
+        // last start between these two steps. Mark it now.
         let has_run_before = log.group()?.is_some() || !list_set_aside(&aside(self.options))?.is_empty();
         if store.genesis().is_err() && store.restoring()?.is_none() && has_run_before {
             store.set_restoring(Some("it is empty, and this peer has run before"))?;
@@ -176,7 +177,8 @@ impl OpenLedger {
     /// Marks the ledger for a restore if it is an older copy, and compiles the active contracts.
     fn prepared(mut self) -> Result<Self> {
         self.restore_if_older()?;
-        // Another release is about to take over. This one may be unable to compile the contracts.
+        // If the network requires another execution engine, another `e2l-peer` program is about to take over.
+        // Skip compiling, because this program may be unable to compile the contracts.
         let config = self.chain.agreement.executed_config();
         if config.engine != *self.chain.engine.profile() {
             return Ok(self);
@@ -212,7 +214,7 @@ fn open_log(dir: &Path) -> Result<RaftLog> {
     }
     match RaftLog::open(dir) {
         Err(error) if error.is_damage() => Err(anyhow!(error).context(damaged)),
-        // Raft appends no entry before it has stored a vote.
+        // Raft stores its election vote before it appends any entry. So entries without a vote mean damage.
         Ok(log) if log.last_index().is_some() && log.vote()?.is_none() => {
             Err(anyhow!("its vote is missing").context(damaged))
         }

@@ -1,7 +1,7 @@
 //! Repairs damaged records.
 //!
-//! A damaged record is quarantined. Its intact version is fetched from another peer or rebuilt from intact
-//! records, then verified and written. An incident records the repair.
+//! A damaged record is quarantined, that is, kept aside for inspection. Its intact version is fetched from
+//! another peer or rebuilt from intact records, then verified and written. An incident records the repair.
 
 use super::damage::{Damage, Damaged};
 use super::incident_log::IncidentLog;
@@ -51,8 +51,9 @@ impl Repairer {
             tokio::spawn(async move {
                 let repaired = this.repair(&damage).await;
                 match repaired {
-                    // Damaged database files can only be replaced by a restore. A corrupt record, such as a
-                    // neighbouring block's, is repaired under its own report.
+                    // If the database's files are damaged, only a restore helps. If the repair has merely met
+                    // another corrupt record, such as a neighbouring block's, that record is repaired when it
+                    // is reported itself.
                     Err(error @ StoreError::Read { .. }) if error.is_damage() => {
                         this.peers.chain.must_restore(&error.to_string());
                     }
@@ -80,7 +81,8 @@ impl Repairer {
     async fn repair_block(&self, height: u64, damage: &Damage) -> Result<(), StoreError> {
         let chain = &self.peers.chain;
         match check_block(chain, height) {
-            // Several readers may have found the same damage, and the first report has already repaired it.
+            // The block is intact again: several readers have reported the same damage, and it was repaired
+            // after the first report.
             Ok(_) => return Ok(()),
             // A read failure does not prove damage, so the block stays as it is.
             Err(BlockReadError::Unproven(NoProof::Store(error))) if !error.is_damage() => return Err(error),
@@ -173,7 +175,8 @@ impl Repairer {
         // Remove the wrong entry even if no block has the transaction.
         let mut kept = store.set_index_entry_aside(id, case)?;
         if let Some(block) = block {
-            // Use another quarantine name: the block's own repair may already have rewritten the entry above.
+            // Use a second quarantine name. A concurrent repair of the block may have rewritten the entry
+            // that was just set aside, which would then be quarantined twice.
             kept += store.quarantine_indexes(&block, &format!("{case}-block"))?;
             store.rewrite_indexes(&block)?;
         }
@@ -205,8 +208,8 @@ impl Repairer {
         }
         self.incidents.opened(chain, damage, 0)?;
         loop {
-            // A log reads its values from blocks. If a block was the real damage, its own repair fixes the
-            // log.
+            // A log's values are read from blocks. If the real damage was in a block, then repairing that
+            // block has fixed the log too.
             if chain.store.view().check_log(key).is_ok() {
                 let me = &chain.me.member().actor;
                 return self.incidents.closed(chain, &damage.what, me, 0);
@@ -216,13 +219,15 @@ impl Repairer {
                 match off_workers(fetch_references(&link, &view, key)).await {
                     Ok(references) => {
                         if block_in_place(|| chain.store.rewrite_log(&view, key, &references))? {
-                            // The old view still sees the damaged records.
+                            // Quarantine from `view`, which was taken before the rewrite and still has the
+                            // damaged records.
                             let kept =
                                 chain
                                     .store
                                     .quarantine_log(&view, key, &quarantine_name(chain, damage))?;
                             chain.heights.renew_views();
-                            // As for blocks, damaged database files need a restore.
+                            // If the log still cannot be read, the database's files are damaged, and a
+                            // restore is needed.
                             if let Err(error @ StoreError::Read { .. }) = chain.store.view().check_log(key) {
                                 return Err(error);
                             }

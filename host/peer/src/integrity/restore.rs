@@ -1,5 +1,5 @@
-//! Restores a ledger from the other peers, by executing their final blocks from the genesis or from where a
-//! rolled-back ledger ends.
+//! Restores a ledger by executing the other peers' final blocks. It starts from the genesis or, if the ledger
+//! was replaced by an older copy, from the end of that copy.
 
 use super::incident::Incident;
 use crate::chain::Chain;
@@ -11,20 +11,22 @@ use std::time::Duration;
 
 /// Pause before the others are asked again.
 const PAUSE: Duration = Duration::from_millis(500);
-/// Rounds between two log messages that say that this peer is still waiting.
+/// Rounds of fetching between two log messages that say that this peer is still waiting.
 const ROUNDS_BETWEEN_NOTES: u64 = 20;
 
-/// Fetches blocks from all voters until one of them has no more, and the Raft log continues the ledger.
+/// Fetches blocks from all voters until this peer has caught up with one of them, and there is no gap between
+/// the ledger and the Raft log.
 ///
-/// There is no timeout: without the others there is nothing to serve. One voter is enough, because the rest
-/// may be restoring too, and then do not answer.
+/// There is no timeout, because without the other peers this peer has nothing to serve. One voter is enough,
+/// because the rest may be restoring too, and then do not answer.
 ///
 /// # Errors
 /// This peer's own store or execution engine failed.
 pub async fn restore(peers: &Arc<Peers>, log: &RaftLog, why: String) -> Result<()> {
     let (found_nano, mut round) = (peers.process.now_nano(), 0_u64);
     let sources = loop {
-        // Read the claimed heights before fetching, because on a busy ledger they rise all the time.
+        // Read the heights that the other peers claim before fetching. On a busy ledger they rise all the
+        // time, so this peer would never reach the latest ones.
         let mut claims = peers.claimed_heights();
         fetch_new(peers).await?;
         let height = peers.chain.newest().header.height;

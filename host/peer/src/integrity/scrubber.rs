@@ -20,7 +20,7 @@ const KEYS: usize = 256;
 const PERCENT_AT_START: f64 = 25.0;
 /// Extra sleep of a scrubber that has used up its time budget, so that it wakes less often.
 const SLACK: Duration = Duration::from_secs(5);
-/// Longest pause after a pass that found damage or could not read something.
+/// Longest pause after a pass over the ledger that found damage or could not read something.
 const AGAIN: Duration = Duration::from_secs(10);
 
 /// The scrubber's progress.
@@ -28,7 +28,7 @@ const AGAIN: Duration = Duration::from_secs(10);
 pub struct ScrubProgress {
     /// The height that was checked last.
     height: AtomicU64,
-    /// When the last clean pass ended, in nanoseconds since the Unix epoch; 0 for never.
+    /// When the last pass without a fault ended, in nanoseconds since the Unix epoch; 0 for never.
     last_pass: AtomicI64,
     /// Whether the transaction index has been found complete since the start.
     index_complete: AtomicBool,
@@ -40,7 +40,7 @@ impl ScrubProgress {
         self.height.load(Ordering::Relaxed)
     }
 
-    /// Returns when the last clean pass ended, in nanoseconds since the Unix epoch; 0 for never.
+    /// Returns when the last pass without a fault ended, in nanoseconds since the Unix epoch; 0 for never.
     pub fn last_pass_nano(&self) -> i64 {
         self.last_pass.load(Ordering::Relaxed)
     }
@@ -66,8 +66,8 @@ pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
         return;
     }
     integrity.process.spawn(check_index(integrity.clone()));
-    // Check the state soon: the files may have been edited while the peer was stopped, and no read detects a
-    // removed key.
+    // Check the state soon, because the files may have been edited while the peer was stopped. An ordinary
+    // read would not notice that a key was removed.
     if Scrubber::new(integrity.clone(), PERCENT_AT_START)
         .state()
         .await
@@ -81,7 +81,7 @@ pub async fn scrub(integrity: Arc<Integrity>, options: ScrubOptions) {
         let Ok(clean) = scrubber.pass().await else {
             return;
         };
-        // After damage, check again soon, when it should be repaired.
+        // If damage was found, check again soon: it should be repaired by then.
         tokio::time::sleep(if clean { rest } else { rest.min(AGAIN) }).await;
     }
 }
@@ -101,8 +101,8 @@ struct Scrubber {
     integrity: Arc<Integrity>,
     /// The share of a core that the scrubber may take: above 0, at most 1.
     share: f64,
-    /// Most seconds of work without a pause: one at the default share. So a small ledger is checked right
-    /// after the start.
+    /// Most seconds of work without a pause. At the default share this is one second, so a small ledger is
+    /// checked right after the start.
     burst: f64,
     /// The token bucket: seconds of work that are left, and when that was computed.
     credit: (f64, Instant),
@@ -129,7 +129,8 @@ impl Scrubber {
         let done = self.integrity.process.blocking(move || work(&chain)).await;
         let (credit, since) = self.credit;
         let earned = credit + since.elapsed().as_secs_f64() * self.share;
-        // A stalled disk or a frozen process must not put the scrubber to sleep for days.
+        // Cap the debt. Otherwise, work that was slowed by a stalled disk or a frozen process would put the
+        // scrubber to sleep for days.
         let credit = (earned.min(self.burst) - begun.elapsed().as_secs_f64()).max(-self.burst);
         self.credit = (credit, Instant::now());
         if let Ok(debt) = Duration::try_from_secs_f64(-credit / self.share) {
@@ -159,7 +160,8 @@ impl Scrubber {
     async fn walk(&mut self) -> Result<bool, Stopped> {
         // Check the state first: its damage leads to a restore, which repairs everything else too.
         let mut clean = self.state().await?;
-        // Later blocks belong to the next pass. They may come faster than they are checked.
+        // Leave blocks that become final from now on to the next pass, because they may arrive faster than
+        // they are checked.
         let last = self.integrity.chain.agreement.final_height();
         for height in 1..=last {
             if let Err(fault) = self.work(move |chain| scrub_block(chain, height)).await? {
@@ -169,7 +171,8 @@ impl Scrubber {
         }
         // A pass over an empty ledger does not count as clean.
         clean &= last > 0;
-        // Logs read their values from blocks, so a damaged block would be taken for a damaged log too.
+        // Check the contracts' logs only if the blocks are intact. A log's values are read from blocks, so a
+        // damaged block would make the log look damaged too.
         clean = clean && self.logs().await?;
         clean &= self.records().await?;
         Ok(clean)

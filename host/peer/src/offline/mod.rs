@@ -1,7 +1,7 @@
 //! Tools that work on a ledger without a running peer. `e2l peer audit` starts each in a process of its own.
 //!
-//! [`read_ledger`] writes a stopped peer's blocks and findings to standard output. [`replay`] re-executes
-//! blocks from standard input.
+//! [`read_ledger`] writes a stopped peer's blocks, and any damage that it finds, to standard output.
+//! [`replay`] re-executes blocks from standard input.
 
 mod reader;
 mod replayer;

@@ -24,7 +24,8 @@ pub enum OfflineError {
         /// Height of the newest block.
         last: u64,
     },
-    /// A block gives other results here, but was executed with another engine profile.
+    /// Replaying a block gives different results, but that proves nothing: the network executed the block
+    /// with a different engine profile.
     #[error(
         "block {height} and those above were not replayed: it needs the engine {engine}. Use the release that has it, or leave out --replay. \
          To execute a ledger of several engines, let a peer join that has all `releases`"
@@ -131,8 +132,9 @@ impl Reader {
                 if height == view.height() {
                     continue;
                 }
-                // The audit stays undecided. A lying leader can leave many unfinal blocks in an honest
-                // ledger. A forged ledger looks the same if an intruder has lowered the saved final height.
+                // The block is not final, which proves neither honesty nor forgery. A lying leader can leave
+                // many such blocks in an honest ledger. But a forged ledger looks the same, if the intruder
+                // has lowered the saved final height.
                 if height > self.store.final_height() {
                     pipe.flush()?;
                     return Err(Stop::Failed(OfflineError::NotFinal {

@@ -67,7 +67,8 @@ pub struct LedgerApplication {
     group: Group,
     /// The configuration of all blocks that the group orders.
     config: Arc<InForce>,
-    /// The latest block time that this peer has accepted. It stays acceptable if the clock is set back.
+    /// The latest block time that this peer has accepted. Times up to this one stay acceptable even if the
+    /// clock is set back.
     latest_nano: Mutex<i64>,
     budgets: ProposalBudgets,
 }
@@ -86,22 +87,24 @@ impl LedgerApplication {
 
     /// Validates one block proposal that `leader` wants to append.
     fn validate_entry(&self, leader: u64, entry: &Incoming<'_>) -> Result<(), Objection> {
-        // This comes first, because it is cheap. A follower that lags is sent many proposals that must wait.
+        // Check the height first, because that is cheap, and a follower that lags is sent many proposals that
+        // it cannot accept yet.
         let packed = PackedProposal::decode(entry.payload).map_err(|error| error.to_string())?;
         check_lookahead(&packed, self.ordering.peers.chain.newest().header.height)
             .map_err(retry_when_applied)?;
         check_not_backdated(&self.ordering.peers, leader, &packed)?;
         match self.check_content(leader, entry) {
-            // The leader may have accepted this inherited entry before it could check it, and cannot drop it
-            // now. Refusing it would end every term of that leader. The executor checks all rules again,
-            // except for the time.
+            // The entry is from an earlier term. The leader may have accepted it before it could check it,
+            // and cannot drop it now. If followers refused it, that leader would lose every term that it
+            // wins. So check only the time here: the executor checks all other rules again.
             Err(_) if entry.is_inherited => self.check_time(leader, &packed.header)?,
             checked => checked?,
         }
         self.check_room(leader, entry, &packed)
     }
 
-    /// Charges an entry to the leader's budget, if it fits.
+    /// Charges an entry to the leader's budget in [`ProposalBudgets`], or refuses it if the budget is used
+    /// up.
     fn check_room(
         &self,
         leader: u64,
@@ -143,8 +146,8 @@ impl LedgerApplication {
         }
         let certificate =
             leader_certificate(&self.ordering.peers.chain, proposal).map_err(|error| error.to_string())?;
-        // A peer that lags may not know the leader's certificate yet. The executor checks it again, against
-        // the ledger's state, before the proposal becomes a block.
+        // A peer that lags may not know the leader's certificate yet. The executor checks the certificate
+        // again, against the ledger's state, before the proposal becomes a block.
         let certificate = certificate
             .ok_or_else(|| retry_when_applied("its signer's certificate is not known here".to_owned()))?;
         let ordering = &self.ordering;
@@ -196,8 +199,9 @@ impl LedgerApplication {
         Err(VoidProposal::Empty.to_string())
     }
 
-    /// Refuses a block proposal for the next height if its leader has used up its quota: the proposal would
-    /// be void, and only grow the log. For later heights the executor checks this.
+    /// Refuses a block proposal for the next height if its leader has used up its quota. Such a proposal
+    /// could not become a block, and would only grow the Raft log. For later heights the executor checks
+    /// this.
     fn check_quota(&self, proposal: &SignedProposal) -> Result<(), String> {
         let chain = &self.ordering.peers.chain;
         let header = &proposal.header;
@@ -258,8 +262,9 @@ impl Application for LedgerApplication {
         if let Some(finalized) = chain.finalized() {
             return Some(point_of(&finalized.at)).filter(|point| point.height > 0);
         }
-        // After a start there is no final snapshot until the newest block is final. That may need the
-        // endorsement of a follower, which may first need this snapshot point.
+        // After a start, `finalized` is `None` until the newest block is final. That may need the endorsement
+        // of a follower, which may first need this snapshot point to catch up. So build the point from the
+        // stored final height.
         let height = chain.agreement.final_height();
         let proposal = chain.newest().view.proposal_statement(height).ok()??;
         Some(SnapshotPoint {

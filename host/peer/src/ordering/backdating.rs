@@ -1,10 +1,13 @@
 //! Detects a leader that puts new batches into a block with an old time. Readers select blocks by time, and
 //! would miss those events.
 //!
-//! An old time alone proves nothing, because a follower that lags is sent old blocks. A newer batch alone
-//! proves nothing either, because its collector's clock may be ahead. An honest proposal can even have both,
-//! and refusing it can stop ordering. So a small difference only raises an alarm. This check depends on
-//! clocks: it is not a rule of the ledger, and fetched final blocks skip it.
+//! An old block time alone proves nothing, because a follower that lags is sent old blocks. A batch that is
+//! newer than its block proves nothing either, because the collector's clock may be ahead. Even an honest
+//! proposal can show both signs, and refusing it could stop ordering. So a small difference only raises an
+//! alarm.
+//!
+//! This check depends on clocks. It is therefore not a rule of the ledger, and is skipped for fetched final
+//! blocks.
 
 use super::block_time::TimeError;
 use crate::base::Cause;
@@ -40,8 +43,8 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
     if behind_nano(header.time_nano, batches(), i64::MAX) <= REFUSED_NANO {
         return Ok(());
     }
-    // Check the signature before the clock. Otherwise this peer could accept a forged header that names it as
-    // the signer. The other peers would blame it when it passes that header on.
+    // Check the signature before the clock. Otherwise this peer could accept a forged header that names this
+    // peer as its signer, and would be blamed when it passes that header on.
     let certificate =
         check_signed(chain, &proposal.clone().without_envelopes()).map_err(TimeError::SignerUnknown)?;
     let (behind, signer) = (
@@ -51,7 +54,7 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
     if behind <= REFUSED_NANO
         || is_void_for_good(chain, header, &certificate)
         || header.time_nano <= peers.clocks.accepted_nano()
-        // If another actor relays the proposal, either it or the signer is honest and has checked the time.
+        // If the sender is not the signer, we assume that one of the two is honest and has checked the time.
         || config.actor_of_raft_id(sender).is_some_and(|(actor, _)| actor.name != *signer)
         || is_executed_elsewhere(peers, header)
     {
@@ -64,8 +67,8 @@ pub fn check_not_backdated(peers: &Peers, sender: u64, proposal: &PackedProposal
     Err(TimeError::Refused(describe(header, behind)))
 }
 
-/// Raises the alarm if a block proposal that is being executed looks backdated. The alarm keeps naming the
-/// leader's first such block, which has the earliest time.
+/// Raises the alarm if a block proposal that is being executed looks backdated. If one leader backdates
+/// several blocks, the alarm keeps naming the first, which has the earliest time.
 pub fn report_backdated(peers: &Peers, proposal: &SignedProposal) {
     let batches = proposal
         .envelopes
@@ -80,8 +83,8 @@ pub fn report_backdated(peers: &Peers, proposal: &SignedProposal) {
     }
 }
 
-/// Returns whether this peer's clock is so slow that all followers would soon refuse a block proposal with
-/// this time and these envelopes.
+/// Returns whether this peer's clock is so far behind that all followers would soon refuse, as backdated, a
+/// block proposal with this time and the envelopes in `cut`.
 pub fn would_be_backdated(peers: &Peers, time_nano: i64, cut: &[Pooled]) -> bool {
     let batches = cut.iter().filter_map(|pooled| created_nano(&pooled.envelope));
     let config = peers.chain.config();
@@ -93,8 +96,8 @@ pub fn would_be_backdated(peers: &Peers, time_nano: i64, cut: &[Pooled]) -> bool
     slowest.is_some_and(|clock| behind_nano(time_nano, batches, clock) > REFUSED_NANO / 2)
 }
 
-/// Returns whether this block proposal can never become a block. A liar can sign such a proposal with an
-/// honest peer's old key, so refusing it could blame that peer.
+/// Returns whether this block proposal can never become a block. Such a proposal is not refused as backdated:
+/// a liar could have signed it with an honest peer's old key, and the refusal would blame that peer.
 fn is_void_for_good(chain: &Chain, header: &ProposalHeader, signer: &Certificate) -> bool {
     let newest = &chain.newest().header;
     header.height <= newest.height

@@ -27,7 +27,8 @@ pub enum TimeError {
 /// # Errors
 /// See [`TimeError`].
 pub fn check_time(peers: &Peers, leader: u64, time_nano: i64, reached_nano: i64) -> Result<(), TimeError> {
-    // If the clocks were set back, blocks keep the ledger's time until the clocks have caught up.
+    // Always accept a time that was accepted before. If the clocks were set back, new blocks repeat the
+    // ledger's time until the clocks have caught up.
     if time_nano <= reached_nano.max(peers.clocks.accepted_nano()) {
         return Ok(());
     }
@@ -41,8 +42,8 @@ pub fn check_time(peers: &Peers, leader: u64, time_nano: i64, reached_nano: i64)
             rfc3339(time_nano),
         )));
     }
-    // This peer's own clock may be ahead, so a majority must accept the time. The leader counts as accepting,
-    // whatever clock it reports.
+    // This peer's own clock may be ahead too, so the clocks of a majority must accept the time. The leader
+    // counts as accepting, whatever clock it reports.
     let leader = config
         .actor_of_raft_id(leader)
         .map(|(actor, _)| actor.name.as_str());
@@ -61,7 +62,8 @@ pub fn check_time(peers: &Peers, leader: u64, time_nano: i64, reached_nano: i64)
     if peers.clocks.has_just_started(now) && 2 * refusing.len() < voters {
         return Err(TimeError::ClocksUnknown);
     }
-    // A follower that reaches only its leader has to rely on its own clock.
+    // No known clock objects, but too few are known. Accept, because a follower that reaches only its leader
+    // has to rely on its own clock.
     if refusing.is_empty() {
         return Ok(());
     }
@@ -107,8 +109,8 @@ pub fn compare_clocks(peers: &Peers) {
     peers.process.alarms.raise(Cause::ClockDrift, alarm);
 }
 
-/// Raises or clears the alarm that the newest block is dated in the future. Quotas refill by block time,
-/// which stands still until then.
+/// Raises or clears the alarm that the newest block is dated in the future. Quotas refill by block time, so
+/// they do not refill until the clocks reach that date.
 pub fn check_ledger_time(chain: &Chain) {
     let newest = chain.newest().header;
     let drift = nano_of(chain.anchor.config_at(newest.height).limits.clock_drift_ms);

@@ -1,5 +1,5 @@
-//! Executes committed entries. Raft has ordered them, but a leader may lie: an entry that breaks a rule is
-//! void on every peer.
+//! Executes the entries that Raft has committed. A leader may lie, so each entry is checked first. An entry
+//! that breaks a rule is *void*: every peer skips it, and it does not become a block.
 
 use super::Ordering;
 use super::backdating::report_backdated;
@@ -11,7 +11,7 @@ use e2l_execution::VoidProposal;
 use e2l_ledger::{Canonical, InspectedProposal, PackedProposal, PackedProposalError};
 use std::sync::Arc;
 
-/// Why a committed block proposal is void.
+/// Why a committed block proposal does not become a block.
 #[derive(Debug, thiserror::Error)]
 pub enum Void {
     #[error(transparent)]
@@ -27,7 +27,7 @@ pub enum Void {
 }
 
 /// Checks that each envelope's calls match its signed header. Otherwise a leader could give each peer
-/// different calls, or have an honest sender's batch refused.
+/// different calls, or cause an honest sender's batch to be refused.
 pub fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
     match inspected.inspections.iter().all(|envelope| envelope.described) {
         true => Ok(()),
@@ -35,8 +35,8 @@ pub fn check_calls(inspected: &InspectedProposal) -> Result<(), Void> {
     }
 }
 
-/// Executes a group's committed entries, each as soon as the window allows. Never returns if the peer halts
-/// or stops first.
+/// Executes a Raft group's committed entries. An entry waits while too many earlier blocks are not final.
+/// Never returns if the peer halts or stops first.
 ///
 /// # Errors
 /// The store or the execution engine failed. The peer must stop.
@@ -60,7 +60,8 @@ pub async fn execute_committed(
     }
 }
 
-/// Executes entries until one must wait, for finality or for the next start. Returns the remaining entries.
+/// Executes entries until one must wait, either for earlier blocks to become final or because the peer is
+/// stopping. Returns the remaining entries.
 fn apply(
     ordering: &Ordering,
     executor: &mut BlockExecutor,
@@ -71,7 +72,8 @@ fn apply(
     let mut entries = entries.into_iter();
     while let Some(entry) = entries.next() {
         let is_open = match chain.agreement.may_execute(Source::Raft(group)) {
-            // A block has closed the group, so its later entries are void.
+            // An executed block has changed the configuration and so ended this Raft group. The group's later
+            // entries are skipped.
             Err(Refusal::OtherGroup) => break,
             allowed => allowed.is_ok() && !ordering.peers.process.shutdown.has_begun(),
         };
@@ -87,7 +89,8 @@ fn apply(
                 executor.execute(inspected)?;
                 continue;
             }
-            // A restored ledger is ahead of Raft, which offers its proposals again.
+            // After a restore, the ledger is ahead of Raft, so Raft delivers proposals that are already
+            // executed.
             Err(_) if is_executed(chain, bytes) => {
                 tracing::debug!(%ordered, "a committed proposal is executed already")
             }
@@ -111,7 +114,8 @@ fn judge(
     appended: OrderedAt,
 ) -> Result<Result<InspectedProposal, Void>, ChainError> {
     let limits = &executor.config().limits;
-    // Inspect again if the limits have changed since caching, because every peer must reach the same verdict.
+    // A cached inspection is used only if the limits are unchanged, because every peer must reach the same
+    // verdict.
     let inspected = match ordering.proposals.take(bytes) {
         Some(kept) if kept.limits == *limits => kept.inspected,
         _ => match inspect(&ordering.intake, bytes, limits) {

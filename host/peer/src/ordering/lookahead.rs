@@ -1,23 +1,25 @@
-//! Limits how far above its newest block a follower accepts block proposals.
+//! Limits the *lookahead*: how many heights above its newest block a follower accepts block proposals.
 //!
 //! A follower must execute every accepted proposal that gets committed, even after the leader has gone. So
-//! the more work a proposal may be, the later it is accepted. The rule depends only on the proposal and the
-//! newest height. What one peer has accepted, any other accepts at the same height, so a later leader can
-//! always replicate its log.
+//! the more work a proposal may cause, the smaller its lookahead is.
+//!
+//! The rule depends only on the proposal and on the follower's newest height. If one peer has accepted a
+//! proposal, any other peer accepts it once it reaches the same height. So a later leader can always
+//! replicate its log.
 
 use crate::chain::check_certificates;
 use e2l_ledger::{PackedEnvelope, PackedProposal, SignedHeader};
 
 /// Lookahead for the smallest proposals, in heights: as many as two full Raft messages carry.
 const MAX_LOOKAHEAD: u64 = 128;
-/// Lookahead for the largest proposals of batches, in heights.
+/// Lookahead for the largest proposals that contain only batches, in heights.
 const MIN_LOOKAHEAD: u64 = 8;
 /// Lookahead for a proposal with a request, which may take seconds to execute. An honest leader has at most
 /// three proposals in flight.
 const WITH_REQUEST: u64 = 4;
-/// Target for the lookahead times the proposal's size, in bytes.
+/// A proposal's lookahead is this many bytes divided by its size, within the bounds above.
 const WINDOW_BYTES: u64 = 16 << 20;
-/// Bytes that each call counts besides its own.
+/// Bytes that are added to a proposal's size for each call.
 const CALL_BYTES: u64 = 512;
 
 /// Checks that a follower whose newest block has height `newest` may accept `proposal` now.
@@ -35,8 +37,8 @@ pub fn check_lookahead(proposal: &PackedProposal, newest: u64) -> Result<(), Str
     Ok(())
 }
 
-/// Returns the lookahead for `proposal`, from the sizes that it claims. A proposal that understates them
-/// cannot be unpacked, and is void.
+/// Returns the lookahead for `proposal`, from the sizes that it claims. Lying does not help: a proposal that
+/// understates its sizes cannot be unpacked, and does not become a block.
 fn lookahead(proposal: &PackedProposal) -> u64 {
     let is_request = |envelope: &PackedEnvelope| matches!(envelope.statement, SignedHeader::Request(_));
     if proposal.envelopes.iter().any(is_request) {

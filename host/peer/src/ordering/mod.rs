@@ -52,8 +52,8 @@ pub struct Ordering {
     peers: Arc<Peers>,
     intake: Arc<Intake>,
     proposals: ProposalCache,
-    /// The current group and its node. Weak, because the node holds this struct; [`Groups::run`] owns the
-    /// node.
+    /// The current Raft group and its node. The reference is weak because the node holds this struct.
+    /// [`Groups::run`] owns the node.
     running: Mutex<Option<(Group, Weak<RaftNode>)>>,
     leadership: watch::Sender<Leadership>,
 }
@@ -76,8 +76,8 @@ impl Ordering {
         Some((group, raft.upgrade()?))
     }
 
-    /// Returns the status that this peer announces to the others. It names only a leader that this peer has
-    /// heard itself.
+    /// Returns the status that this peer announces to the other peers. It names a leader only if this peer's
+    /// own Raft node knows one, never from another peer's report.
     pub fn outlook(&self) -> Outlook {
         let leadership = self.leadership.borrow().clone();
         Outlook {
@@ -88,7 +88,8 @@ impl Ordering {
         }
     }
 
-    /// Subscribes to the term, role and leader. Outside a group this peer is a learner, and knows no leader.
+    /// Subscribes to the Raft term, role and leader. While this peer is in no Raft group, its role is
+    /// learner, and it knows no leader.
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.subscribe()
     }

@@ -6,13 +6,14 @@ use crate::intake::Pooled;
 use e2l_ledger::{Certificate, Digest, StateKey};
 use std::collections::{BTreeMap, HashMap};
 
-/// The certificates that the proposals in flight carry, each with the height of its proposal.
+/// The certificates in this leader's proposals that are not executed yet, each with the height of its
+/// proposal.
 #[derive(Default)]
 pub(super) struct PendingCertificates(HashMap<Digest, u64>);
 
 impl PendingCertificates {
-    /// Returns the DER certificates that the ledger will lack at `height`. If one of them is this peer's,
-    /// `mine` comes first, as followers require.
+    /// Returns the DER certificates that the proposal at `height` needs, and that the ledger will not have by
+    /// then. If any of them belongs to this peer, `mine` comes first, as followers require.
     pub fn certificates(
         &mut self,
         chain: &Chain,
@@ -33,16 +34,17 @@ impl PendingCertificates {
             .filter(is_missing)
             .map(|certificate| (certificate.digest(), certificate))
             .collect();
-        // The ledger records this peer as the key's holder only if this peer brings the certificate itself.
-        // Another leader may have brought it first.
+        // The ledger records this peer as its key's holder only if the certificate is in one of this peer's
+        // own proposals. So include it until that record exists, even if another leader has already put it on
+        // the ledger.
         let holder = StateKey::holder(&mine.key_digest(), &mine.member().actor);
         let is_noted = matches!(newest.view.get(&holder), Ok(Some(_)));
         let has_own = !is_noted
             || missing
                 .values()
                 .any(|certificate| certificate.member() == mine.member());
-        // This peer's own certificate is repeated until it is on the ledger: followers need it to check each
-        // proposal.
+        // Never mark this peer's own certificate as pending. It is repeated until it is on the ledger,
+        // because followers need it to check each proposal.
         missing.remove(&mine.digest());
         self.0.extend(missing.keys().map(|digest| (*digest, height)));
         let ordered = has_own.then_some(mine).into_iter().chain(missing.into_values());

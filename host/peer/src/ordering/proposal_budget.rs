@@ -1,8 +1,9 @@
 //! Limits the block proposals that a peer appends before it knows whether they become blocks.
 //!
-//! A malicious leader could fill the peer's Raft log with void proposals, which Raft later reads into memory
-//! all at once. So each leader has a budget of bytes. An entry is released when it is applied and it or a
-//! later entry has become a block. If no block comes, it is released after a pause.
+//! A malicious leader could fill the peer's Raft log with *void* proposals, which never become blocks. Raft
+//! would later read them into memory all at once. So each leader has a budget of bytes. An entry stops
+//! counting against the budget once Raft has applied it, and it or a later entry has become a block. If no
+//! block comes, applied entries stop counting after a pause.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -11,7 +12,7 @@ use tokio::time::Instant;
 
 /// A leader's budget for proposals of its own term, in bytes.
 const OWN_TERM_BUDGET: usize = 64 << 20;
-/// A leader's budget for proposals of earlier terms, in bytes.
+/// A leader's budget for proposals that it has inherited from earlier terms, in bytes.
 const INHERITED_BUDGET: usize = 2 * OWN_TERM_BUDGET;
 /// How long void entries go on counting once a budget is used up.
 const FULL_FOR: Duration = Duration::from_secs(20);
@@ -21,10 +22,12 @@ const FULL_FOR: Duration = Duration::from_secs(20);
 const MAX_UNPACKED: u64 = 17 << 20;
 
 /// Returns the bytes that a proposal is charged: `packed`, or the size that its envelopes claim to unpack to,
-/// whichever is more. A peer unpacks a committed entry before it finds that the entry is void.
+/// whichever is more. The unpacked size matters because a peer must unpack a committed entry to find out that
+/// it is void.
 pub fn charged_bytes(packed: usize, unpacked: impl IntoIterator<Item = u64>) -> usize {
     let unpacked = unpacked.into_iter().fold(0, u64::saturating_add);
-    // Without this cap, one inherited entry with a false claim would fit into no budget.
+    // Cap the claimed size. Otherwise an entry from an earlier term with a huge false claim would fit no
+    // budget, and could never be replicated.
     packed.max(unpacked.min(MAX_UNPACKED) as usize)
 }
 
@@ -77,7 +80,8 @@ impl ProposalBudgets {
     pub fn try_charge(&self, leader: u64, entry: Charge, progress: Progress, now: Instant) -> bool {
         let mut budgets = self.0.lock();
         let budget = budgets.entry((leader, entry.is_inherited)).or_default();
-        // Fetched blocks can be far ahead of the log.
+        // Release only entries that Raft has applied: after fetching, the newest block can be far ahead of
+        // the Raft log.
         budget.release_up_to(progress.block.min(progress.applied));
         if budget
             .full_since
@@ -86,8 +90,8 @@ impl ProposalBudgets {
         {
             budget.release_up_to(progress.applied);
         }
-        // A resent entry is charged once, at its larger size: the smaller version may not have replaced the
-        // larger in the log.
+        // If an index is sent again, charge it once, at the larger of the two sizes. The log may still hold
+        // the larger entry.
         let bytes = entry
             .bytes
             .max(budget.entries.get(&entry.index).copied().unwrap_or(0));

@@ -1,4 +1,5 @@
-//! The leader's loop: cuts block proposals from the pool, signs them and hands them to Raft, a few at a time.
+//! The leader's loop: *cuts* block proposals (selects their envelopes from the pool), signs them and hands
+//! them to Raft, a few at a time.
 
 use super::Ordering;
 use super::backdating::would_be_backdated;
@@ -25,8 +26,8 @@ use tokio::time::Instant;
 
 /// Most proposals in flight, so that one is executed while the next is replicated.
 const IN_FLIGHT: usize = 3;
-/// How long events may wait for the last block to become final, so that they share the next block. Every
-/// block costs each peer some milliseconds, whatever it holds.
+/// While the previous block is not final, events wait up to this long, so that more of them share the next
+/// block. Every block costs each peer some milliseconds, however little it holds.
 const PACE: Duration = Duration::from_millis(20);
 /// How often a leader that waits for finality checks again.
 const RECHECK: Duration = Duration::from_millis(5);
@@ -37,7 +38,7 @@ pub async fn propose(ordering: &Ordering, raft: &RaftNode, group: Group) {
     loop {
         let now = leadership.borrow_and_update().clone();
         if now.is_leader() {
-            // Everything of earlier terms must be executed here before the chain can be continued.
+            // A new leader must execute all entries of earlier terms before it can propose the next block.
             match raft.linearizable().await {
                 Ok(()) => lead(ordering, raft, group, now.term, &mut leadership, &mut signed).await,
                 Err(error) => {
@@ -53,8 +54,9 @@ pub async fn propose(ordering: &Ordering, raft: &RaftNode, group: Group) {
     }
 }
 
-/// The last block proposal that this peer signed. Two proposals of one term and height would be evidence
-/// against it. A peer leads no term twice, so the record need not outlive the group or the process.
+/// The last block proposal that this peer signed. Signing two proposals for one term and height would be
+/// evidence against this peer. A peer never leads the same term twice, so this record need not outlive the
+/// Raft group or the process.
 #[derive(Default)]
 struct LastSigned {
     term: u64,
@@ -66,8 +68,8 @@ struct Head {
     height: u64,
     proposal: Digest,
     time_nano: i64,
-    /// Whether the block may change the configuration. If so, the next proposal waits until it is executed,
-    /// because a proposal that breaks the rules of its height is void.
+    /// Whether the block may change the configuration. If so, the next proposal waits until this block is
+    /// executed, because it must follow the rules of the resulting configuration.
     decides: bool,
 }
 
@@ -81,7 +83,7 @@ impl Head {
         }
     }
 
-    /// Returns whether this peer has still to execute a block that may change the configuration.
+    /// Returns whether this block may change the configuration, and is not executed here yet.
     fn is_undecided(&self, chain: &Chain) -> bool {
         self.decides && chain.newest().header.height < self.height
     }
@@ -123,7 +125,8 @@ async fn lead(
         decides: false,
     };
     warn_of_time(&head, ordering.peers.process.now_nano());
-    // Nothing but proposals is appended for the rest of this term.
+    // For the rest of this term, Raft appends only this loop's proposals, so their log indexes can be
+    // predicted.
     let last_entry = raft.reach().last;
     let mut in_flight = FuturesUnordered::new();
     let mut changes = ordering.intake.pool.changes();
@@ -142,11 +145,11 @@ async fn lead(
         let cut = if in_flight.len() >= IN_FLIGHT || head.is_undecided(&ordering.peers.chain) {
             Cut::Wait
         } else if ordering.peers.chain.agreement.next_group() != group {
-            // A block has closed the group.
+            // An executed block has changed the configuration, so this Raft group orders no more blocks.
             Cut::Wait
         } else {
-            // A proposal with a wrong time would stay in this peer's log, and a later leader could commit it
-            // here alone.
+            // Check the time before proposing. A proposal with a wrong time would stay in this peer's log
+            // even if the followers refuse it, and a later leader could commit it on this peer alone.
             match check_time(
                 &ordering.peers,
                 ordering.peers.chain.me.raft_id().unwrap_or_default(),
@@ -208,7 +211,8 @@ async fn lead(
                     ordering.intake.pool.unpropose();
                     return;
                 }
-                // A void proposal leaves the chain where it was, and so do all that were built upon it.
+                // If a committed proposal has not become a block, then neither will the proposals that build
+                // on it. Stop proposing.
                 if ordering.peers.chain.newest().header.height < height {
                     return;
                 }
@@ -228,7 +232,7 @@ async fn lead(
 }
 
 /// Returns whether this peer has enough quota for followers to accept its proposal. If the quota cannot be
-/// read, they decide.
+/// read, returns true and leaves the check to the followers.
 fn has_quota(chain: &Chain, next: Next) -> bool {
     let quota = chain.config().limits.actor_daily_bytes;
     chain
@@ -287,7 +291,7 @@ fn cut(intake: &Intake, next: Next, in_flight: usize, head: &Head, oldest: &mut 
     }
     let full = waiting.transactions >= limit.transactions || waiting.bytes >= limit.bytes;
     let since = *oldest.get_or_insert_with(Instant::now);
-    // A preparation takes one step in each block.
+    // Do not delay a request, or a contract's preparation, which advances only one step per block.
     let is_awaited = || intake.pool.has_requests() || is_preparing(&chain.newest().view).unwrap_or(false);
     if !full && limits.block_timeout_ms > 0 && !is_awaited() {
         let due = since + Duration::from_millis(limits.block_timeout_ms);
@@ -321,8 +325,8 @@ fn without_inadmissible(intake: &Intake, height: u64, mut cut: Vec<Pooled>) -> V
     cut
 }
 
-/// Returns why a request would be refused at `height`. A refused envelope stays on the ledger, and counts
-/// against the leader's quota.
+/// Returns why a request would be refused at `height`. The leader checks this beforehand, because a refused
+/// envelope stays on the ledger and counts against the leader's quota.
 fn inadmissible(chain: &Chain, envelope: &Envelope, height: u64) -> Option<&'static str> {
     let Envelope::Request(request) = envelope else {
         return None;

@@ -1,8 +1,8 @@
 //! Checks that the other voters can reach this peer.
 //!
-//! A peer that can call out but cannot be called would win elections, and then receive none of the batches
-//! and votes for the leader. Typical causes are a firewall, or a port that differs from the configured
-//! address.
+//! A peer that can call out but cannot be called could win elections. As the leader, it would then receive
+//! none of the batches and votes that are sent to it. Typical causes are a firewall, or a port that differs
+//! from the configured address.
 
 use super::Ordering;
 use crate::base::Cause;
@@ -44,7 +44,8 @@ pub async fn watch_reachability(ordering: Arc<Ordering>) {
         if let Some((_, raft)) = ordering.running() {
             raft.reached(is_reached).await;
         }
-        // A peer that does not answer either is down, which has its own alarm.
+        // Count only peers that answer this peer's calls. A peer that neither calls nor answers is down, and
+        // there is a separate alarm for that.
         let mut one_way = others;
         one_way.retain(|actor| does_not_call(&ordering.peers, actor));
         if one_way.is_empty() {

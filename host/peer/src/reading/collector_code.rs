@@ -33,8 +33,8 @@ pub async fn collector_code(reader: &Arc<Reader>) -> Result<CollectorCode, Block
     Ok(CollectorCode { approval, definition })
 }
 
-/// Proves the approval of the change that is in force from `from_height`. A call in the block below has
-/// decided it.
+/// Proves the approval of the change that is in force from `from_height`. The deciding approval is in the
+/// block at `from_height - 1`.
 async fn approval(
     reader: &Arc<Reader>,
     from_height: u64,
@@ -58,8 +58,10 @@ async fn approval(
     approval.await.map_err(|_| ChainError::Stopped)?.map(Some)
 }
 
-/// Finds the governance proposal that has put `component` in force. It builds no proofs, because each waits
-/// for a final block, and a leader can put a thousand refused approvals beside the true one.
+/// Finds the governance proposal that has put `component` in force.
+///
+/// The candidates are read without proofs. Each proof waits for a final block, and a leader could put a
+/// thousand refused approvals into the same block as the real one.
 fn deciding_proposal(
     chain: &Chain,
     from_height: u64,

@@ -9,8 +9,8 @@ use e2l_store::{StoreError, View};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Most senders of one actor that are read. The limit is per actor, so one actor cannot hide another's
-/// collectors.
+/// Most senders of one actor that are read. The limit is per actor, so that one actor's many senders cannot
+/// crowd out another actor's collectors.
 pub const MAX_SENDERS: usize = 10_000;
 /// Keys read at a time.
 const STRIDE: usize = 1000;
@@ -47,7 +47,7 @@ pub fn collectors(chain: &Chain, at: &Executed, actor: &str) -> Result<Vec<Colle
             true => heartbeat(view, &chaincodes, &member)?,
             false => None,
         };
-        // A decoded event can take ten times as much memory.
+        // Keep the event encoded: decoded, it can take ten times as much memory.
         let newest = newest.map(|(event, time_nano)| (event.encode(), time_nano));
         *read += newest.as_ref().map_or(0, |(bytes, _)| bytes.len());
         let height = view
@@ -74,13 +74,13 @@ pub fn chaincodes(chain: &Chain) -> Vec<String> {
 /// The collectors' last batches.
 #[derive(Default)]
 pub struct Heads {
-    /// Each collector with its head, sorted by name.
+    /// Each collector with its last batch, sorted by name.
     pub collectors: Vec<(Member, SenderHead)>,
     /// The actors with more than [`MAX_SENDERS`] senders, whose further collectors are left out.
     pub cut: Vec<String>,
 }
 
-/// Reads every collector's head.
+/// Reads the record of every collector's last batch.
 ///
 /// # Errors
 /// The store cannot be read, or a record is damaged.

@@ -1,5 +1,5 @@
-//! Caches Merkle roots over runs of header digests. Without them, each ancestry proof would read every
-//! header.
+//! Caches Merkle roots over fixed-size ranges ("runs") of header digests. Without the cache, proving that one
+//! block is an ancestor of another would read every header.
 
 use e2l_ledger::proof::perfect_root;
 use e2l_ledger::{Digest, StateKey};
@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Headers under one cached root of 32 bytes.
+/// How many headers one cached root covers.
 const RUN: u64 = 1 << HEADER_RUN_LEVEL;
 
 /// The cached roots of complete runs of headers, from the genesis on. Headers below a final height never
@@ -16,8 +16,8 @@ const RUN: u64 = 1 << HEADER_RUN_LEVEL;
 #[derive(Debug, Default)]
 pub struct HeaderTree {
     runs: Mutex<Vec<Digest>>,
-    /// Whether a proof has failed. The stored roots may be damaged then, and are computed from the headers
-    /// instead.
+    /// Whether a proof has failed. If so, the roots in the store may be damaged, so roots are computed from
+    /// the headers instead.
     has_failed: AtomicBool,
 }
 

@@ -1,7 +1,7 @@
-//! Caches the subtree roots of contract logs that recent proofs have needed.
+//! Caches the Merkle subtree roots of contract logs that recent proofs have needed.
 //!
-//! The store keeps roots only at every fifth level, so the proof of one entry reads up to 31 others. Every
-//! usage query asks for the same entries of the collectors' logs.
+//! The store keeps roots only at every fifth level of the tree, so proving one entry reads up to 31 other
+//! entries. Caching pays off because every usage query asks for the same entries of the collectors' logs.
 
 use e2l_ledger::{Digest, Domain, StateKey};
 use lru::LruCache;
@@ -31,8 +31,8 @@ impl LogRoots {
         self.0.lock().get(&subtree).copied()
     }
 
-    /// Caches the roots of a proof. The proof must be verified, or a root of damaged entries would outlive
-    /// their repair.
+    /// Caches the roots of a proof. Verify the proof first: a root computed from damaged entries would stay
+    /// in the cache after their repair.
     pub fn keep(&self, log: &StateKey, roots: impl Iterator<Item = (Range<u64>, Digest)>) {
         for (positions, root) in roots {
             let subtree = subtree(log, positions);

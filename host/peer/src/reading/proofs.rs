@@ -17,8 +17,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a proven read waits for its block to become final. Clients give up after 10 s, so this is
-/// shorter: they then get the reason.
+/// How long a proven read waits for its block to become final. It is shorter than the clients' timeout of 10
+/// s, so that they get an error with the reason.
 const FINALITY_WAIT: Duration = Duration::from_secs(8);
 /// A page ends when its entries have this many bytes.
 const PAGE_BYTES: usize = 2 << 20;
@@ -68,7 +68,7 @@ pub fn prove_receipt(integrity: &Integrity, id: &Digest) -> Result<Option<Receip
     };
     let place = chain.store.view().transaction(id);
     let place = place.map_err(|error| match error {
-        // Damage that belongs to a block is reported as that block's, not as the index's.
+        // If the error names a damaged block, report that block instead of the index.
         error if error.is_damage() && error.damaged_height().is_none() => NoProof::DamagedIndex {
             id: *id,
             why: error.to_string(),
@@ -122,8 +122,8 @@ fn certificate_of(chain: &Chain, block: &Block, envelope: &Envelope) -> Result<O
 /// Proves up to `limit` entries of each of a contract's `logs`, starting at position `from`, at the newest
 /// height. Waits until that height is final.
 ///
-/// All pages together stay within the limits of one page, so later logs may be left out. The first log never
-/// is.
+/// The whole reply stays within [`PAGE_ENTRIES`] and [`PAGE_BYTES`], so later logs may be left out. The first
+/// log is always included.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -162,7 +162,7 @@ pub async fn prove_log_pages(
     made.await.map_err(|_| ChainError::Stopped)?
 }
 
-/// Proves `sender`'s head at the newest height. Waits until that height is final.
+/// Proves the record of `sender`'s last batch, at the newest height. Waits until that height is final.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -197,7 +197,7 @@ pub async fn newest_value(reader: &Reader, key: StateKey) -> Result<(Executed, O
     Ok(read.await.map_err(|_| ChainError::Stopped)??)
 }
 
-/// Returns the newest height, final or not, and `sender`'s head at that height.
+/// Returns the newest height, final or not, and the record of `sender`'s last batch at that height.
 ///
 /// # Errors
 /// See [`NoProof`].
@@ -244,7 +244,8 @@ pub async fn prove_ancestry(reader: &Arc<Reader>, ranges: Vec<Range<u64>>) -> Re
     made.await.map_err(|_| ChainError::Stopped)?
 }
 
-/// Walks down from `at`, and returns the first header whose digest is not the parent digest in its child.
+/// Walks down from `at`, and returns the first header whose digest differs from the parent digest in the
+/// header above it.
 fn broken_header(at: &Executed) -> Result<Option<NoProof>, StoreError> {
     let mut named = at.header.previous;
     for height in (1..at.header.height).rev() {
@@ -294,7 +295,7 @@ impl Page {
         }
         let key = self.key.clone();
         let failed = |error: StoreError| match error {
-            // Damage that belongs to a block is reported as that block's, not as the log's.
+            // If the error names a damaged block, report that block instead of the log.
             error if error.is_damage() && error.damaged_height().is_none() => damaged_log(&key, &error),
             error => error.into(),
         };
@@ -316,7 +317,8 @@ impl Page {
             entries,
             finality,
         };
-        // No checksum covers the log's references, so verify the proof as its receiver will.
+        // The stored log entries have no checksum. To detect damage, verify the proof just as its receiver
+        // will.
         match proof.verify(&reader.chain.anchor) {
             Ok(_) => {
                 reader

@@ -50,7 +50,8 @@ impl QueryThreads {
                 format!("the argument has {length} bytes, at most {ARGUMENT_MAX_BYTES} are accepted");
             return Err(refusal_status(&refusal(Reason::Malformed, message)));
         }
-        // The query holds a weak reference, and stops soon after this future is dropped.
+        // The query watches `asked` through a weak reference. So if this future is dropped, the query stops
+        // soon after.
         let asked = Arc::new(());
         let wanted = Arc::downgrade(&asked);
         let answer = self.on_thread(move |runner| {
@@ -96,7 +97,8 @@ impl QueryThreads {
         work: impl FnOnce(&QueryRunner) -> T + Send + 'static,
     ) -> Result<T, Status> {
         let stopping = |_| Status::unavailable("this peer is stopping: ask another");
-        // Take a thread from the caller's own share first, so that a busy caller only delays itself.
+        // Wait for the caller's own thread limit before taking a shared permit, so that a busy caller delays
+        // only itself.
         let thread = Thread::for_call().await;
         let permit = self
             .permits

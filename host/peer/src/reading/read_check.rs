@@ -51,7 +51,8 @@ async fn check_keys(reader: &Reader, at: &Executed) -> Result<(), BlockReadError
     }
 }
 
-/// Verifies the log entries that a query has read against their logs' heads, which the state commits to.
+/// Verifies the ranges of log entries that a query has read. Each is checked against its log's Merkle root,
+/// which the state commits to.
 fn check_runs(
     chain: &Chain,
     view: &View,
@@ -62,7 +63,8 @@ fn check_runs(
         if is_of_log(view, run)? {
             continue;
         }
-        // Entries read their values from blocks, so first check whether a block is the real damage.
+        // The entries do not match. Their values are read from blocks, so first check whether the real damage
+        // is in a block.
         for height in heights {
             if let Err(damaged @ BlockReadError::Damaged { .. }) = verified_block(chain, *height) {
                 return Err(damaged);

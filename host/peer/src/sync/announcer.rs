@@ -18,8 +18,8 @@ use tonic::Status;
 const IDLE: Duration = Duration::from_secs(1);
 /// Pause before a peer that has not answered is called again.
 const RETRY: Duration = Duration::from_millis(150);
-/// Most votes in the first message after a failure, about 3 KB. The number doubles with each reply. Otherwise
-/// a backlog that is too large for a slow link would be resent for ever.
+/// Most votes in the first message after a failure, about 3 KB. The limit doubles with each reply. Without
+/// it, a backlog that is too large for a slow link would time out and be resent for ever.
 const FIRST_VOTES: usize = 16;
 
 /// Announces to the peer behind `link` until the process ends.
@@ -31,7 +31,8 @@ pub async fn announce(peers: Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) {
     let (mut stream, mut most_votes) = (None, FIRST_VOTES);
     let mut connection = link.connection();
     loop {
-        // Move to the renewed connection: the old one ends when the old certificate expires.
+        // After a certificate renewal, switch to the new connection. The old connection ends when the old
+        // certificate expires.
         if connection.has_changed().unwrap_or(false) {
             connection.mark_unchanged();
             stream = None;
@@ -77,8 +78,8 @@ pub async fn announce(peers: Arc<Peers>, link: Arc<Link>, outlook: OwnOutlook) {
 /// Returns the votes of a configuration change's quorum certificate, if the other peer has executed that
 /// block and waits for it to become final.
 ///
-/// That peer could fetch them only from the old voters at their old addresses, which the change may have
-/// removed.
+/// The other peer may be unable to fetch these votes. It would ask the old voters at their old addresses, and
+/// the change may have removed those.
 fn awaited_certificate(peers: &Peers, link: &Link) -> Vec<Bytes> {
     let chain = &peers.chain;
     let (applied, last_final) = peers.contacts.heights(&link.actor);
@@ -107,8 +108,9 @@ async fn send(
     stream.announce(request, chain.sharing_peers()).await
 }
 
-/// Handles a reply. The link is marked as up last, because the rollback check relies on the reply's votes
-/// being counted by then.
+/// Handles a reply. The link is marked as up only at the end.
+/// [`check_for_rollback`](super::check_for_rollback) lets this peer sign once enough links are up, and the
+/// reply's votes must be counted before that.
 fn handle_reply(peers: &Peers, link: &Link, reply: &AnnounceReply) {
     // An honest reply has at most one vote. Verifying more would occupy a thread that all links share.
     let votes = reply.votes.get(..1).unwrap_or_default();

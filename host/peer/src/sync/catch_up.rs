@@ -105,10 +105,11 @@ async fn next_block(
     }
 }
 
-/// Fetches and executes one peer's blocks up to the height `target`. The inner error is that peer's fault.
+/// Fetches and executes one peer's blocks up to the height `target`. The inner error describes a failure of
+/// that peer.
 ///
-/// Without a target it stops after the first page that is not full, because a busy ledger always has one more
-/// block.
+/// Without a target, it stops after the first page that is not full. Waiting for an empty page could take for
+/// ever on a busy ledger.
 pub async fn fetch_up_to(
     peers: &Arc<Peers>,
     link: &Arc<Link>,
@@ -119,7 +120,8 @@ pub async fn fetch_up_to(
     let mut time_left = TURN;
     while chain.newest().header.height < height {
         let asked = Instant::now();
-        // Fetch missing quorum certificates first: the window and the barrier also apply to fetched blocks.
+        // Fetch missing quorum certificates first. Even a fetched block must wait if too many blocks are not
+        // final, or if a configuration change is not final.
         fetch_certificates(peers, link).await?;
         let from = chain.newest().header.height + 1;
         let mut blocks = match link.fetch(Fetch::Blocks, from, PAGE).await {
@@ -164,8 +166,8 @@ pub async fn fetch_up_to(
             if is_overtaken {
                 return Ok(Err("others send blocks sooner".to_owned()));
             }
-            // Check the time only after a block. On a slow link, every turn could otherwise end before its
-            // first block.
+            // Check the time limit only after a block has arrived. Otherwise, on a slow link, every peer's
+            // time could run out before its first block.
             if time_left.is_zero() {
                 return Ok(Err("its blocks come slowly".to_owned()));
             }

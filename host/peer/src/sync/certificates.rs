@@ -1,8 +1,8 @@
-//! Fetches quorum certificates for blocks that this peer has executed, and halts this peer if one conflicts
-//! with its chain.
+//! Fetches quorum certificates for blocks that this peer has executed, and halts this peer if a certificate
+//! conflicts with its chain.
 //!
-//! A conflict means that a leader has forked the chain, or that this peer computes wrong results. A
-//! conflicting vote alone only raises an alarm: otherwise every member could halt every peer
+//! A conflict means that a leader has forked the chain, or that this peer computes wrong results. A single
+//! conflicting vote only raises an alarm, because otherwise any voter could halt every peer
 //! (docs/decisions/0020-safety-by-counting.md).
 
 use super::Peers;

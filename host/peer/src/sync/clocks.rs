@@ -1,8 +1,8 @@
 //! This peer's estimates of the other voters' clocks.
 //!
-//! A peer whose clock is ahead accepts terms and block times that the others refuse. A liar could send it
-//! one, and ordering would stop until the other clocks have caught up. So peers exchange their time, and
-//! raise an alarm when their clocks differ.
+//! A peer whose clock is ahead accepts Raft terms and block times that the other peers refuse. If a liar sent
+//! it such a value, ordering would stop until the other clocks have caught up. So peers exchange their time,
+//! and raise an alarm when their clocks differ.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -10,7 +10,8 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a clock reading stays valid. A false reading must expire after the liar has gone.
+/// How long a clock reading stays valid. Readings expire so that a false one has no effect once the lying
+/// peer has gone.
 const FRESH: Duration = Duration::from_secs(10);
 
 /// A reading of another peer's clock: it showed `nano` at some moment between `asked` and `answered`.
@@ -89,8 +90,8 @@ impl Clocks {
         now.saturating_duration_since(self.started) < FRESH
     }
 
-    /// Returns the slowest clock of `actors`, or `i64::MAX` if none is known. Shortly after the start an
-    /// unknown clock counts as 0, because its peer has had no time to answer.
+    /// Returns the slowest clock of `actors`, or `i64::MAX` if none is known. Shortly after this peer's
+    /// start, an unknown clock counts as 0, because the other peer has had no time to answer.
     pub fn slowest_nano<'a>(&self, actors: impl Iterator<Item = &'a str>, now: Instant) -> i64 {
         let unknown = if self.has_just_started(now) { 0 } else { i64::MAX };
         let clocks = actors.map(|actor| self.of(actor, now).map_or(unknown, |clock| clock.latest_nano));

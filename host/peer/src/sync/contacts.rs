@@ -46,8 +46,8 @@ impl Contacts {
         (now.saturating_duration_since(at) < FRESH).then_some(announced)
     }
 
-    /// Records the status that `actor`'s peer has announced. That peer may be one that calls but does not
-    /// answer.
+    /// Records the status that `actor`'s peer has announced. This does not mark the peer as answering: it may
+    /// be able to call this peer, and yet be unreachable.
     pub fn on_outlook(&self, actor: &str, announced: Option<Outlook>, now_nano: i64) {
         let mut contact = self.0.lock();
         let entry = contact.entry(actor.to_owned()).or_default();
@@ -85,8 +85,8 @@ impl Contacts {
 /// When each actor's peer has last called this one. Only members can call, so the map is bounded.
 #[derive(Default)]
 pub struct Callers {
-    /// The time of the first call of `silent_for`. This peer starts to listen then, which may be hours after
-    /// its start.
+    /// When `silent_for` was first called, which is when this peer starts to listen. That may be hours after
+    /// the process started.
     since: OnceLock<Instant>,
     calls: Mutex<BTreeMap<String, Instant>>,
 }

@@ -52,8 +52,8 @@ pub async fn block_of(chain: &Chain, link: &Link, height: u64) -> Result<(Block,
     Ok((block, proof))
 }
 
-/// Fetches and verifies one peer's proof that `height` is final. The block is left out, because any member
-/// can make it large.
+/// Fetches and verifies one peer's proof that `height` is final. The block itself is not fetched, because any
+/// member can make a block large.
 ///
 /// # Errors
 /// The peer sends no valid proof of that height.
@@ -110,7 +110,8 @@ pub async fn checked_block(
 pub fn endorsed_block(bytes: &[u8], header: Digest) -> Result<Block, String> {
     let block = Block::decode(bytes).map_err(|error| error.to_string())?;
     check_certificates(block.proposal.certificates.len(), block.proposal.envelopes.len())?;
-    // `is_complete` skips the calls of refused envelopes, but execution depends on them too.
+    // `is_complete` does not check the calls of refused envelopes. Execution depends on those calls too, so
+    // check them here.
     let has_refused_calls = || {
         block
             .outcomes()

@@ -1,7 +1,8 @@
-//! Learns configuration changes ahead of the executed chain, and rotates this peer's certificate.
+//! Learns configuration changes before their blocks are executed here, and rotates this peer's certificate.
 //!
-//! A peer that was offline, or has an empty ledger, may not know the others' current authorities, addresses
-//! or epoch. It asks them for the configuration changes, which carry their own proofs.
+//! A peer that was offline, or has an empty ledger, may not know the other peers' current authorities,
+//! addresses or epoch. So it asks them for the configuration changes, which carry their own proofs. This
+//! exchange is called an *introduction*.
 
 use super::Peers;
 use super::links::Link;
@@ -57,8 +58,10 @@ pub async fn get_introduced(peers: Arc<Peers>, tls: IntroductionConfig) {
 /// Pause before a peer is asked again.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// Asks a peer from the setting `moved` for configuration changes, until its actor is a known voter or the
-/// setting has lapsed. A peer with an empty ledger knows only the founders, who may all be gone.
+/// Asks a peer that the setting `moved` names for configuration changes. Repeats until that peer's actor is
+/// known as a voter, or this peer has reached the entry's `until_height`.
+///
+/// A peer with an empty ledger needs this: it knows only the founders, who may all have left.
 pub async fn learn_from(peers: Arc<Peers>, tls: IntroductionConfig, peer: MovedPeer) {
     loop {
         let learning = async {
@@ -85,10 +88,10 @@ pub async fn learn_from(peers: Arc<Peers>, tls: IntroductionConfig, peer: MovedP
     }
 }
 
-/// Learns of a resume if the other peer announces a later epoch. Without the resume, its quorum certificate
-/// cannot be verified.
+/// Fetches the resume if the other peer announces a later epoch. The quorum certificates of that epoch cannot
+/// be verified without it.
 ///
-/// If the resume has abandoned blocks of this peer, the peer stops and restores its ledger.
+/// If the resume has dropped blocks that this peer has executed, this peer stops and restores its ledger.
 pub async fn follow_resume(peers: &Peers, link: &Link) {
     let chain = &peers.chain;
     let outlook = peers.contacts.outlook(&link.actor, Instant::now());

@@ -1,7 +1,7 @@
-//! Keeps a peer without a vote up to date, by fetching and executing final blocks.
+//! Keeps a peer that is not a voter up to date, by fetching and executing final blocks.
 //!
-//! A peer has no vote before its actor is admitted, while its actor is an auditor, and until it has caught up
-//! with the voters.
+//! A peer does not vote before its actor is admitted, or while its actor is an auditor. A future voter first
+//! catches up, and then submits a *ready request*, which makes it a voter.
 
 use super::Peers;
 use super::catch_up::fetch_up_to;
@@ -19,7 +19,7 @@ use tokio::time::Instant;
 const PAUSE: Duration = Duration::from_millis(150);
 /// Pause between fetches while this peer is not admitted yet.
 const ADMISSION_PAUSE: Duration = Duration::from_millis(500);
-/// First and longest pause before a peer without a vote repeats its ready request. The pause doubles each
+/// First and longest pause before a future voter repeats its request to start voting. The pause doubles each
 /// time.
 const READY_PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(600));
 /// How often a peer logs that it is still waiting to be admitted.
@@ -54,7 +54,8 @@ pub async fn join(peers: &Arc<Peers>, check_key: impl Fn() -> Result<()>) -> Res
     }
 }
 
-/// Follows the voters' final blocks until this peer has a vote. For an auditor's peer it never returns.
+/// Follows the voters' final blocks until this peer is a voter itself. For an auditor's peer it never
+/// returns.
 ///
 /// # Errors
 /// This peer's own store or execution engine fails.
@@ -66,11 +67,13 @@ pub async fn observe(peers: &Arc<Peers>) -> Result<(), ChainError> {
         fetch_new(peers).await?;
         let newest = chain.newest().header;
         let height = newest.height;
-        // A ready request is valid only under the configuration that it names, so send a new one at once.
+        // A ready request is valid only under the configuration that it names. So if the configuration has
+        // changed, send a new request at once.
         if newest.next_config_root != before.next_config_root {
             (due, pause) = (Instant::now(), READY_PAUSES.0);
         }
-        // Repeat the request until this peer has its vote. A liar may report it as final and drop it.
+        // Repeat the request until this peer is a voter, because a lying peer may report the request as final
+        // and then drop it.
         let is_due = Instant::now() >= due && chain.config().is_staging_peer(chain.me.member());
         if is_due && has_caught_up(peers) {
             match submit_ready(peers, attempts).await {
@@ -127,7 +130,7 @@ async fn check_callable(peers: &Peers) -> Result<(), String> {
     Err(Vec::from_iter(failures).join("; "))
 }
 
-/// Submits the request that this peer is ready to vote. Each attempt starts with another peer.
+/// Submits the request that says that this peer is ready to vote. Each attempt tries a different peer first.
 async fn submit_ready(peers: &Peers, attempt: usize) -> Result<(), String> {
     check_callable(peers).await?;
     let envelope = own_request(

@@ -94,8 +94,8 @@ pub async fn maintain_links(peers: Arc<Peers>, outlook: OwnOutlook) {
     }
 }
 
-/// Fetches the final blocks whenever the configuration gives this peer no vote. Runs until the process ends.
-/// A failure stops the peer.
+/// Fetches the final blocks whenever this peer is not a voter. Runs until the process ends. A failure stops
+/// the peer.
 pub async fn observe_without_vote(peers: Arc<Peers>) {
     let mut config = peers.chain.configs.watch_next();
     loop {
@@ -110,8 +110,8 @@ pub async fn observe_without_vote(peers: Arc<Peers>) {
     }
 }
 
-/// Fetches the final blocks that Raft does not bring to a voter. Runs until the process ends. A failure stops
-/// the peer.
+/// While this peer is a voter, fetches the final blocks that Raft fails to deliver to it. Runs until the
+/// process ends. A failure stops the peer.
 pub async fn fetch_missed_blocks(peers: Arc<Peers>, leadership: watch::Receiver<Leadership>) {
     loop {
         tokio::select! {
@@ -127,12 +127,14 @@ pub async fn fetch_missed_blocks(peers: Arc<Peers>, leadership: watch::Receiver<
                 .shutdown
                 .request(format!("a fetched block cannot be executed: {error}"));
         }
-        // Limit the rate, because a liar can name an unknown group in every message.
+        // Limit the rate, because a liar can trigger a fetch with every message, by naming an unknown Raft
+        // group.
         tokio::time::sleep(TICK).await;
     }
 }
 
-/// Waits until this peer has known no leader for [`LEADERLESS`]. It may have missed a change of the voters.
+/// Waits until this peer has known no leader for [`LEADERLESS`]. The cause may be that this peer has missed a
+/// change of the voters.
 async fn until_leaderless(leadership: &watch::Receiver<Leadership>) {
     let mut leadership = leadership.clone();
     while leadership.wait_for(|now| now.leader.is_none()).await.is_ok() {

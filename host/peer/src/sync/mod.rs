@@ -94,7 +94,8 @@ impl Peers {
         })
     }
 
-    /// Triggers a fetch, because a Raft message has named a group that no executed block opens.
+    /// Triggers a fetch of blocks. Call it when a Raft message names an unknown Raft group: this peer may
+    /// have missed a configuration change.
     pub fn on_unknown_group(&self) {
         self.unknown_group.notify_one();
     }

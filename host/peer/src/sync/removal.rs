@@ -17,8 +17,8 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(30);
 /// Stops a peer that was removed or replaced, once the others do not need it any more.
 pub async fn leave_when_removed(peers: Arc<Peers>) {
     let chain = &peers.chain;
-    // Watch the executed configuration: the others hang up once the removal is final for them, so this peer
-    // may never see it become final.
+    // Watch the executed configuration, not the final one. The other peers disconnect once the removal is
+    // final for them, so this peer may never see it become final.
     while chain.me.raft_id_in(&chain.agreement.executed_config()) == chain.me.raft_id() {
         peers.process.tick().await;
     }
@@ -30,8 +30,8 @@ pub async fn leave_when_removed(peers: Arc<Peers>) {
         .request(removal_message(chain, removal + 1));
 }
 
-/// Waits until the other voters do not need this peer's signature on the block that removes it. Its
-/// announcers must run meanwhile.
+/// Waits until the other voters do not need this peer's signature on the block that removes it. The tasks
+/// that send this peer's votes must keep running meanwhile.
 async fn wait_until_not_needed(peers: &Peers, removal: u64) {
     let chain = &peers.chain;
     if !chain.anchor.config_at(removal).is_voting_peer(chain.me.member()) {
@@ -53,8 +53,9 @@ async fn wait_until_not_needed(peers: &Peers, removal: u64) {
 
 /// Returns whether another voter may still need this removed peer.
 ///
-/// A voter answers this peer until the removal is final there, and refuses it afterwards. This peer waits for
-/// an unreachable voter until two others refuse it: a single one could be a liar who withholds the block.
+/// A voter answers this peer until it sees the removal become final, and refuses this peer afterwards. An
+/// unreachable voter counts as needing this peer until two other voters refuse this peer, and so have the
+/// block. One is not enough, because it could be a liar that withholds the block.
 fn is_needed(peers: &Peers) -> bool {
     let links = peers.links.all();
     let unreachable = links.iter().filter(|link| link.target().is_unreachable()).count();
@@ -62,7 +63,7 @@ fn is_needed(peers: &Peers) -> bool {
     is_answered || (unreachable > 0 && links.len() - unreachable < 2)
 }
 
-/// Returns the message with which a peer stops that was removed at height `from`.
+/// Returns the shutdown message for a peer that is removed from height `from` on.
 fn removal_message(chain: &Chain, from: u64) -> String {
     format!(
         "{} is not a peer of the network any more since height {from}: its ledger up to there can be read with `e2l peer audit \
@@ -84,7 +85,8 @@ pub async fn refuse_if_removed(peers: &Peers) -> Result<()> {
         return Ok(());
     }
     if chain.newest().header.height + 1 == from {
-        // This peer may have stopped with the only copy of its last signature.
+        // This peer may have stopped before it sent its signature on the block that removes it. The other
+        // voters may still need that signature.
         wait_until_not_needed(peers, from - 1).await;
     }
     bail!(removal_message(chain, from));

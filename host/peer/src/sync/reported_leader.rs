@@ -1,7 +1,7 @@
 //! Finds the leader from the other peers' announcements.
 //!
-//! A peer that does not hear the leader itself still needs to know it: to forward envelopes, and to avoid a
-//! false alarm that nobody leads.
+//! A peer that gets no Raft messages from the leader still needs to know who leads: to forward envelopes, and
+//! to avoid a false alarm that nobody leads.
 
 use super::Peers;
 use e2l_transport::wire::Outlook;
@@ -19,7 +19,7 @@ pub struct ReportedLeader {
     pub raft_id: u64,
     /// The leader's term.
     pub term: u64,
-    /// The actors whose peers report this leader, possibly including its own.
+    /// The actors whose peers report this leader, possibly including the leader's own actor.
     pub by: BTreeSet<String>,
 }
 

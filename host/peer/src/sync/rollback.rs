@@ -1,7 +1,8 @@
 //! Detects at a start whether this peer's files were rolled back to an old copy.
 //!
-//! Each other peer reports the newest signature that it has of this peer's key. A signature above the signer
-//! file halts this peer. This is best effort: a rollback that nobody reveals counts as one faulty peer
+//! Each other peer reports the newest signature that it has seen from this peer's key. If that signature is
+//! for a higher block than the signer file records, this peer halts. This is best effort: if no peer reveals
+//! the rollback, the safety argument counts this peer as a faulty one
 //! (docs/decisions/0020-safety-by-counting.md).
 
 use super::Peers;
@@ -11,8 +12,8 @@ use std::time::Duration;
 /// Pause between two checks of how many peers have answered.
 const TICK: Duration = Duration::from_millis(50);
 
-/// Lets this peer sign and vote once a majority of the voters, itself included, has answered. Without a
-/// majority nothing is ordered anyway.
+/// Lets this peer sign and vote once a majority of the voters, counting this peer, has answered. Waiting
+/// costs nothing, because no block can be ordered without a majority.
 pub async fn check_for_rollback(peers: Arc<Peers>) {
     let answered = || {
         let config = peers.chain.config();

@@ -11,10 +11,10 @@ use e2l_store::{ActorVote, StoreError};
 
 /// Most votes in one message.
 pub const MAX_VOTES: usize = 1024;
-/// Most votes that are stored under one hold of the lock.
+/// Most votes that are stored before the lock is released again.
 const AT_ONCE: usize = 32;
-/// How far above the newest executed height votes are stored. A peer that is further behind fetches quorum
-/// certificates.
+/// Votes are stored up to this many heights above the newest executed block. If this peer is further behind,
+/// it fetches quorum certificates instead.
 const AHEAD: u64 = 1024;
 
 /// Why a message's votes are refused. None of its remaining votes is counted.
@@ -37,11 +37,11 @@ pub enum VotesError {
     Store(#[from] StoreError),
 }
 
-/// Verifies, stores and counts the votes that another peer has sent: its own, or those of a quorum
-/// certificate.
+/// Verifies, stores and counts the votes that another peer has sent: the sender's own votes, or those of a
+/// quorum certificate.
 ///
-/// A vote is ignored if it is too far ahead, or if its key belongs to no known voter: the sender may have
-/// executed more configuration changes.
+/// A vote is ignored if it is too far ahead, or if its key belongs to no known voter. An unknown key is no
+/// error, because the sender may have executed more configuration changes than this peer.
 ///
 /// # Errors
 /// The first vote that is refused. Some of the earlier ones may have been counted.
@@ -67,8 +67,8 @@ pub fn take_votes(peers: &Peers, votes: &[Bytes]) -> Result<(), VotesError> {
     Ok(())
 }
 
-/// Handles another peer's copy of this peer's newest vote. A vote above the signer file halts this peer;
-/// anything else is ignored.
+/// Handles another peer's copy of this peer's newest vote. If the vote is for a higher block than the signer
+/// file records, this peer runs on an old copy of its files, and halts. Anything else is ignored.
 pub fn take_own_vote(chain: &Chain, bytes: &[u8]) {
     if let Ok(vote) = verify(chain, bytes)
         && vote.key == chain.agreement.key().public_key()
@@ -101,8 +101,8 @@ pub fn take_certificate(peers: &Peers, proof: &FinalHeaderProof) -> Result<(), S
     )
 }
 
-/// Stores and counts verified votes. A quorum certificate's votes are always stored, however many false votes
-/// their signers have sent.
+/// Stores and counts verified votes. A quorum certificate's votes are always stored, even if their signers
+/// have reached the limit of conflicting votes.
 fn keep(peers: &Peers, votes: &[ActorVote], is_certificate: bool) -> Result<(), StoreError> {
     let chain = &peers.chain;
     let keeping = peers.storing_votes.lock();

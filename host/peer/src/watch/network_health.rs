@@ -19,7 +19,8 @@ pub enum LedgerProgress {
     Moves,
     /// No work is pending.
     Idle,
-    /// There has been no leader for [`ALARM_DELAY`], or work is overdue by that long without a final block.
+    /// For at least [`ALARM_DELAY`], there has been no leader, or work has been overdue and no block has
+    /// become final.
     StandsStill,
 }
 
@@ -86,7 +87,7 @@ impl fmt::Display for Leaderless {
 pub struct Observation {
     /// Newest final height.
     pub final_height: u64,
-    /// How long the leader may gather events before it cuts a block: the limit `block_timeout_ms`.
+    /// How long the leader may gather events before it proposes a block: the limit `block_timeout_ms`.
     pub block_timeout: Duration,
     /// Whether this peer has work that is not final.
     pub work: bool,
@@ -117,7 +118,7 @@ impl NetworkHealth {
         if observation.final_height != self.now.final_height {
             self.work = None;
             self.work_of_others.clear();
-            // A new final block shows that some peer leads, whatever this peer hears.
+            // A new final block shows that some peer leads, even if this peer knows no leader.
             if observation
                 .leaderless
                 .as_ref()
@@ -146,8 +147,8 @@ impl NetworkHealth {
         }
     }
 
-    /// Returns how long work has waited for a final block beyond the block timeout, here or according to
-    /// other peers. Zero if no work is overdue.
+    /// Returns by how much the oldest pending work, here or as other peers report it, has exceeded the block
+    /// timeout. Zero if no work is overdue.
     pub fn waits(&self, now: Instant) -> Duration {
         let since = self.work_of_others.values().copied().chain(self.work).min();
         self.overdue(since, now)
@@ -196,8 +197,9 @@ impl NetworkHealth {
         }
     }
 
-    /// Returns an alarm message that rests only on other peers' claims: that some peer leads, or that the
-    /// ledger stands still. A liar can claim this at any time, so it must cause nothing but a message.
+    /// Returns an alarm message that rests only on other peers' claims: that there is a leader which this
+    /// peer does not follow, or that the ledger stands still. A liar can claim either at any time, so use the
+    /// result only as a message.
     pub fn reported_alarm(&self, now: Instant) -> Option<String> {
         if let Some(why) = self
             .now

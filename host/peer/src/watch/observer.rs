@@ -80,14 +80,15 @@ fn leaderless(monitor: &Monitor, away: &BTreeSet<String>, now: Instant) -> Optio
     (voters - away.len() <= voters / 2).then_some(Leaderless::Alone)
 }
 
-/// Determines the leader's state from the other peers' reports, when this peer hears no leader.
+/// Determines the leader's state from the other peers' reports, when this peer's own Raft node knows no
+/// leader.
 fn reported_by_others(peers: &Peers, away: &BTreeSet<String>, now: Instant) -> Leaderless {
     let (config, me) = (peers.chain.config(), &peers.chain.me.member().actor);
     let Some(named) = reported_leader(peers, now) else {
         return Leaderless::Nobody;
     };
     match config.actor_of_raft_id(named.raft_id) {
-        // The others still report this peer, which has since lost the lead.
+        // The other peers still report this peer as the leader, but it has since lost the lead.
         Some((actor, _)) if actor.name == *me => Leaderless::Nobody,
         Some((actor, _)) if away.contains(&actor.name) => Leaderless::OutOfReach(actor.name.clone()),
         Some((actor, _)) => Leaderless::Unheard(actor.name.clone(), named),
@@ -99,12 +100,13 @@ fn reported_by_others(peers: &Peers, away: &BTreeSet<String>, now: Instant) -> L
 /// removed actors.
 fn update_alarms(monitor: &Monitor, now: Instant) {
     let network_health = monitor.network_health.lock().clone();
-    // A leader that cannot call this peer is covered by the `NotReached` alarm.
+    // If the leader cannot call this peer, the `NotReached` alarm already says so. Do not raise a second
+    // alarm.
     let uncalled = network_health
         .unheard(ALARM_DELAY, now)
         .is_some_and(|(leader, _)| does_not_call(&monitor.peers, leader));
     let reported_alarm = || network_health.reported_alarm(now).filter(|_| !uncalled);
-    // A halted peer has an alarm of its own.
+    // A halted peer gets no standstill alarm, because `Halted` is already raised.
     match network_health
         .local_alarm(now)
         .or_else(reported_alarm)

@@ -51,8 +51,8 @@ impl Activity {
 struct Activities(BTreeMap<Member, Activity>);
 
 impl Activities {
-    /// Records which collectors have new batches since the last check. It uses this peer's monotonic clock,
-    /// so neither a leader's clock nor this peer's downtime makes a collector silent.
+    /// Records which collectors have new batches since the last check. Times come from this peer's monotonic
+    /// clock, so that neither a leader's wrong clock nor this peer's downtime makes a collector look silent.
     fn update(&mut self, chain: &Chain, at: &Executed, now: Instant) -> Result<(), StoreError> {
         let names = chaincodes(chain);
         let Heads { collectors, cut } = heads(&at.view)?;
@@ -96,8 +96,8 @@ impl Activities {
     }
 }
 
-/// Looks up the keys that have signed these collectors' last batches. One block may hold a thousand of them,
-/// so the lookups are sorted by height.
+/// Looks up the keys that have signed these collectors' last batches. The lookups are sorted by height,
+/// because one block may hold a thousand of these batches.
 fn find_keys(view: &View, collectors: &mut [(&Member, &mut Activity)]) -> Result<(), StoreError> {
     let mut places = Vec::new();
     for (member, activity) in collectors
@@ -149,14 +149,14 @@ pub async fn watch_silence(monitor: Arc<Monitor>) {
                 update_alarms(&monitor.chain, &silent);
                 *monitor.silent.0.lock() = silent;
             }
-            // The `integrity` room reports damage.
+            // Only log the error: if it is damage, the `integrity` module reports it.
             Err(error) => tracing::debug!(%error, "cannot determine which collectors are silent"),
         }
     }
 }
 
-/// Raises an alarm for an actor that has too many senders. Senders are never deleted, so only the actor's
-/// removal clears it.
+/// Raises an alarm for an actor that has too many senders. Senders are never deleted, so the alarm ends only
+/// when the actor is removed.
 fn report_unwatched(chain: &Chain, actor: &str) {
     if chain.config().actor(actor).is_some() {
         let alarm = format!(

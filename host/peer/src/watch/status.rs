@@ -71,8 +71,8 @@ pub fn status(monitor: &Monitor) -> StatusReply {
     }
 }
 
-/// Returns the number of transactions in all final blocks. After a start with unfinal blocks there is no
-/// final snapshot yet, so those blocks are subtracted.
+/// Returns the number of transactions in all final blocks. If this peer started with blocks that are not
+/// final, it has no final snapshot yet. Then those blocks' transactions are subtracted from the total.
 fn final_transactions(chain: &Chain) -> u64 {
     if let Some(finalized) = chain.finalized() {
         return finalized.at.transactions;

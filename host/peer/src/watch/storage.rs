@@ -50,8 +50,8 @@ fn measure(monitor: &Monitor, data_dir: &Path) -> anyhow::Result<Storage> {
     Ok(forecast(&store.sizes()?, &totals, (recent, seconds), disk))
 }
 
-/// Returns the bytes that the files below `directory` occupy. A file that a compaction removes meanwhile
-/// counts as 0.
+/// Returns the bytes that the files below `directory` occupy. A file that RocksDB removes meanwhile counts as
+/// 0.
 fn bytes_below(directory: &Path) -> u64 {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let bytes = entries.map(|entry| match entry.metadata() {
@@ -79,9 +79,10 @@ fn forecast(sizes: &StoreSizes, totals: &Totals, (recent, seconds): (u64, u64), 
     let other = ("other", disk.used.saturating_sub(ledger));
     // Average over at least a day, so that a burst in a young ledger, such as an import, is not extrapolated.
     let bytes_per_day = scaled(on_disk(recent), DAY_SECONDS, seconds.max(DAY_SECONDS));
-    // The space that a compaction needs grows with the ledger.
+    // RocksDB needs free space for compaction, and that need grows with the ledger.
     let needed_per_day = bytes_per_day + scaled(bytes_per_day, sizes.compaction, ledger);
-    // On the first day this is only an upper bound, so it is shown only if it is near.
+    // During the first day, growth is underestimated, so `days_left` is only an upper bound. It is then
+    // reported only if it is below `WARNING_DAYS`.
     let days_left = disk
         .free
         .saturating_sub(sizes.compaction)

@@ -60,7 +60,7 @@ impl Anatomy {
             Payload::ComponentImportSection(section) => {
                 for import in section.clone() {
                     let import = import?;
-                    // A world's `use` imports the name of a type.
+                    // Skip imports of types: a WIT `use` in the contract's world makes them.
                     if !matches!(import.ty, ComponentTypeRef::Type(_)) {
                         self.imports.insert(import.name.name.to_owned());
                     }

@@ -1,9 +1,10 @@
 //! Estimates the cost of compiling a function, deterministically and without compiling it.
 //!
-//! Wherever control flow merges, the compiler decides for every value which definition reaches there. So its
-//! time and memory grow with a function's branches times its values, and with the square of its branches:
-//! kilobytes can take hours. Locals that change between branches cost more still: see [`super::merges`].
-//! Other instructions have a weight, because some cost far more than others.
+//! Wherever control flow merges, the compiler decides for every value which definition reaches there. So the
+//! compiler's time and memory grow with a function's branches times its values, and with the square of its
+//! branches. A few kilobytes of code can take hours. Locals that change between branches cost more still: see
+//! [`super::merges`]. Instructions other than branches get a relative cost, their [`weight`], because some
+//! cost far more than others.
 
 use crate::admission::error::{AdmissionError, invalid, limit};
 use crate::admission::merges::Merges;
@@ -12,17 +13,18 @@ use std::collections::BTreeSet;
 use wasmparser::{FuncValidator, FunctionBody, ModuleArity, Operator, OperatorsReader, WasmModuleResources};
 
 // Measured with wasmtime 48, in units of about 100 ns (docs/decisions/0012-compilation-limits.md).
-/// What each branch costs by itself.
+/// Compilation cost of each branch by itself.
 const BRANCH: u64 = 256;
-/// What each value costs at each branch.
+/// Compilation cost of each value at each branch.
 const VALUE: u64 = 16;
-/// The optimiser keeps results to use them again, or moves them out of loops. So this much weight counts as
-/// one more value.
+/// The optimiser keeps the results of instructions alive, to reuse them or to move them out of loops. So
+/// instructions with this much [`weight`] in total count as one more value.
 const WEIGHT_PER_VALUE: u64 = 16;
-/// Values that one round of the search for constant block parameters visits per unit of work.
+/// The compiler searches for constant block parameters (phis) in repeated passes. A pass visits this many
+/// values per unit of cost.
 const VALUES_PER_UNIT: u64 = 4;
-/// Jump arguments that the register allocator scans per unit of work. It can scan all of them once for each
-/// value.
+/// Jump arguments that the register allocator scans per unit of cost. In the worst case it scans all jump
+/// arguments once for each value.
 const ARGUMENTS_PER_UNIT: u64 = 64;
 /// Branches that the compiler generates for a table instruction, because table elements are initialised
 /// lazily.
@@ -31,7 +33,8 @@ const OF_TABLE: u64 = 8;
 /// fuel first.
 const OF_BULK_MEMORY: u64 = 2;
 
-/// Most parameters of a block. The validator checks them for each byte of a `br_table` that names a loop.
+/// Most parameters of a WebAssembly block. The limit is low because the validator checks a loop's parameters
+/// again for each one-byte target of a `br_table` that names the loop.
 const MAX_BLOCK_PARAMETERS: u64 = 4;
 
 /// The counts from which one function's compilation cost is estimated.
@@ -84,8 +87,9 @@ impl CompileCost {
         Ok(work)
     }
 
-    /// Keeps the validator's time in proportion to the function's `bytes`, which are all that a proposer's
-    /// quota pays for. In unreachable code, one byte could otherwise make the validator check 64 operands.
+    /// Keeps the validator's time proportional to the function's size in `bytes`, because a proposer's quota
+    /// is charged only for bytes. In unreachable code, one byte could otherwise make the validator check 64
+    /// operands.
     fn bound_validation(
         &mut self,
         operator: &Operator<'_>,
@@ -124,7 +128,8 @@ impl CompileCost {
             .saturating_add(of_jumps / ARGUMENTS_PER_UNIT)
     }
 
-    /// Counts an instruction that `merges` has already seen.
+    /// Counts an instruction's branches, and records the global that it sets. `self.merges` must have seen
+    /// the instruction already.
     fn note(&mut self, operator: &Operator<'_>) {
         if let Operator::GlobalSet { global_index } = operator {
             self.set_globals.insert(*global_index);
@@ -150,22 +155,22 @@ impl CompileCost {
     }
 }
 
-/// How many operands an instruction takes and gives. For one that opens a block, they are the block's
-/// parameters and results.
+/// Returns how many operands an instruction pops and pushes. For an instruction that opens a block, returns
+/// the numbers of the block's parameters and results.
 fn arity(operator: &Operator<'_>, module: &impl ModuleArity) -> (u64, u64) {
     let arity = match operator {
         Operator::Block { blockty } | Operator::If { blockty } | Operator::Loop { blockty } => {
             module.block_type_arity(*blockty)
         }
-        // The block is already closed, and the validator panics if asked about the block of a function that
-        // has ended.
+        // The validator has already closed this block. If it was the function's body, asking the validator
+        // about it would panic.
         Operator::End => None,
         other => other.operator_arity(module),
     };
     arity.map_or((0, 0), |(takes, gives)| (takes.into(), gives.into()))
 }
 
-/// What an instruction costs the compiler, by the first byte of its encoding. The reasons are in
+/// Returns an instruction's relative compilation cost, by the first byte of its encoding. The reasons are in
 /// docs/decisions/0012-compilation-limits.md. Instructions that are not listed get the highest weight.
 fn weight(opcode: u8) -> u64 {
     match opcode {
@@ -174,7 +179,7 @@ fn weight(opcode: u8) -> u64 {
         0x00..=0x0f | 0x1a | 0x20..=0x22 | 0x41..=0x44 => 0,
         // Calls, `select`, globals, scalar loads and stores, `memory.size`.
         0x10 | 0x11 | 0x1b | 0x1c | 0x23 | 0x24 | 0x28..=0x3f => 1,
-        // Integer comparisons, arithmetic, shifts and conversions; neither counts of bits nor rotations.
+        // Integer comparisons, arithmetic, shifts and conversions, but not bit counts or rotations.
         0x45..=0x5a | 0x6a..=0x76 | 0x7c..=0x88 | 0xa7 | 0xac | 0xad | 0xc0..=0xc4 => 1,
         _ => 4,
     }

@@ -1,8 +1,8 @@
-//! Bounds what a component has around its core modules: types, imports, aliases and exports.
+//! Limits what a component declares outside its core modules: types, imports, aliases and exports.
 //!
 //! wasmparser reads nested types by recursion, and copies types with resources at each use. A small component
-//! can thus overflow the stack or take gigabytes. A contract needs neither, so they are refused before
-//! wasmparser reads them.
+//! can thus overflow the stack or take gigabytes. A contract needs neither nested types nor resources, so
+//! both are refused before wasmparser reads them.
 
 use crate::admission::error::{AdmissionError, invalid, limit};
 use wasmparser::component_types::{
@@ -14,12 +14,13 @@ use wasmparser::{
     TypeBounds,
 };
 
-/// Most bytes of all such sections. A contract that uses every interface has about 2,000.
+/// Most bytes of a component's sections, excluding core modules and custom sections. A contract that uses
+/// every interface has about 2,000.
 const MAX_BYTES: u64 = 16 << 10;
-/// Most types. It also bounds how deeply they can refer to each other.
+/// Most types in a component. This also limits how deeply types can refer to each other.
 const MAX_TYPES: u64 = 256;
 
-/// Most parts of one type when all its references are expanded.
+/// Most parts (fields, cases, parameters and so on) of one type, with all types that it refers to expanded.
 const MAX_PARTS: u64 = 1000;
 /// Most bytes of names in one expanded type. wasmparser compares them all at each use.
 const MAX_NAME_BYTES: u64 = 4096;
@@ -77,8 +78,8 @@ impl ComponentTypes {
                 .clone()
                 .into_iter()
                 .try_for_each(|import| no_resource(Some(import.map_err(invalid)?.ty))),
-            // The compiler writes out every name of every exported instance, and instances of instances
-            // multiply them.
+            // Refuse exported instances. The compiler writes out every name in each of them, and nested
+            // instances multiply the names.
             Payload::ComponentExportSection(exports) => exports.clone().into_iter().try_for_each(|export| {
                 let export = export.map_err(invalid)?;
                 match export.kind {
@@ -91,8 +92,8 @@ impl ComponentTypes {
         }
     }
 
-    /// Checks the types that were validated since the last call. A few bytes can describe a million parts,
-    /// which wasmparser walks at each use.
+    /// Checks the expanded size of the types that were validated since the last call. A few bytes can
+    /// describe a type with a million parts, which wasmparser walks at each use.
     pub(crate) fn check_sizes(&mut self, types: TypesRef<'_>) -> Result<(), AdmissionError> {
         for index in self.measured..types.component_type_count() {
             let (mut left, mut count, mut bytes) = (vec![types.component_any_type_at(index)], 1, 0);
@@ -162,7 +163,7 @@ impl ComponentTypes {
     }
 }
 
-/// The direct parts of a type; `None` for a primitive one.
+/// Returns the types of a type's fields, cases, parameters or exports. A primitive type is `None`.
 fn parts(types: TypesRef<'_>, of: ComponentAnyTypeId) -> Vec<Option<ComponentAnyTypeId>> {
     let values = match of {
         ComponentAnyTypeId::Defined(id) => values(&types[id]),
@@ -223,7 +224,7 @@ fn values(of: &ComponentDefinedType) -> Vec<Option<ComponentValType>> {
     }
 }
 
-/// Skips the next byte if it is this one.
+/// Skips the next byte if it equals `byte`, and returns whether it did.
 fn skip(reader: &mut BinaryReader<'_>, byte: u8) -> bool {
     reader.clone().read_u8().is_ok_and(|next| next == byte) && reader.read_u8().is_ok()
 }

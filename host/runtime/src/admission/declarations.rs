@@ -1,6 +1,6 @@
-//! Bounds on what core modules declare besides their functions. The compiler makes code of that too: a
-//! trampoline for each type and each exported function, and one start function for all segments and constant
-//! expressions.
+//! Limits on what core modules declare besides their functions. The compiler generates code for declarations
+//! too: a trampoline for each type and each exported function, and one start function for all segments and
+//! constant expressions.
 
 use crate::admission::error::{AdmissionError, invalid, limit};
 use wasmparser::{DataKind, Payload};
@@ -8,7 +8,7 @@ use wasmparser::{DataKind, Payload};
 /// Limit on each of these totals over all modules: types, exports, data segments, custom sections. Each item
 /// costs the compiler up to 30 KB of memory.
 const MAX_COUNT: u64 = 2_000;
-/// Limit on the total bytes of element sections, and on those of global sections. Each byte costs the
+/// Most bytes of all element sections together, and likewise of all global sections. Each byte costs the
 /// compiler up to 3 KB of memory.
 const MAX_SECTION_BYTES: u64 = 16 << 10;
 /// Most bytes of the constant expression that places a data segment.
@@ -36,7 +36,8 @@ impl Declarations {
             Payload::ExportSection(section) => self.exports += u64::from(section.count()),
             Payload::ElementSection(section) => self.element_bytes += section.range().len() as u64,
             Payload::GlobalSection(section) => self.global_bytes += section.range().len() as u64,
-            // No call pays for a start function, and some of its errors look like faults of this machine.
+            // Refuse start functions. Their work is charged to no call, and some of their errors look like
+            // faults of this machine.
             Payload::StartSection { .. } => limit("start functions", 1, 0)?,
             Payload::CustomSection(_) => self.custom_sections += 1,
             Payload::DataSection(section) => {

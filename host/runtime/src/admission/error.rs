@@ -53,8 +53,8 @@ impl AdmissionError {
         !matches!(self, Self::Host(_))
     }
 
-    /// Returns the text that the ledger records for an error of [`check_contract`](crate::check_contract). A
-    /// library's text is left out, because it can differ between processes.
+    /// Returns the text that the ledger records for an error of [`check_contract`](crate::check_contract).
+    /// Messages from libraries are left out, because they can differ between processes.
     pub fn for_the_ledger(&self) -> String {
         let what = match self {
             Self::Size { .. } | Self::ForeignImport(_) | Self::Limit { .. } | Self::World(_) => {

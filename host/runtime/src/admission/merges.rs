@@ -1,8 +1,8 @@
-//! Counts the values that a function hands from one basic block to the next.
+//! Counts the values that a function passes from one basic block to the next.
 //!
 //! Control flow merges at the start of a `loop` and at the end of a `block` or an `if`. There the compiler
-//! makes a block parameter (a phi) for each local that was assigned inside. Two of its passes take more than
-//! linear time in these.
+//! makes a block parameter (a phi) for each local that was assigned inside. Two compiler passes take more
+//! than linear time in the number of these parameters.
 
 use wasmparser::Operator;
 
@@ -13,14 +13,16 @@ pub(crate) struct Merges {
     pub parameters: u64,
     /// Values that all jumps pass to those parameters.
     pub arguments: u64,
-    /// Rounds that the search for constant parameters can need. Each copy of a local in a loop can add one.
+    /// How many passes the compiler's search for constant parameters can need. Each local that is copied
+    /// inside a loop can add one pass.
     pub rounds: u64,
     /// How many of the open blocks are loops.
     pub open_loops: u64,
     /// The open blocks, the innermost last. The function's body is not among them, because no local is needed
     /// after its end.
     open: Vec<Block>,
-    /// Whether the operand on top of the stack is a new value. If not, it may be a block parameter.
+    /// Whether the operand on top of the stack was just computed by an instruction. If not, the operand may
+    /// be a copy of a block parameter.
     top_is_computed: bool,
 }
 
@@ -33,7 +35,8 @@ struct Block {
     /// Operands that each jump carries.
     operands: u64,
     assigned: Locals,
-    /// Those of `assigned` that may get the value of another local or of a block.
+    /// The locals in `assigned` that may receive a copy of another local or of a block's result, instead of a
+    /// computed value.
     copied: Locals,
 }
 

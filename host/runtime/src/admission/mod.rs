@@ -1,9 +1,9 @@
-//! The static checks that a component must pass before it is compiled.
+//! Admission: the static checks that a component must pass before it is compiled.
 //!
-//! A small component can make the validator or the compiler take hours or gigabytes. So [`check`] reads it
-//! once, and bounds its [`component_types`], its modules' [`declarations`] and each function's
-//! [`compile_cost`]. [`check_contract`] also compares it with the contract [`world`]. Every peer gets the
-//! same result.
+//! A small component can make the validator or the compiler take hours or gigabytes. So [`check`] reads the
+//! component once, and limits its [`component_types`], its modules' [`declarations`] and each function's
+//! [`compile_cost`]. [`check_contract`] also compares the component with the interface of contracts, their
+//! WIT [`world`]. Every peer gets the same result.
 
 pub(crate) mod anatomy;
 pub(crate) mod compile_cost;
@@ -99,7 +99,7 @@ pub fn check(bytes: &[u8], limits: &StaticLimits) -> Result<(), AdmissionError> 
             Payload::ComponentImportSection(section) if depth == 0 => {
                 for import in section.clone() {
                     let import = import.map_err(invalid)?;
-                    // A world's `use` imports only a type, which cannot be called.
+                    // A WIT `use` in the contract's world imports only a type, which cannot be called.
                     let is_type = matches!(import.ty, ComponentTypeRef::Type(TypeBounds::Eq(_)));
                     if !is_type && !ALLOWED.contains(&import.name.name) {
                         return Err(AdmissionError::ForeignImport(import.name.name.to_owned()));
@@ -144,8 +144,9 @@ fn count_work(work: &CompileCost, counts: &mut Counts, limits: &StaticLimits) ->
     limit("weighted instructions", counts.weight, limits.weight)
 }
 
-/// Counts the functions that are lowered after one was lifted. A normal contract lowers all imports before it
-/// lifts its exports. Malformed entries are left to the validator.
+/// Counts the functions that are lowered (made callable by core code) after the first function was lifted
+/// (made callable from outside). A normal contract lowers all its imports before it lifts its exports.
+/// Malformed entries are left to the validator.
 fn count_lowerings(
     section: &ComponentCanonicalSectionReader<'_>,
     counts: &mut Counts,

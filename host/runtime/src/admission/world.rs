@@ -1,5 +1,6 @@
-//! Checks a component's imports and exports against the contract worlds. It does not compile, because a peer
-//! checks proposed components while events wait.
+//! Checks a component's imports and exports against the WIT worlds of contracts, that is, their interfaces in
+//! `wit/`. The check does not compile the component, because it runs during a block's execution, while events
+//! wait.
 
 use crate::admission::error::{AdmissionError, invalid};
 use crate::profile::features;
@@ -19,15 +20,16 @@ static WIT: LazyLock<Result<Vec<u8>, String>> = LazyLock::new(|| {
     encoded().map_err(|error| format!("{error:#}"))
 });
 
-/// The contract worlds, each with the export that it adds to `contract`.
+/// The WIT worlds that a contract may implement, each with the export that it adds to the basic world
+/// `contract`.
 const WORLDS: [(&str, Option<&str>); 3] = [
     ("contract", None),
     ("migrating-contract", Some("migrate")),
     ("preparing-contract", Some("prepare")),
 ];
 
-/// Checks that a component has a contract's imports and exports, with the right types. It must have passed
-/// [`crate::check_component`].
+/// Checks that a component has a contract's imports and exports, with the right types. The component must
+/// have passed [`crate::check_component`].
 ///
 /// Extra exports and the names of types are ignored. Parameter names are part of a function's type.
 ///
@@ -35,7 +37,7 @@ const WORLDS: [(&str, Option<&str>); 3] = [
 /// [`AdmissionError::World`] names the first mismatch.
 pub(crate) fn check(component: &[u8]) -> Result<(), AdmissionError> {
     let wit = WIT.as_ref().map_err(|why| AdmissionError::World(why.clone()))?;
-    // Types are compared within one validator only.
+    // Use one validator for both components: wasmparser cannot compare types from different validators.
     let mut validator = Validator::new_with_features(features());
     let (offered, found) = (types(&mut validator, wit)?, types(&mut validator, component)?);
     let (offered, found) = (offered.as_ref(), found.as_ref());
@@ -108,8 +110,8 @@ fn check_export(
     }
 }
 
-/// Returns whether an import or export only names a value type. Such a type is compared where a function uses
-/// it.
+/// Returns whether an import or export only names a value type. Such a type needs no check of its own,
+/// because it is compared as part of each function that uses it.
 fn is_plain_type(ty: &ComponentEntityType) -> bool {
     matches!(
         ty,

@@ -1,4 +1,4 @@
-//! A component that passed admission.
+//! A component that has passed the static checks, and is compiled.
 
 use crate::admission::error::AdmissionError;
 use crate::host::linked::Linked;
@@ -17,7 +17,7 @@ pub struct Admitted {
 
 impl Admitted {
     pub(crate) fn new(engine: Engine, component: Component) -> Result<Self, AdmissionError> {
-        // Link once now, so that a wrong world is reported here and not at the first call.
+        // Link once now, so that wrong imports or exports are reported here and not at the first call.
         let linked = Linked::<NoState>::new(&engine, &component).map_err(AdmissionError::World)?;
         let (migrates, prepares) = (linked.migrating.is_some(), linked.preparing.is_some());
         Ok(Self {
@@ -34,14 +34,14 @@ impl Admitted {
         image.end.addr() - image.start.addr()
     }
 
-    /// Returns whether the contract exports `migrate`, which [`Session::migrate`](crate::Session::migrate)
-    /// calls when it becomes active.
+    /// Returns whether the contract exports `migrate`. [`Session::migrate`](crate::Session::migrate) calls
+    /// that function when the contract becomes active.
     pub fn migrates(&self) -> bool {
         self.migrates
     }
 
-    /// Returns whether the contract exports `prepare`, which [`Session::prepare`](crate::Session::prepare)
-    /// calls repeatedly before it becomes active.
+    /// Returns whether the contract exports `prepare`. [`Session::prepare`](crate::Session::prepare) calls
+    /// that function repeatedly before the contract becomes active.
     pub fn prepares(&self) -> bool {
         self.prepares
     }

@@ -6,8 +6,8 @@ use crate::profile::config;
 use std::path::Path;
 use wasmtime::{Cache, CacheConfig, Engine};
 
-/// Native stack that compiled code may use in a [`CachedRuntime`], in bytes. It must fit ordinary threads,
-/// and need not match any peer's.
+/// Native stack that compiled code may use in a [`CachedRuntime`], in bytes. It must fit into an ordinary
+/// thread's stack. Peers do not use this runtime, so the size need not match theirs.
 const STACK: usize = 512 << 10;
 
 impl Runtime {

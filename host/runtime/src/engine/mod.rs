@@ -1,8 +1,8 @@
 //! Compiles and runs contracts.
 //!
 //! A [`Runtime`](runtime::Runtime) compiles a component into an [`Admitted`](admitted::Admitted) contract,
-//! whose calls run in a [`Session`](session::Session). An unapproved component is first compiled in a child
-//! process, as a [`trial`].
+//! whose calls run in a [`Session`](session::Session). An unapproved component is first test-compiled in a
+//! child process: see [`trial`].
 
 pub(crate) mod admitted;
 pub(crate) mod cached;

@@ -57,11 +57,11 @@ impl Runtime {
     }
 }
 
-/// Decides whether the component or this machine is at fault. A wrong verdict would fork the ledger, and the
-/// error's type does not tell.
+/// Decides whether the component or this machine is at fault for a failed compilation. The error's type does
+/// not tell, and a wrong decision would fork the ledger.
 ///
-/// So this compiles once more, without loading the code. That step asks nothing of the system, and fails
-/// alike on every machine.
+/// So this function compiles once more, without loading the code. Unless it runs out of memory, that
+/// compilation does not depend on the system, so it fails in the same way on every machine.
 fn not_compiled(engine: &Engine, component: &[u8], error: &wasmtime::Error) -> AdmissionError {
     match engine.precompile_component(component) {
         Err(again) if !again.is::<wasmtime::OutOfMemory>() => AdmissionError::Compile(format!("{again:#}")),

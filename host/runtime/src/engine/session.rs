@@ -22,22 +22,22 @@ struct Instance<S: HostState, C = Contract> {
 
 /// Runs calls to one contract, one after the other.
 ///
-/// Consecutive calls of one actor share an instance, because an instance costs more than a call. Another
-/// actor's call gets a fresh one, and so does the call after a failure. If a call is not accepted in a shared
-/// instance, it runs once more in a fresh one, and that outcome counts. So memory left by an earlier call
-/// never gets a transaction rejected.
+/// Consecutive calls of one actor share a WebAssembly instance, because creating an instance costs more than
+/// a call. Another actor's call gets a fresh instance, and so does the call after a failure. If a call is not
+/// accepted in a shared instance, it runs once more in a fresh instance, and the second outcome counts. So
+/// memory left by an earlier call never gets a transaction rejected.
 ///
-/// A call is charged:
-/// - for both runs and the fresh instance, if it runs twice;
-/// - the whole fuel limit for a run that fails;
-/// - for any other run, its fuel and the instance's memory beyond 2 MiB that no earlier call has paid for.
-///   The memory does not count towards the limit.
+/// Fuel is charged as follows:
+/// - A run that fails costs the whole fuel limit.
+/// - Any other run costs the fuel that it has used. It also pays for the instance's memory beyond 2 MiB,
+///   unless an earlier call has paid for that memory. This charge does not count towards the limit.
+/// - A call that runs twice pays for both runs and for the fresh instance.
 pub struct Session<S: HostState> {
     engine: Engine,
     linked: Linked<S>,
     limits: CallLimits,
     live: Option<Instance<S>>,
-    /// The actor whose calls `live` has served.
+    /// The actor whose calls have run in the instance `live`.
     actor: String,
 }
 
@@ -71,8 +71,8 @@ impl<S: HostState> Session<S> {
         })
     }
 
-    /// Executes a transaction's call. Returns the outcome and `state`, which keeps the call's writes only if
-    /// it was accepted.
+    /// Executes a transaction's call. Returns the outcome, and gives `state` back. `state` has the call's
+    /// writes only if the call was accepted.
     ///
     /// # Errors
     /// The engine or the state failed; the session must not be used after that.
@@ -105,10 +105,10 @@ impl<S: HostState> Session<S> {
         self.live = None;
     }
 
-    /// Runs the contract's migration from version `from`, which is empty if there was none.
+    /// Runs the contract's migration from version `from`, which is empty if there is no previous version.
     ///
     /// The migration gets this session's limits and an instance of its own, so that no later call sees its
-    /// memory. The returned `state` keeps its writes only if it was accepted.
+    /// memory. The returned `state` has the migration's writes only if the migration was accepted.
     ///
     /// # Errors
     /// The contract has no migration, see [`Admitted::migrates`]; else as for [`Session::invoke`].
@@ -153,10 +153,10 @@ impl<S: HostState> Session<S> {
         Ok(reset_unless_accepted(ended))
     }
 
-    /// Runs one preparation step of a contract that will replace version `from`, which is empty if there is
-    /// none.
+    /// Calls the contract's `prepare` once. `from` is the version that the contract will replace, or empty if
+    /// there is none.
     ///
-    /// Like [`Session::migrate`], but the step may write only keys that begin with `prefix`, and no logs. The
+    /// Like [`Session::migrate`], but the call may write only keys that begin with `prefix`, and no logs. The
     /// returned flag says whether the preparation is complete.
     ///
     /// # Errors
@@ -191,8 +191,8 @@ impl<S: HostState> Session<S> {
         let mut live = self
             .instantiate(|store| self.linked.contract.instantiate(store))?
             .map_err(|(_, detail)| RuntimeError::Describe(detail))?;
-        // A list may reference the same bytes many times, so also bound the bytes that are copied to the
-        // host.
+        // A returned list may reference the same bytes many times, and so be far larger than the contract's
+        // memory. So also limit the bytes that are copied to the host.
         live.store.set_hostcall_fuel(self.limits.output_bytes);
         let fuel = live.store.set_fuel(self.limits.fuel);
         fuel.and_then(|()| live.contract.call_describe(&mut live.store))
@@ -281,7 +281,7 @@ impl<S: HostState> Session<S> {
 }
 
 impl<S: HostState, C> Instance<S, C> {
-    /// Runs one call, whose argument has `argument_len` bytes. Its writes stay in the returned state,
+    /// Runs one call, whose argument has `argument_len` bytes. The call's writes stay in the returned state,
     /// whatever the outcome.
     fn perform(
         &mut self,
@@ -291,8 +291,8 @@ impl<S: HostState, C> Instance<S, C> {
     ) -> Result<(Outcome, S), RuntimeError> {
         let engine = |error: Error| RuntimeError::Engine(error.to_string());
         let limits = self.store.data().limits;
-        // The engine's count stops at zero. With one unit more than the limit, a call that has overrun it can
-        // be recognised.
+        // The engine's fuel counter stops at zero. Give one unit more than the limit, to tell a call that
+        // exceeds the limit from a call that uses exactly the limit.
         let given = limits.fuel.saturating_add(1);
         // Refuel after instantiation, so that the way memory is initialised does not affect the cost.
         self.store.set_fuel(given).map_err(engine)?;
@@ -307,7 +307,8 @@ impl<S: HostState, C> Instance<S, C> {
         let new_memory = data.memory.saturating_sub(self.paid_memory);
         self.paid_memory += new_memory;
         let outcome = match apply_limits(ended, fuel, &limits) {
-            // How much memory a run has at a stack overflow can differ between builds of the host.
+            // Charge no memory for a failed run. After a stack overflow, the size of the memory can differ
+            // between builds of the host.
             failed @ Outcome::Failed { .. } => failed,
             ended => ended.plus_fuel(FUEL_PER_BYTE * new_memory as u64),
         };
@@ -323,8 +324,8 @@ fn reset_unless_accepted<S: HostState>((outcome, mut state): (Outcome, S)) -> (O
     (outcome, state)
 }
 
-/// A failed run is charged the whole limit. The engine's own count is not exact after a trap, and the next
-/// call needs a new instance.
+/// Builds the outcome of a failed run, which is charged the whole fuel limit. The engine's own count is not
+/// exact after a trap, and the failure also makes the next call need a new instance.
 fn failed(kind: Failure, detail: String, limits: &CallLimits) -> Outcome {
     Outcome::Failed {
         kind,
@@ -364,13 +365,14 @@ fn apply_limits(ended: Termination, fuel: u64, limits: &CallLimits) -> Outcome {
 fn ended(called: wasmtime::Result<Answer>) -> Result<Termination, RuntimeError> {
     match called {
         Ok(answer) => Ok(Termination::Done(answer)),
-        // This machine is short of memory. Other peers are not, so it must not become the call's result.
+        // This machine is short of memory. Other peers are not, so the error must not become the call's
+        // result.
         Err(error) if error.is::<wasmtime::OutOfMemory>() => Err(RuntimeError::Engine(error.to_string())),
         Err(error) => match error.downcast::<HostFault>() {
             Ok(HostFault(error)) => Err(RuntimeError::Host(error)),
             Err(error) => match failure(&error) {
                 Some((kind, detail)) => Ok(Termination::Stopped(kind, detail)),
-                // Anything else the canonical ABI refuses, such as a string that is not UTF-8.
+                // Any other error is a violation of the canonical ABI, such as a string that is not UTF-8.
                 None => Ok(Termination::Stopped(
                     Failure::Trapped,
                     "the contract broke the rules of its interface".to_owned(),
@@ -380,7 +382,7 @@ fn ended(called: wasmtime::Result<Answer>) -> Result<Termination, RuntimeError> 
     }
 }
 
-/// Returns the contract's failure that a wasmtime error stands for; `None` if it is neither a trap nor a
+/// Converts a wasmtime error into the contract's failure. `None` if the error is neither a trap nor a
 /// [`ContractFault`].
 fn failure(error: &Error) -> Option<(Failure, String)> {
     if let Some(stop) = error.downcast_ref::<ContractFault>() {

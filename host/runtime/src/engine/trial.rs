@@ -1,6 +1,6 @@
 //! Trial compilation: a child process compiles an unapproved component first, under the kernel's limits on
-//! memory and processor time. If the component exhausts the compiler, only the child dies. The child's output
-//! is discarded, because compiled code has to be trusted.
+//! memory and processor time. If the component exhausts the compiler, only the child dies. The child's
+//! compiled code is discarded: it would run natively, and the child is not trusted.
 #![expect(
     clippy::disallowed_types,
     reason = "whether a trial succeeds is no part of any result"
@@ -20,13 +20,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
-/// First command-line argument of a trial process. Its limits follow.
+/// The command-line argument that starts this program as a child process for a test compilation. The child's
+/// limits follow as further arguments.
 const ARGUMENT: &str = "--compile-on-trial";
 
-/// How often a running trial checks whether it was cancelled.
+/// How often the parent checks whether the child's compilation was cancelled.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Whether this program has called [`serve_trials`], and so can be started as a trial process.
+/// Whether this program has called [`serve_trials`], and so can start itself as a child process that
+/// compiles.
 static SERVES: AtomicBool = AtomicBool::new(false);
 
 /// The resource limits of a child process that compiles one component.
@@ -49,15 +51,16 @@ impl Default for Trial {
 }
 
 impl Trial {
-    /// For a peer that compiles a proposed component before it is approved. The peer takes about as much
-    /// memory as the trial did.
+    /// The limits for a peer that compiles a proposed component before it is approved. They are lower,
+    /// because the peer then compiles the component itself, and needs about as much memory as the child did.
     pub(crate) const AHEAD: Self = Self {
         memory_bytes: 256 << 20,
         cpu_seconds: 30,
     };
 
-    /// Compiles a component in a child process. The trial also succeeds if that process refuses the
-    /// component. In a program that has not called [`serve_trials`], this does nothing.
+    /// Compiles a component in a child process, to test whether compiling stays within these limits. So this
+    /// also succeeds if the child refuses the component. In a program that has not called [`serve_trials`],
+    /// this does nothing.
     ///
     /// # Errors
     /// The child process cannot be run, or exceeds these limits.
@@ -140,8 +143,8 @@ fn errors_until_end(child: &mut Child, cancelled: &AtomicBool) -> std::io::Resul
     }
 }
 
-/// Enables trials in this program. Call it first in `main`. In a process that was started for a trial, it
-/// compiles and then exits.
+/// Enables test compilations in child processes (see [`Trial`]). Call it first in `main`. If this process is
+/// such a child, the function compiles the component and then exits.
 pub fn serve_trials() {
     let mut arguments = std::env::args_os().skip(1);
     if arguments.next().is_none_or(|first| first != ARGUMENT) {
@@ -163,7 +166,7 @@ pub fn serve_trials() {
     exit(0);
 }
 
-/// Compiles what comes on standard input. The process is killed if its parent ends first.
+/// Compiles the component from standard input. The process is killed if its parent ends first.
 fn serve(trial: Trial) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     trial.bound_this_process().map_err(|error| text(&error))?;
@@ -203,11 +206,12 @@ impl Runtime {
     }
 
     /// Like [`Self::admit_on_trial`], for a peer that keeps the result until the actors have voted. Compiling
-    /// may take 256 MiB, and the result 16 MiB. Setting `cancelled` ends the trial.
+    /// may use 256 MiB of memory, and the compiled code may have 16 MiB. Setting `cancelled` kills the child
+    /// process.
     ///
     /// # Errors
-    /// As [`Self::admit`]. A component that takes more is an [`AdmissionError::Host`]: once it is approved,
-    /// [`Self::admit`] compiles it.
+    /// As [`Self::admit`]. A component that exceeds these limits is an [`AdmissionError::Host`]. If it is
+    /// approved later, [`Self::admit`] can still compile it.
     pub fn admit_ahead(
         &self,
         component: &[u8],

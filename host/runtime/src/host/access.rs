@@ -7,7 +7,7 @@ pub(crate) enum Access {
     Nothing,
     /// Keys and logs.
     Everything,
-    /// Keys that begin with this text; no logs.
+    /// Only keys that begin with this prefix, and no logs.
     Keys(String),
 }
 

@@ -12,7 +12,7 @@ use wasmtime::{Error, Result};
 /// Longest key, bytes.
 const MAX_KEY: usize = 1024;
 
-/// The error that aborts a call through the contract's fault. It becomes the call's outcome.
+/// The error that aborts a call when the contract is at fault. It becomes the call's outcome.
 #[derive(Debug, thiserror::Error)]
 #[error("{detail}")]
 pub(crate) struct ContractFault {
@@ -20,7 +20,7 @@ pub(crate) struct ContractFault {
     pub detail: String,
 }
 
-/// The error that aborts a call through the host's fault. The call then has no outcome.
+/// The error that aborts a call when the host is at fault. The call then has no outcome.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
 pub(crate) struct HostFault(pub HostError);
@@ -93,8 +93,8 @@ impl<S: HostState> HostData<S> {
         Ok(())
     }
 
-    /// Charges one more element of a list for the contract, and adds its bytes to `total`. Ends the call as
-    /// soon as the list cannot fit into the contract's memory.
+    /// Charges fuel for one more element of a list that is returned to the contract, and adds the element's
+    /// bytes to `total`. Fails the call as soon as the list cannot fit into the contract's memory.
     fn collect(&mut self, total: &mut usize, bytes: usize) -> Result<()> {
         *total += bytes;
         if *total > self.limits.memory_bytes {
@@ -173,7 +173,8 @@ impl<S: HostState> state::Host for HostData<S> {
         self.key(&end)?;
         let (mut found, mut bytes) = (Vec::new(), 0);
         let mut next = start;
-        // Read in strides and charge each before the next, so that a scan cannot outrun its fuel.
+        // Read a few pairs at a time, and charge for them before reading more. So a scan stops soon after its
+        // fuel is used up.
         while (found.len() as u64) < u64::from(limit) {
             let wanted = STRIDE.min(limit as usize - found.len());
             let pairs = host(self.state()?.scan(&next, &end, wanted))?;

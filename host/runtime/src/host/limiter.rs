@@ -8,8 +8,8 @@ use wasmtime::{Error, ResourceLimiter, Result};
 
 /// Most elements of all tables of an instance.
 const MAX_TABLE_ELEMENTS: usize = 100_000;
-/// wasmtime's error text for growth beyond the memory type's range. It is the only growth that wasmtime
-/// refuses without asking the limiter first.
+/// wasmtime's error text when a memory would grow beyond what its type can address. Only in this case does
+/// wasmtime refuse growth without asking the limiter first.
 const BEYOND_TYPE: &str = "memory growth exceeds memory type's limits";
 
 impl<S: HostState> HostData<S> {
@@ -32,8 +32,8 @@ impl<S: HostState> ResourceLimiter for HostData<S> {
         Ok(true)
     }
 
-    /// Ends the call with a host error if permitted growth fails, because this machine is short of memory.
-    /// The contract must not observe that, since it succeeds on other peers.
+    /// If growth within the limit fails, this machine is short of memory, and the call ends with a host
+    /// error. The contract must not see the failure, because the same growth succeeds on other peers.
     fn memory_grow_failed(&mut self, error: Error) -> Result<()> {
         if error.to_string() == BEYOND_TYPE {
             return self.out_of_memory();

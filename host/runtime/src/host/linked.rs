@@ -8,7 +8,7 @@ use crate::host::state::HostState;
 use wasmtime::Engine;
 use wasmtime::component::{Component, HasSelf, Linker};
 
-/// A linked component, ready to be instantiated in each world that it implements.
+/// A linked component, ready to be instantiated as a plain, a migrating or a preparing contract.
 pub(crate) struct Linked<S: HostState> {
     pub contract: ContractPre<HostData<S>>,
     /// Present if the component exports `migrate`.

@@ -51,7 +51,7 @@ impl Outcome {
 pub enum RejectionKind {
     /// The call breaks a rule of the contract.
     Refused,
-    /// Another sender has already put what the call reports on the ledger.
+    /// The call reports something that another sender has already put on the ledger.
     Witness,
 }
 

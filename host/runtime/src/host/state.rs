@@ -7,7 +7,7 @@ pub struct HostError(#[from] pub Box<dyn std::error::Error + Send + Sync>);
 
 pub use crate::host::bindings::event2ledger::ledger::types::CallContext;
 
-/// An entry of a log, as the contract reads it.
+/// An entry of one of a contract's append-only logs, as the contract reads it.
 #[derive(Debug, Clone)]
 pub struct LogRecord {
     /// Position in the log, counted from 0.
@@ -33,7 +33,8 @@ pub struct LogRecord {
 /// Keys with their values.
 pub type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
 
-/// The contract's own key space, with the writes of the block so far and of the current call.
+/// A contract's access to its own keys and logs. Reads see the earlier writes of the block and of the current
+/// call.
 pub trait HostState: Send + 'static {
     /// Reads a value.
     ///
@@ -53,7 +54,8 @@ pub trait HostState: Send + 'static {
     /// Appends a value to a log; returns its position.
     fn append(&mut self, log: &[u8], value: Vec<u8>) -> Result<u64, HostError>;
 
-    /// Appends a range of the call's argument to a log; returns its position. The range was checked.
+    /// Appends a byte range of the call's argument to a log, and returns the entry's position. The runtime
+    /// has already checked that the range lies within the argument.
     fn append_argument(&mut self, log: &[u8], offset: u32, length: u32) -> Result<u64, HostError>;
 
     /// Number of entries of a log.
@@ -62,7 +64,8 @@ pub trait HostState: Send + 'static {
     /// Entries of a log from `start`, at most `limit`.
     fn log_read(&mut self, log: &[u8], start: u64, limit: usize) -> Result<Vec<LogRecord>, HostError>;
 
-    /// Returns the agreed keys of the labels by which containers are indexed, in ascending order.
+    /// Returns the names of the labels by which containers are indexed, from the configuration, in ascending
+    /// order.
     fn label_keys(&mut self) -> Vec<String>;
 
     /// Drops what the current call has written.

@@ -12,11 +12,11 @@ pub(crate) const BLOCKS: &str = "blocks";
 pub(crate) const TRANSACTIONS: &str = "transactions";
 /// State key → value. It needs no checksum, because the state root covers it.
 pub(crate) const STATE: &str = "state";
-/// Path → [`MapPage`](e2l_ledger::MapPage) of the state's Merkle map. It needs no checksum, because the
-/// parent page holds its hash.
+/// Path → [`MapPage`](e2l_ledger::MapPage), a node of the Merkle tree over the state. It needs no checksum,
+/// because the parent page holds its hash.
 pub(crate) const MAP: &str = "map";
-/// (Log, first position) → references to the entries that one block appended. Also holds the logs' subtree
-/// roots.
+/// (Log, first position) → references to the entries that one block appended to a contract's append-only log.
+/// Also holds the Merkle roots of the logs' subtrees.
 pub(crate) const LOGS: &str = "logs";
 /// First half of a transaction id → (height, index).
 pub(crate) const TX_INDEX: &str = "tx_index";
@@ -24,7 +24,7 @@ pub(crate) const TX_INDEX: &str = "tx_index";
 pub(crate) const BATCHES: &str = "batches";
 /// (Height, actor, vote digest) → checksummed endorsement.
 pub(crate) const VOTES: &str = "votes";
-/// Name → checksummed record of the store itself, such as the tip or an incident.
+/// Name → checksummed record of the store itself, such as the newest block's summary or an incident.
 pub(crate) const META: &str = "meta";
 
 /// Key of a transaction: its height and index.
@@ -57,13 +57,13 @@ pub(crate) fn log_key(prefix: &[u8; 16], position: u64) -> [u8; 24] {
     key
 }
 
-/// Returns the key of one of a log's subtree roots. These keys sort after all entries, whose positions are
-/// far lower.
+/// Returns the key of the Merkle root of one of a log's subtrees. These keys sort after the keys of all the
+/// log's entries, whose positions are far lower.
 pub(crate) fn log_node_key(prefix: &[u8; 16], level: u32, index: u64) -> [u8; 24] {
     log_key(prefix, FIRST_NODE | u64::from(level) << 56 | index)
 }
 
-/// Where the keys of a log's roots begin.
+/// The position at which the keys of a log's subtree roots begin.
 pub(crate) const FIRST_NODE: u64 = 1 << 63;
 
 /// Position in a log entry's key.
@@ -71,7 +71,7 @@ pub(crate) fn log_position(key: &[u8]) -> Option<u64> {
     key.last_chunk::<8>().copied().map(u64::from_be_bytes)
 }
 
-/// Bytes of a transaction's id that are its key in the index.
+/// How many leading bytes of a transaction's id form its key in [`TX_INDEX`].
 pub(crate) const INDEXED_BYTES: usize = 16;
 
 /// Returns the first 16 bytes of a digest, for use in keys. They are unique enough, and a transaction's whole

@@ -1,7 +1,7 @@
 //! Process-wide counters of open databases and of disk syncs.
 //!
-//! Exiting with a database still open aborts the process, because RocksDB's threads use static data that the
-//! exit destroys.
+//! If the process exits with a database still open, it aborts: RocksDB's threads keep using static data that
+//! is destroyed on exit.
 
 use parking_lot::{Condvar, Mutex};
 use std::sync::atomic::{AtomicU64, Ordering};

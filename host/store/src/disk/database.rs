@@ -1,4 +1,4 @@
-//! A RocksDB database with durable settings, which refuses all writes after the first failed one.
+//! A RocksDB database with durable settings, which refuses all writes after the first failed write.
 
 use crate::disk::checksum::{verify_checksum, with_checksum};
 use crate::disk::counters::{OpenDatabase, note_sync};
@@ -63,8 +63,9 @@ pub(crate) fn durable_options() -> Options {
     options
 }
 
-/// Returns the settings of RocksDB's mandatory default column family, which stays empty. Each write-ahead log
-/// is preallocated to the largest column's write buffer, and this column's default would be 64 MB.
+/// Returns the settings of RocksDB's mandatory default column family, which stays empty. RocksDB preallocates
+/// each write-ahead log to the size of the largest write buffer, so this column must not keep its default
+/// buffer of 64 MB.
 fn unused_column() -> Options {
     let mut options = Options::default();
     options.set_write_buffer_size(64 << 10);
@@ -133,14 +134,15 @@ impl Database {
         }
     }
 
-    /// Reads a raw record for quarantine. Returns `None` if it is absent, or lost to damage.
+    /// Reads a record without verifying it, to keep a copy before a repair. Returns `None` if the record is
+    /// absent, or unreadable because of damage.
     pub(crate) fn read_raw(&self, column: &'static str, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let found = self.db.get_cf(self.column(column)?, key);
         none_if_damaged(found.map_err(|error| self.read_error(column, error)))
     }
 
-    /// Checks the status of an iterator over records for quarantine. Damage is tolerated: those records are
-    /// skipped.
+    /// Checks the status of an iterator that has copied records before a repair. Damage is not an error here:
+    /// the unreadable records are just not copied.
     pub(crate) fn finish_raw(
         &self,
         column: &'static str,
@@ -150,8 +152,8 @@ impl Database {
         none_if_damaged(ended.map_err(|error| self.read_error(column, error))).map(|_| ())
     }
 
-    /// Like [`Self::corrupt`], for the state or its Merkle map. Only a restore repairs those, so this also
-    /// condemns the ledger.
+    /// Like [`Self::corrupt`], for damage to the state or its Merkle map. Such damage cannot be repaired in
+    /// place, so this also marks the ledger for a restore (see [`condemn`]).
     pub(crate) fn condemn_state(
         &self,
         column: &'static str,
@@ -238,8 +240,8 @@ impl Database {
         if sync {
             note_sync();
         }
-        // The batch ends at this number or later. A number read afterwards could belong to another thread's
-        // unsynced write.
+        // Compute the batch's sequence number before writing: the batch ends at this number or later. A
+        // number read after the write could belong to another thread's unsynced write.
         let end = self.db.latest_sequence_number() + batch.len() as u64;
         self.db
             .write_opt(batch, &options)
@@ -265,14 +267,14 @@ impl Database {
     fn poison(&self, what: &str, error: &rocksdb::Error) -> StoreError {
         let why = Reason::of_database(error, &self.dir).during(what);
         tracing::error!(dir = %self.dir.display(), %why, "the database takes no more writes");
-        // Damaged files would fail again after a restart, so condemn the database.
+        // Damaged files would fail again after a restart, so mark the database for replacement.
         if why.proves_damage()
             && let Err(error) = condemn(&self.dir, &why.to_string())
         {
             tracing::error!(%error, "cannot mark the database as damaged");
         }
-        // After a failed fsync the kernel may have dropped the dirty pages: a retry that succeeds would
-        // prove nothing. So the first failure is final.
+        // After a failed fsync the kernel may have dropped the dirty pages, so a successful retry would prove
+        // nothing. Refuse all further writes instead.
         let why = self.poison.write().get_or_insert(why).clone();
         self.poisoned(why)
     }

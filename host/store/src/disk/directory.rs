@@ -16,7 +16,8 @@ const NOTE: &str = "condemned";
 /// RocksDB's file that names the current manifest, which lists all other files.
 const CURRENT: &str = "CURRENT";
 
-/// Writes the marker file into `dir`, with the reason. Durable on return.
+/// Marks the database in `dir` as damaged beyond repair, by writing a marker file with the reason. Durable on
+/// return.
 pub(crate) fn condemn(dir: &Path, why: &str) -> Result<(), StoreError> {
     let write = || {
         let mut file = File::create(dir.join(NOTE))?;
@@ -30,7 +31,7 @@ pub(crate) fn condemn(dir: &Path, why: &str) -> Result<(), StoreError> {
     })
 }
 
-/// Returns why the database in `dir` must be set aside instead of opened; `None` if it may be opened.
+/// Returns why the database in `dir` must be replaced instead of opened; `None` if it may be opened.
 ///
 /// # Errors
 /// The directory cannot be read. That does not mean that the database is damaged.
@@ -63,8 +64,8 @@ fn unreadable(dir: &Path, error: &io::Error) -> StoreError {
     }
 }
 
-/// Returns whether `dir` has RocksDB data files. Without the file `CURRENT`, RocksDB would treat the
-/// directory as new and delete them.
+/// Returns whether `dir` has RocksDB data files. If the file `CURRENT` is missing, RocksDB would treat the
+/// directory as new and delete the data files.
 fn has_data(dir: &Path) -> io::Result<bool> {
     let entries = match std::fs::read_dir(dir) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
@@ -101,7 +102,7 @@ pub fn set_aside(dir: &Path, into: &Path, name: &str) -> Result<PathBuf, StoreEr
     Ok(target)
 }
 
-/// Lists the databases that were set aside in `into`, sorted by name.
+/// Lists the damaged databases that [`set_aside`] has moved to `into`, sorted by name.
 ///
 /// # Errors
 /// The directory cannot be read.

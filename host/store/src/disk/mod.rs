@@ -2,7 +2,7 @@
 //!
 //! A [`Database`](database::Database) writes atomic batches and refuses all writes after the first failure.
 //! Records carry a [`checksum`], and the [`watermark`] detects lost write-ahead logs. Every failure gets a
-//! [`Reason`](reason::Reason), which says whether it proves damage.
+//! [`Reason`](reason::Reason), which says whether the failure proves that the files are damaged.
 
 pub(crate) mod checksum;
 pub(crate) mod columns;

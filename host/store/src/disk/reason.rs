@@ -1,5 +1,6 @@
-//! Classifies failures of RocksDB and the operating system. Only this module decides whether they mean
-//! damage. A damaged database is set aside and replaced, so a transient error must never count as damage.
+//! Classifies failures of RocksDB and the operating system. Only this module decides whether a failure means
+//! that the database is damaged. A damaged database is moved away and replaced, so a transient error must
+//! never count as damage.
 
 use nix::sys::statvfs::statvfs;
 use rocksdb::ErrorKind;
@@ -31,7 +32,7 @@ enum Cause {
     Other,
 }
 
-/// The C library's messages for errors that are no sign of damage. RocksDB includes them in its own.
+/// The C library's messages for errors that are no sign of damage. RocksDB quotes them in its own messages.
 const SYSTEM_ERRORS: [(&str, Cause); 7] = [
     ("Too many open files", Cause::Descriptors),
     ("No space left on device", Cause::Space),
@@ -60,8 +61,8 @@ impl Reason {
             Some(cause) => cause,
             None if text.contains("/LOCK: ") => Cause::InUse,
             None if error.kind() == ErrorKind::Corruption => Cause::Damage,
-            // A file that the database lists is missing. If `CURRENT` is too, the whole directory may just
-            // have been moved.
+            // A file that the database lists is missing. That counts as damage only if `CURRENT` exists:
+            // otherwise the whole directory may just have been moved.
             None if text.starts_with(NO_SUCH_FILE) && dir.join("CURRENT").exists() => Cause::Damage,
             None => Cause::Other,
         };

@@ -1,10 +1,10 @@
-//! Finds out that a database has lost writes which it had synced.
+//! Detects that a database has lost writes which it had synced.
 //!
-//! RocksDB does not notice if its newest write-ahead log is deleted or cut short. It opens as an older
-//! database, and a peer would forget what it has signed. So a small file in the same directory holds a
-//! sequence number that was synced.
+//! RocksDB does not notice if its newest write-ahead log is deleted or cut short. The database then opens in
+//! an older state, and a peer would forget what it has signed. So a small file in the same directory holds
+//! the sequence number of the last synced write, which the database must reach when it opens.
 //!
-//! That file is not synced itself. After a power cut it may be older or unreadable, which never causes a
+//! That file is not synced itself. After a power cut it may be outdated or unreadable, but neither causes a
 //! false alarm.
 
 use crate::disk::checksum::{CHECKSUM_BYTES, verify_checksum, with_checksum};
@@ -26,11 +26,11 @@ pub(crate) struct Watermark {
 }
 
 impl Watermark {
-    /// Opens or creates the file of the database in `dir`, whose last write has the sequence number
-    /// `recovered`.
+    /// Opens or creates the watermark file in `dir`. `recovered` is the sequence number of the last write
+    /// that RocksDB has found there.
     ///
     /// # Errors
-    /// Later writes had been synced, which counts as damage. Or the file cannot be read.
+    /// A later write had been synced and is lost, which counts as damage. Or the file cannot be read.
     pub(crate) fn open(dir: &Path, recovered: u64) -> Result<Self, StoreError> {
         let failed = |why| StoreError::Open {
             dir: dir.to_owned(),
@@ -49,8 +49,8 @@ impl Watermark {
         })
     }
 
-    /// Notes that all writes up to this sequence number are synced. A failure is only logged, because the
-    /// writes are safe.
+    /// Records that all writes up to this sequence number are synced. If the file cannot be written, that is
+    /// only logged, because the database's writes are safe anyway.
     pub(crate) fn raise(&self, sequence: u64) {
         let mut synced = self.synced.lock();
         if sequence <= *synced {

@@ -1,9 +1,12 @@
-//! A peer's local records, which no other peer has: incidents, evidence, quarantined copies of damaged
-//! records, and tip receipts.
+//! A peer's local records, which no other peer has: incidents, evidence, quarantined records and tip
+//! receipts.
 //!
-//! If an incident, a piece of evidence or a quarantined record is damaged itself, it is reported by name and
-//! does not hide the others. *Tip receipts* are the peer's own signatures on the headers of the last two
-//! blocks that it has executed. They are never sent to anybody.
+//! A *quarantined record* is a copy of a damaged record, kept for investigation. *Tip receipts* are the
+//! peer's own signatures on the headers of the last two blocks that it has executed. They are never sent to
+//! anybody.
+//!
+//! If an incident, a piece of evidence or a quarantined record is itself damaged, it is reported by name, and
+//! the intact records can still be listed.
 
 use crate::disk::checksum::{verify_checksum, with_checksum};
 use crate::disk::columns::META;
@@ -15,7 +18,7 @@ use rocksdb::WriteBatch;
 pub(crate) const INCIDENT: &str = "incident/";
 /// Key prefix of evidence.
 pub(crate) const EVIDENCE: &str = "evidence/";
-/// Key prefix of quarantined records.
+/// Key prefix of the copies of damaged records that are kept for investigation.
 pub(crate) const QUARANTINE: &str = "quarantine/";
 /// The key prefixes of all local records.
 const KINDS: [&str; 3] = [EVIDENCE, INCIDENT, QUARANTINE];
@@ -39,8 +42,8 @@ impl LedgerStore {
         self.save_kept(INCIDENT, name, record)
     }
 
-    /// Returns the last `limit` incidents whose names sort before `before`, or the last of all with `None`.
-    /// They are ordered by name.
+    /// Returns the last `limit` incidents whose names sort before `before`, ordered by name. If `before` is
+    /// `None`, returns the last `limit` of all incidents.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -119,8 +122,8 @@ impl LedgerStore {
         Ok(damaged)
     }
 
-    /// Moves a damaged incident, piece of evidence or quarantined record into quarantine, under the label
-    /// `case`. Returns whether it existed. Durable on return.
+    /// Removes a damaged incident, piece of evidence or quarantined record, and keeps a copy for
+    /// investigation under the label `case`. Returns whether the record existed. Durable on return.
     ///
     /// # Errors
     /// The database cannot be read now, or this or an earlier write failed.
@@ -191,15 +194,16 @@ impl LedgerStore {
     }
 }
 
-/// Returns the record name for a height. Two records alternate, because a crash can come between a receipt
-/// and its block. The `1` is the format's version.
+/// Returns the name of the record for the peer's own signature on the header at `height`. The signature is
+/// saved before its block, and a crash can come between the two. So two records alternate, and the previous
+/// block's signature survives. The `1` is the format's version.
 fn tip_receipt_name(height: u64) -> String {
     format!("tip receipt 1/{}", height % 2)
 }
 
 impl LedgerStore {
-    /// Saves the peer's signature on the header of the block that is written next. It becomes durable with
-    /// that block.
+    /// Saves the peer's signature on the header of the block that is written next. The signature becomes
+    /// durable with that block.
     ///
     /// # Errors
     /// This or an earlier write failed.
@@ -211,8 +215,8 @@ impl LedgerStore {
         database.write(batch, false)
     }
 
-    /// Returns the stored signature for this height's header. It may belong to another height, so the caller
-    /// must verify it.
+    /// Returns the signature that [`Self::save_tip_receipt`] has saved for this height. The record is reused,
+    /// so the signature may belong to another height, and the caller must verify it.
     ///
     /// # Errors
     /// The record is corrupt or cannot be read.

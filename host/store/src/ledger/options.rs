@@ -10,13 +10,14 @@ use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompactionStyle, 
 pub struct StoreOptions {
     /// Bytes of uncompressed blocks, indexes and filters kept for reading. Default 16 MiB.
     pub block_cache_bytes: usize,
-    /// Bytes of new records kept in memory before they become files. While files are written it can be
-    /// twice as much. Default 12 MiB, at least 2 MiB.
+    /// Bytes of new records kept in memory before they are written to files. While files are being written,
+    /// memory use can double. Default 12 MiB, at least 2 MiB.
     pub write_buffer_bytes: usize,
     /// Threads for writing and compacting files. Default 2.
     pub background_jobs: u16,
-    /// Bytes of block skeletons (envelope headers) kept for reading logs. A skeleton of one batch takes 1 KB,
-    /// of a thousand requests 500 KB. Default 8 MiB.
+    /// Bytes of cached block skeletons (a block's envelope headers, without the calls), which reading log
+    /// entries needs. A block with one batch takes 1 KB, and a block with a thousand requests 500 KB. Default
+    /// 8 MiB.
     pub skeleton_cache_bytes: usize,
 }
 
@@ -59,22 +60,22 @@ struct Shape(usize, usize, Records);
 enum Records {
     /// Keys are written in ascending order.
     Appended,
-    /// As `Appended`, and compressed already.
+    /// Like `Appended`, but the values are already compressed.
     Packed,
-    /// Written anywhere, and read in ranges.
+    /// Keys are written in any order, and read in ranges.
     Ranged,
-    /// Written anywhere, and looked up by key.
+    /// Keys are written in any order, and looked up one by one.
     Keyed,
-    /// As `Keyed`, and incompressible.
+    /// Like `Keyed`, but the values are incompressible.
     Hashes,
 }
 
-/// Bytes of a part of a file's index or filter.
+/// Size in bytes of one partition of a table file's index or filter.
 const METADATA_BLOCK: usize = 4 << 10;
 
-/// Values of at least this many bytes go into blob files. In a table file, such a value would share its block
-/// with the keys before it. Each read of those keys, and many a seek, would then unpack the value. Any member
-/// can write megabytes beside other members' keys.
+/// Values of at least this many bytes go into blob files. In a table file, a large value would share its
+/// compressed block with the keys before it. Every read of those keys, and many seeks, would then decompress
+/// the value. Any member could cause that, by writing megabytes next to other members' keys.
 const MIN_BLOB: u64 = 32 << 10;
 
 /// The fastest of Zstandard's regular compression levels.
@@ -83,7 +84,8 @@ const ZSTD_LEVEL: i32 = 1;
 impl StoreOptions {
     pub(crate) fn database(&self) -> Options {
         let mut options = durable_options();
-        // Bound the write-ahead logs: a small column that is rarely flushed would keep them all alive.
+        // Limit the write-ahead logs' total size. Otherwise a small column that is rarely flushed would keep
+        // RocksDB from deleting any of them.
         options.set_max_total_wal_size((self.write_buffer_bytes as u64).max(2 << 20) * 3);
         options.set_max_background_jobs(i32::from(self.background_jobs.max(1)) + 1);
         options

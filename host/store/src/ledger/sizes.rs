@@ -24,7 +24,8 @@ pub struct StoreSizes {
     pub files: u64,
     /// Size of files and memtables, by kind: `transactions`, `blocks`, `indexes` and `state`.
     pub kinds: Vec<(&'static str, u64)>,
-    /// The free space that a compaction needs: it may copy all files of a column before it deletes one.
+    /// The free space that a compaction needs, because it may copy all files of a column before it deletes
+    /// any.
     pub compaction: u64,
 }
 

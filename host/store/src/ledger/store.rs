@@ -1,4 +1,4 @@
-//! Opens a peer's ledger, appends blocks to it, and publishes a new view after each.
+//! Opens a peer's ledger, appends blocks to it, and publishes a new [`View`] after each block.
 
 use crate::disk::checksum::with_checksum;
 use crate::disk::columns::{BLOCKS, HEADERS, META, STATE};
@@ -77,8 +77,8 @@ impl LedgerStore {
         })))
     }
 
-    /// Writes a consistent copy of the ledger into a new directory, while blocks are written. Table files are
-    /// hard links, if both are on one file system.
+    /// Writes a consistent copy of the ledger into a new directory. Blocks may be written meanwhile. Table
+    /// files are hard-linked if both directories are on one file system.
     ///
     /// # Errors
     /// The directory exists, or cannot be written.
@@ -92,7 +92,7 @@ impl LedgerStore {
     }
 
     /// Writes the genesis, its state and the header of block 0 into an empty ledger. Durable on return. If
-    /// the ledger already has a genesis, this only compares the two.
+    /// the ledger already has a genesis, this only checks that it equals `genesis`.
     ///
     /// # Errors
     /// The ledger belongs to another network, or this or an earlier write failed.
@@ -236,8 +236,8 @@ impl LedgerStore {
 
     /// Stores endorsements, without a sync.
     ///
-    /// Conflicting endorsements of one actor for one height are all kept, because they are evidence. The
-    /// caller verifies the signatures, and limits how many an actor may store.
+    /// If an actor has signed conflicting endorsements for one height, all are kept as evidence. The caller
+    /// verifies the signatures, and limits how many endorsements are stored per actor.
     ///
     /// # Errors
     /// This or an earlier write failed.
@@ -260,8 +260,7 @@ impl LedgerStore {
         self.0.newest_votes.all()
     }
 
-    /// Returns the height of an actor's highest stored endorsement, regardless of the order in which they
-    /// were saved.
+    /// Returns the greatest height for which an endorsement of this actor is stored.
     pub fn newest_vote_height(&self, actor: &str) -> Option<u64> {
         self.0.newest_votes.height(actor)
     }
@@ -277,7 +276,7 @@ impl LedgerStore {
             .map(|why| String::from_utf8_lossy(&why).into_owned()))
     }
 
-    /// Records why the ledger must be restored before it is used, or with `None` that the restore is
+    /// Records why the ledger must be restored before it is used. `None` records that the restore is
     /// complete. Durable on return.
     ///
     /// # Errors
@@ -289,7 +288,7 @@ impl LedgerStore {
         database.write(batch, true)
     }
 
-    /// Marks the ledger as damaged beyond repair, so that the peer sets it aside at its next start
+    /// Marks the ledger as damaged beyond repair, so that the peer replaces it at the next start
     /// ([`condemned`](fn@crate::condemned)). Durable on return.
     ///
     /// # Errors
@@ -298,7 +297,8 @@ impl LedgerStore {
         crate::disk::directory::condemn(self.0.database.dir(), why)
     }
 
-    /// The first damage that any read has found in the state. The ledger is [condemned](Self::condemn) then.
+    /// Returns the first damage that any read has found in the state. If there is any, the ledger is already
+    /// [marked for replacement](Self::condemn).
     pub fn state_damage(&self) -> Option<&str> {
         self.0.database.state_damage()
     }
@@ -308,7 +308,8 @@ impl LedgerStore {
         *self.0.final_height.read()
     }
 
-    /// Saves the final height. The write is not synced, because the endorsements can prove it again.
+    /// Saves the final height. The write is not synced, because after a crash the height can be derived from
+    /// the endorsements again.
     ///
     /// # Errors
     /// This or an earlier write failed.

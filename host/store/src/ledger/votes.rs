@@ -1,4 +1,5 @@
-//! Stores all actors' endorsements (votes). They can be requested again, so they are not synced.
+//! Stores all actors' endorsements (votes). Lost endorsements can be requested again, so writes are not
+//! synced.
 
 use crate::disk::checksum::{verify_checksum, with_checksum};
 use crate::disk::columns::{META, VOTES};

@@ -25,8 +25,8 @@ use std::sync::Arc;
 pub struct BlockWrite<'a> {
     /// The block, which must be the next of the chain.
     pub block: &'a Block,
-    /// New values of state keys, including log heads; `None` removes. If a key occurs several times, the last
-    /// value counts.
+    /// New values of state keys, including the length and Merkle hashes of each changed log. `None` removes
+    /// the key. If a key occurs several times, the last value counts.
     pub state: Vec<(StateKey, Option<Vec<u8>>)>,
     /// The new root and the changed pages of the state's Merkle map.
     pub map: MapUpdate,
@@ -37,7 +37,8 @@ pub struct BlockWrite<'a> {
 }
 
 impl BlockWrite<'_> {
-    /// Checks that the block follows `tip` and is consistent, or describes the mismatch.
+    /// Checks that the block follows `tip`, the newest stored block, and is consistent. The error describes
+    /// the mismatch.
     pub(crate) fn check(&self, tip: &Tip) -> Result<(), String> {
         let header = &self.block.header;
         if header.height != tip.height + 1 {
@@ -124,7 +125,7 @@ impl BlockWrite<'_> {
         let envelopes = self.block.proposal.envelopes.iter().zip(&skeleton.envelopes);
         for ((envelope, part), groups) in envelopes.zip(&packed) {
             let calls = envelope.calls();
-            // Skeleton::of has compared these lengths.
+            // The slice is in bounds: `Skeleton::of` has checked the number of results.
             let results = &self.block.results[part.first as usize..][..part.results as usize];
             if let ([result], true) = (results, part.refused) {
                 writer.refused(calls, result);
@@ -145,7 +146,8 @@ impl BlockWrite<'_> {
         }
         writer.close();
         drop(writer);
-        // Compare the ids as big-endian numbers: the order is the same, without a `memcmp` call each time.
+        // Compare the ids as big-endian numbers. That gives the same order as comparing bytes, without a
+        // `memcmp` call each time.
         places.sort_unstable_by_key(|(id, place)| (u128::from_be_bytes(*id), *place));
         for (id, place) in places {
             batch.put_cf(ids, id, place);
@@ -153,8 +155,8 @@ impl BlockWrite<'_> {
         Ok(())
     }
 
-    /// Returns each envelope's compressed calls: the supplied ones if their count matches, or else freshly
-    /// compressed ones.
+    /// Returns each envelope's compressed calls. Uses `self.packed` where it has the right number of calls,
+    /// and otherwise compresses the calls now.
     fn packed_calls(&self) -> Vec<Cow<'_, [PackedCalls]>> {
         let envelopes = self.block.proposal.envelopes.iter().enumerate();
         let packed = envelopes.map(|(number, envelope)| {
@@ -256,7 +258,7 @@ impl BlockWrite<'_> {
     }
 }
 
-/// A record of the logs column: a run of entries, or a subtree root.
+/// A record of the logs column: consecutive entries, or the Merkle root of a subtree.
 enum LogRecord<'a> {
     Run(&'a [LogItem]),
     Node(&'a Digest),
@@ -271,7 +273,7 @@ fn is_known(database: &Database, id: &Digest) -> Result<bool, StoreError> {
         .map_err(|error| database.read_error(TX_INDEX, error))
 }
 
-/// Adds the pages of an update to a batch.
+/// Adds the changed pages of the state's Merkle map to a write batch.
 pub(crate) fn put_pages(
     database: &Database,
     batch: &mut WriteBatch,

@@ -1,6 +1,7 @@
-//! The LRU caches that all views share: block skeletons, and pages of the state's Merkle map.
+//! The LRU caches that all views share: each block's [`Skeleton`], and pages of the state's Merkle map.
 //!
-//! Every log entry needs its block's skeleton, and a service's histories touch thousands of blocks.
+//! Reading a log entry needs the skeleton of the block that appended it, and a service's histories touch
+//! thousands of blocks.
 
 use crate::records::skeleton::Skeleton;
 use e2l_ledger::{HashedPage, MapUpdate, PagePath};
@@ -12,7 +13,8 @@ use std::sync::Arc;
 /// Estimated memory of one envelope's or block proposal's header, in bytes.
 const HEADER_BYTES: usize = 512;
 
-/// The cache of skeletons by height. All views share it, because blocks change only by a repair.
+/// Caches each block's [`Skeleton`] by height. All views can share the cache, because only a repair changes a
+/// stored block.
 pub(crate) struct SkeletonCache {
     capacity_bytes: usize,
     kept: Mutex<Kept>,
@@ -47,8 +49,8 @@ impl SkeletonCache {
         self.kept.lock().by_height.get(&height).cloned()
     }
 
-    /// Keeps a skeleton, whatever its size. A view from before a repair still sees the damage, so its
-    /// skeletons are not kept.
+    /// Caches a skeleton, whatever its size, unless a block was repaired since `generation`. A view from
+    /// before a repair still sees the damaged block, so what it reads must not be cached.
     pub(crate) fn put(&self, generation: u64, height: u64, skeleton: Arc<Skeleton>) {
         let kept = &mut *self.kept.lock();
         if generation != kept.generation {
@@ -64,7 +66,7 @@ impl SkeletonCache {
         }
     }
 
-    /// Evicts a block's skeleton and starts a new generation. Call it after repairing the block.
+    /// Evicts a block's skeleton, and counts a repair. Call it after repairing the block.
     pub(crate) fn forget(&self, height: u64) {
         let kept = &mut *self.kept.lock();
         kept.generation += 1;
@@ -76,11 +78,12 @@ fn bytes_of(skeleton: &Skeleton) -> usize {
     (skeleton.envelopes.len() + 1) * HEADER_BYTES
 }
 
-/// Most pages in memory: about 10 MB. The upper four levels of a map have 4,369 pages.
+/// Most cached pages of the state's Merkle map: about 10 MB. For comparison, the map's upper four levels have
+/// 4,369 pages.
 const CACHED_PAGES: NonZeroUsize = NonZeroUsize::MIN.saturating_add(8191);
 
-/// A cache of verified pages of the Merkle map, with their hashes. All views share it: a view uses a cached
-/// page only if it expects that hash.
+/// A cache of verified pages of the Merkle map, with their hashes. Views of different heights can share it,
+/// because a view uses a cached page only if the page has the hash that the view expects.
 pub(crate) struct PageCache(pub(super) Mutex<LruCache<PagePath, HashedPage>>);
 
 impl Default for PageCache {
@@ -93,7 +96,7 @@ impl Default for PageCache {
 }
 
 impl PageCache {
-    /// Keeps the pages that a block has written.
+    /// Caches the pages that a block has written, and evicts the pages that it has removed.
     pub(crate) fn keep(&self, update: MapUpdate) {
         let mut pages = self.0.lock();
         for (path, page) in update.pages {

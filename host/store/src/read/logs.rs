@@ -1,5 +1,5 @@
-//! Reads append-only logs: their entries, joined with the transactions that they refer to, and their subtree
-//! roots.
+//! Reads contracts' append-only logs: their entries, and the Merkle roots of their subtrees. A stored entry
+//! usually only refers to a transaction, so reading the entry reads that transaction too.
 
 use crate::disk::columns::{LOGS, TRANSACTIONS, log_key, log_node_key, log_position, log_prefix};
 use crate::disk::error::StoreError;
@@ -20,20 +20,22 @@ pub(crate) struct LogReference {
     pub item: LogItem,
 }
 
-/// A cache of the records read for the previous log entry. Consecutive entries mostly share them.
+/// The database records that were read for the previous log entry. The next entry usually needs the same
+/// records.
 #[derive(Default)]
 pub(crate) struct LastRead {
     page: Option<OriginPage>,
     chunk: Option<TransactionChunk>,
-    /// Bytes of all records that were unpacked so far, and of all entries' values.
+    /// Bytes of all records that were decompressed so far, and of all entries' values.
     pub total_bytes: usize,
 }
 
 impl View {
-    /// Entries of a log from position `from` on, at most `limit`, with their provenance.
+    /// Returns up to `limit` entries of a log from position `from` on, each with the transaction and sender
+    /// that appended it.
     ///
     /// # Errors
-    /// An entry below the head's length is missing, a record is corrupt or cannot be read.
+    /// An entry within the log's length is missing, or a record is corrupt or cannot be read.
     pub fn log_read(&self, log: &StateKey, from: u64, limit: usize) -> Result<Vec<LogEntry>, StoreError> {
         self.log_read_within(log, from, limit, usize::MAX)
     }
@@ -72,7 +74,8 @@ impl View {
         self.database().corrupt(LOGS, name, why)
     }
 
-    /// Calls `f` with position, height and item of a log's entries from `from` on, at most `limit`.
+    /// Calls `f` with the position, the block's height and the stored form of each of up to `limit` log
+    /// entries, from position `from` on.
     pub(crate) fn each_item(
         &self,
         log: &StateKey,
@@ -89,8 +92,8 @@ impl View {
         let mut iterator = self.unpositioned(LOGS, &log_key(&prefix, 0), &log_key(&prefix, end))?;
         match from {
             0 => iterator.seek(log_key(&prefix, 0)),
-            // The run that holds `from` may begin before it. Seeking backwards costs a second seek at the
-            // next step forwards.
+            // The record with entry `from` may begin at an earlier position, so seek backwards. That costs a
+            // second seek when the iterator next moves forwards, which the first case avoids.
             _ => iterator.seek_for_prev(log_key(&prefix, from)),
         }
         let mut next = None;
@@ -144,7 +147,8 @@ impl View {
         corrupt: impl Fn(String) -> StoreError,
     ) -> Result<LogEntry, StoreError> {
         let LogItem { index, value } = item;
-        // Blame the reference, not the block: a block that does not exist yet is not damaged.
+        // Report the log entry as corrupt, not the block that it names: a block that does not exist yet is
+        // not damaged.
         if height == 0 || height > self.height() {
             return Err(corrupt(format!(
                 "it refers to block {height}, which is not on the ledger"
@@ -174,8 +178,9 @@ impl View {
         })
     }
 
-    /// Replaces a copy of a transaction's argument by a reference to it. Both give the same entry, so another
-    /// peer could send copies to make a repaired log take far more disk.
+    /// If a log entry holds a copy of its transaction's argument, replaces the copy by a reference. Both
+    /// forms give the same digest, so a malicious peer could otherwise send copies to make a repaired log
+    /// take far more disk space.
     pub(crate) fn without_copy(
         &self,
         mut reference: LogReference,
@@ -215,10 +220,10 @@ impl View {
 }
 
 impl View {
-    /// Returns the Merkle root of a log's entries at `positions`. The range's length must be a power of two
-    /// that divides its start.
+    /// Returns the Merkle root of a log's entries at `positions`. The range's length must be a power of two,
+    /// and its start a multiple of that length.
     ///
-    /// The stored roots have no checksum, so the caller must verify the result against the log's head.
+    /// The stored roots have no checksum, so the caller must verify the result against [`View::log_head`].
     ///
     /// # Errors
     /// An entry is missing or corrupt; the database cannot be read.
@@ -250,7 +255,7 @@ impl View {
         Ok(record.and_then(|record| record.as_ref().try_into().ok().map(Digest)))
     }
 
-    /// Computes a subtree's root from its two halves, when it is not stored.
+    /// Computes the root of a subtree from its two halves. Used when the root is not stored.
     fn join(&self, log: &StateKey, level: u32, index: u64) -> Result<Digest, StoreError> {
         let (middle, half) = ((2 * index + 1) << (level - 1), 1 << (level - 1));
         let left = self.log_root(log, middle - half..middle)?;

@@ -1,8 +1,8 @@
-//! An index of each transaction's sender and id, which every log entry needs.
+//! An index of each transaction's sender and id, which are needed to read a log entry.
 //!
-//! The block's skeleton has them, but reading a skeleton of 1,000 envelopes takes 3 ms, and no fuel pays for
-//! that. So a large skeleton gets an index of small pages. The pages are optional: where one is missing or
-//! unreadable, the skeleton is read instead.
+//! The block's [`Skeleton`] has this information too. But reading a skeleton of 1,000 envelopes takes 3 ms,
+//! and contracts are not charged fuel for that time. So a large skeleton gets an index of small pages. The
+//! pages are optional: where a page is missing or unreadable, the skeleton is read instead.
 
 use crate::disk::checksum::{verify_checksum, with_checksum};
 use crate::disk::columns::{BLOCKS, transaction_key};
@@ -15,12 +15,13 @@ use e2l_ledger::{Block, Canonical, Provenance, SignedHeader};
 use rocksdb::WriteBatch;
 use std::sync::Arc;
 
-/// A skeleton of more bytes gets an index. That is about 20 envelopes.
+/// A block gets an index of senders if its [`Skeleton`] has more bytes than this, which is about 20
+/// envelopes.
 pub(crate) const LARGE_SKELETON: usize = 8 << 10;
-/// Envelopes in a page.
+/// Most envelopes in one [`OriginPage`].
 const PAGE_ENVELOPES: usize = 16;
 
-/// A page of the index: consecutive executed envelopes of one block.
+/// A page of the index of senders: the headers of consecutive executed envelopes of one block.
 #[derive(BorshSerialize, BorshDeserialize)]
 pub(crate) struct OriginPage {
     height: u64,
@@ -36,7 +37,7 @@ impl Canonical for OriginPage {
 #[derive(BorshSerialize, BorshDeserialize)]
 struct Origin {
     statement: SignedHeader,
-    /// Index of its first transaction in the block.
+    /// Index in the block of the envelope's first transaction.
     first: u32,
     transactions: u32,
 }
@@ -82,12 +83,13 @@ pub(crate) fn pages(skeleton: &Skeleton) -> Vec<([u8; 12], Vec<u8>)> {
     pages.collect()
 }
 
-/// The range of a block's page keys. It lies between the keys of this block's skeleton and the next one's.
+/// Returns the key range of a block's index pages. The range lies between the key of this block's skeleton
+/// and the key of the next block's skeleton.
 fn key_range(height: u64) -> ([u8; 12], [u8; 8]) {
     (transaction_key(height, 0), (height + 1).to_be_bytes())
 }
 
-/// Removes a block's pages, before a repair writes them again.
+/// Removes a block's index pages, before a repair writes them again.
 pub(crate) fn remove(database: &Database, batch: &mut WriteBatch, height: u64) -> Result<(), StoreError> {
     let (start, end) = key_range(height);
     batch.delete_range_cf(database.column(BLOCKS)?, &start[..], &end[..]);
@@ -95,8 +97,8 @@ pub(crate) fn remove(database: &Database, batch: &mut WriteBatch, height: u64) -
 }
 
 impl View {
-    /// The provenance of a transaction in a stored block. `None` if no executed transaction has this index.
-    /// `page` keeps the last page for the next call.
+    /// Returns the id, sender and block time of a transaction in a stored block. `None` if no executed
+    /// transaction has this index. `page` caches the last index page for the next call.
     pub(crate) fn provenance(
         &self,
         height: u64,
@@ -115,7 +117,8 @@ impl View {
         }
     }
 
-    /// The last page that starts at or before `index`. The background check reports an unreadable one.
+    /// Returns the last index page that starts at or before `index`. An unreadable page counts as missing
+    /// here, and is left for the peer's background check to report.
     fn origin_page(&self, height: u64, index: u32) -> Result<Option<OriginPage>, StoreError> {
         let (start, end) = key_range(height);
         let mut iterator = self.unpositioned(BLOCKS, &start, &end)?;

@@ -1,9 +1,9 @@
-//! Reads the state. Each value is compared with the Merkle map, and each page of the map with the page above
-//! it, up to the state root in the view's header. So nothing that a read returns can have been altered on
-//! disk.
+//! Reads the state. Each value is checked against the Merkle map, and each page (tree node) of the map
+//! against its parent, up to the state root in the view's header. So nothing that a read returns can have
+//! been altered on disk.
 //!
-//! The map holds hashes of keys, and cannot say which keys lie in a range. Only a
-//! [`StateCheck`](crate::StateCheck) finds a key that a scan lacks.
+//! The map holds only hashes of keys, so it cannot say which keys lie in a range. If a key is deleted on
+//! disk, a scan misses it, and only a [`StateCheck`](crate::StateCheck) notices.
 
 use crate::disk::columns::{MAP, STATE};
 use crate::disk::error::StoreError;
@@ -24,7 +24,7 @@ impl MerkleMap for View {
             return Ok(Arc::clone(page));
         }
         let page = Arc::new(self.read_page(path, hash)?);
-        // A cached page with another hash is usually the newer one.
+        // Do not replace a cached page that has another hash: it is usually the newer version.
         cache
             .lock()
             .get_or_insert(path.to_vec(), || (*hash, Arc::clone(&page)));
@@ -81,7 +81,7 @@ impl View {
                 return Err(self.altered(&key));
             }
             found.push((key, value.to_vec()));
-            // The next step would already read the next value.
+            // Stop before advancing the iterator, which would already read the next value.
             if found.len() == limit {
                 break;
             }
@@ -106,7 +106,7 @@ impl View {
         self.finish(STATE, &iterator).map(|()| keys)
     }
 
-    /// The head of a log. A log without entries has the default head.
+    /// Returns a log's length and Merkle hashes. A log without entries has the default [`LogHead`].
     ///
     /// # Errors
     /// As [`Self::get`].

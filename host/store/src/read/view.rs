@@ -28,13 +28,13 @@ pub struct BatchPosition {
     pub digest: Digest,
 }
 
-/// Most bytes of values that one step of an incremental check reads. Limiting their number is not enough,
-/// because a member can make values large.
+/// Most bytes of values that an incremental check of the state or of a log reads in one call. Limiting the
+/// number of values is not enough, because a member can make values large.
 pub(crate) const STEP_BYTES: usize = 1 << 20;
 
 /// A snapshot of the ledger right after one block, unaffected by later writes. Cheap to clone.
 ///
-/// While it lives it keeps the database open, and the data that it can see on disk.
+/// While a view exists, the database stays open, and RocksDB cannot delete the data that the view sees.
 #[derive(Clone)]
 pub struct View(Arc<Inner>);
 
@@ -43,7 +43,7 @@ struct Inner {
     tip: Option<Arc<Tip>>,
     skeletons: Arc<SkeletonCache>,
     pages: Arc<PageCache>,
-    /// Generation of the cache when the snapshot was taken.
+    /// How many blocks had been repaired when the snapshot was taken: see [`SkeletonCache::generation`].
     generation: u64,
 }
 
@@ -119,8 +119,8 @@ impl View {
         Ok(iterator)
     }
 
-    /// Returns an iterator over the keys in `start..end` that the caller must position. It saves a seek,
-    /// which reads from every level's files.
+    /// Like [`Self::iterate`], but the caller must position the iterator. That saves a seek, which reads
+    /// files of every RocksDB level.
     pub(crate) fn unpositioned(
         &self,
         column: &'static str,
@@ -175,7 +175,8 @@ impl View {
         header.map(Some).ok_or_else(|| self.missing(HEADERS, height))
     }
 
-    /// Header of a height within this view, checked against the header above it or the tip.
+    /// Returns the header at a height, after checking its digest against the next header. The newest header
+    /// is checked against the digest in the [`Tip`].
     fn chained_header(&self, height: u64) -> Result<Option<Header>, StoreError> {
         let Some(header) = self.header(height)? else {
             return Ok(None);
@@ -195,8 +196,8 @@ impl View {
         self.0.skeletons.get(height).is_some()
     }
 
-    /// The skeleton of a block, checked against its header. Its certificates are left out: they would fill
-    /// the cache.
+    /// Returns a block's [`Skeleton`], checked against the block's header. The certificates are left out,
+    /// because they would fill the cache.
     pub(crate) fn skeleton(&self, height: u64) -> Result<Arc<Skeleton>, StoreError> {
         if let Some(skeleton) = self.0.skeletons.get(height) {
             return Ok(skeleton);
@@ -259,7 +260,8 @@ impl View {
         ))
     }
 
-    /// Digest of the certificate that a batch is signed with. The calls of its block are not read.
+    /// Returns the digest of the certificate that a batch is signed with, without reading the calls in the
+    /// batch's block.
     ///
     /// # Errors
     /// A record is damaged or cannot be read.
@@ -312,7 +314,7 @@ impl View {
         Ok(transactions)
     }
 
-    /// A transaction of a block, with those that share its record.
+    /// Reads the record that holds a transaction, and returns all transactions in that record.
     pub(crate) fn transaction_chunk(&self, height: u64, index: u32) -> Result<TransactionChunk, StoreError> {
         let corrupt = |why: &str| {
             let name = format!("height {height} index {index}");
@@ -364,8 +366,8 @@ impl View {
         if stored == *id {
             return Ok(Some((height, index)));
         }
-        // Not damage: the index has only half of each id, and anyone can ask for an id with the same first
-        // half.
+        // This is not damage. The index is keyed by the first half of each id, and anyone can ask for an id
+        // that differs only in the second half.
         if short_id(&stored) == short_id(id) {
             return Ok(None);
         }

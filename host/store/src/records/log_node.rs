@@ -3,11 +3,11 @@
 
 use e2l_ledger::Digest;
 
-/// Roots are stored at every fifth level. That costs a byte per entry, and at most 2^5 reads for a root of
-/// another level.
+/// Subtree roots are stored at every fifth level of a log's Merkle tree. That costs a byte per entry.
+/// Computing a root at any other level takes at most 2^5 reads.
 pub(crate) const STEP: u32 = 5;
 
-/// The only level at which the log of headers stores subtree roots: one per 1,024 blocks.
+/// The Merkle log of all block headers stores subtree roots only at this level: one root per 1,024 blocks.
 pub const HEADER_RUN_LEVEL: u32 = 10;
 
 /// The Merkle root of a perfect subtree of a log.

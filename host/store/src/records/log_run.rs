@@ -1,5 +1,5 @@
-//! The encoding of a *run*: the entries that one block appended to one log. An entry usually takes a few
-//! bytes, because a value that is its transaction's argument is not stored again.
+//! The encoding of a [`LogRun`]: the entries that one block appended to one log. An entry usually takes only
+//! a few bytes, because its value is a reference to its transaction's argument.
 
 use crate::records::log_node::LogNode;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -24,7 +24,7 @@ pub enum LogValue {
 /// A log entry as it is stored. Peers exchange its Borsh encoding.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct LogItem {
-    /// Index in its block of the executed transaction that appended the entry.
+    /// The transaction that appended the entry, by its index in the block.
     pub index: u32,
     /// What was appended.
     pub value: LogValue,
@@ -33,11 +33,12 @@ pub struct LogItem {
 /// The entries that one block appends to a log, in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogRun {
-    /// Hash of the state key of the log's head.
+    /// Hash of the log's state key.
     pub log: Digest,
-    /// Position of the first entry in the log. The block must also write the log's new head to the state.
+    /// Position of the first entry in the log. The block must also write the log's new length and Merkle
+    /// hashes to the state.
     pub first: u64,
-    /// The entries; their indexes never decrease.
+    /// The entries. Their transaction indexes never decrease.
     pub items: Vec<LogItem>,
     /// The roots of the subtrees that these entries complete.
     pub nodes: Vec<LogNode>,
@@ -47,13 +48,14 @@ const INLINE: u8 = 0;
 const WHOLE: u8 = 1;
 const RANGE: u8 = 2;
 
-/// Most entries of a record. Reading one entry decodes its whole record.
+/// Most log entries in one database record. The limit matters because reading one entry decodes its whole
+/// record.
 const RECORD_ITEMS: usize = 128;
-/// Most bytes of the values in a record, unless it has only one entry.
+/// Most bytes of inline values in one database record. A larger value gets a record of its own.
 const RECORD_BYTES: usize = 16 << 10;
 
-/// Splits entries that begin at position `first` into records. Each comes with the position of its first
-/// entry.
+/// Splits log entries into database records, and returns each record with the position of its first entry.
+/// `first` is the position of `items[0]`.
 pub(crate) fn records(mut first: u64, mut items: &[LogItem]) -> impl Iterator<Item = (u64, &[LogItem])> {
     std::iter::from_fn(move || {
         let mut bytes = 0;
@@ -71,8 +73,8 @@ pub(crate) fn records(mut first: u64, mut items: &[LogItem]) -> impl Iterator<It
     })
 }
 
-/// Writes the height and the entries. Numbers are LEB128; an index is written as the difference to the one
-/// before.
+/// Encodes the height and the entries. Numbers are LEB128. Each entry's transaction index is written as the
+/// difference from the previous entry's index.
 pub(crate) fn write(height: u64, items: &[LogItem], buffer: &mut Vec<u8>) {
     number(height, buffer);
     let mut previous = 0;

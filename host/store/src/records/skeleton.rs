@@ -1,8 +1,8 @@
-//! Splits a block for storage into its header, its *skeleton* and its transactions, and reassembles it byte
+//! Splits a block for storage into its header, its [`Skeleton`] and its transactions, and reassembles it byte
 //! for byte.
 //!
 //! Each result is stored with its calls. An executed envelope has one result per call. A refused envelope has
-//! a single result for all its calls, whose id is the envelope's digest.
+//! a single result for all its calls, and that result's id is the envelope's digest.
 
 use crate::records::transactions::StoredTransaction;
 use borsh::{BorshDeserialize, BorshSerialize};
@@ -110,10 +110,10 @@ impl Skeleton {
         })
     }
 
-    /// The envelope that result `index` of the block is about.
+    /// Returns the envelope to which the block's result at `index` belongs.
     pub(crate) fn envelope(&self, index: u32) -> Option<&EnvelopeHeader> {
         let after = self.envelopes.partition_point(|envelope| envelope.first <= index);
-        // Envelopes without results share their first index with the next one.
+        // Skip envelopes without results: they have the same `first` as the next envelope.
         self.envelopes[..after]
             .iter()
             .rev()
@@ -121,7 +121,8 @@ impl Skeleton {
             .filter(|envelope| index - envelope.first < envelope.results)
     }
 
-    /// The provenance of the transaction at `index`. `None` if no executed transaction has this index.
+    /// Returns the id, sender and block time of the transaction at `index`. `None` if no executed transaction
+    /// has this index.
     pub(crate) fn provenance(&self, index: u32) -> Option<Provenance> {
         let envelope = self.envelope(index).filter(|envelope| !envelope.refused)?;
         Some(Provenance {
@@ -161,8 +162,8 @@ impl Skeleton {
             && self.results() == header.transactions as usize
     }
 
-    /// Returns whether the envelopes' result ranges are contiguous, and match their signed counts. No hash
-    /// covers these ranges.
+    /// Returns whether the envelopes' result ranges are contiguous, and match the signed numbers of calls.
+    /// This needs a check of its own, because no hash covers the ranges.
     fn is_laid_out(&self) -> bool {
         let mut next = 0_u32;
         self.envelopes.iter().all(|envelope| {

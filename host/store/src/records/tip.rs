@@ -1,5 +1,5 @@
-//! The ledger's tip, with running totals over all blocks. The totals are stored with the newest block, so
-//! that a start need not read the others.
+//! A summary of the ledger's newest block, with running totals over all blocks. The totals are stored with
+//! each new block, so that a starting peer need not read the older blocks.
 
 use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{Block, Digest, Header};
@@ -12,9 +12,10 @@ pub struct Tip {
     pub height: u64,
     /// The block's header.
     pub header: Header,
-    /// Digest of the header, which the next header must name.
+    /// Digest of the header. The next block's header must name this digest as its predecessor.
     pub header_digest: Digest,
-    /// Digest of the block proposal, or of the genesis at height 0, which the next block proposal must name.
+    /// Digest of the block's proposal; at height 0, of the genesis. The next block proposal must name this
+    /// digest as its predecessor.
     pub proposal_digest: Digest,
     /// Sums over all blocks up to this one.
     pub totals: Totals,
@@ -41,7 +42,7 @@ const DAY_NANO: i64 = 86_400_000_000_000;
 /// Most daily samples in [`Totals`]. With eight, the oldest is at least a week old.
 const MARKS: usize = 8;
 
-/// Sums over all blocks up to a height. No root covers them: they only inform the operator.
+/// Sums over all blocks up to a height. They only inform the operator, and no Merkle root covers them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Totals {
     /// Number of transactions.

@@ -1,5 +1,6 @@
-//! The records of a block's transactions. Consecutive transactions share a record, because a record's
-//! overhead exceeds a small transaction. Calls stay compressed as they arrived.
+//! The database records of a block's transactions. Consecutive transactions share a record, because a
+//! record's overhead exceeds the size of a small transaction. Calls arrive compressed in groups
+//! ([`PackedCalls`]), and are stored without recompressing where possible.
 //!
 //! Record boundaries are deterministic, so a block that is rewritten gets the same records.
 
@@ -9,10 +10,12 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::{Call, Digest, GROUP_BYTES, PackedCalls, TransactionResult, ValidationCode};
 use std::borrow::Cow;
 
-/// A compressed group of calls shares a record with others if it has fewer uncompressed bytes than this.
+/// Calls that were compressed together ([`PackedCalls`]) share a record with other calls only if they have
+/// fewer uncompressed bytes than this.
 const SMALL_GROUP: usize = GROUP_BYTES / 4;
 
-/// A group of at least this many bytes ends with a large call, which gets a record of its own.
+/// If calls that were compressed together have at least this many bytes, the last call is large. They are
+/// then split up, so that the large call gets a record of its own.
 const OVERSIZED: usize = 2 * GROUP_BYTES;
 
 /// A stored result with its calls. Its id is not stored, because it follows from the envelope.
@@ -137,13 +140,14 @@ pub(crate) fn falsify(content: &[u8], number: usize, from: &[u8], to: &[u8]) -> 
 pub(crate) struct TransactionWriter<'a, F: FnMut(&[u8], &[u8])> {
     height: u64,
     put: F,
-    /// Index in the block of the open record's first transaction.
+    /// Index in the block of the first transaction in the record that is being built.
     first: u32,
     outcomes: Vec<u8>,
     count: u32,
     calls: Vec<&'a [Call]>,
     bytes: usize,
-    /// The open record's calls as they arrived compressed, if it holds exactly one group.
+    /// The current record's calls, compressed as they arrived. `None` unless the record holds exactly one
+    /// [`PackedCalls`].
     packed: Option<&'a PackedCalls>,
     record: Vec<u8>,
 }
@@ -164,7 +168,8 @@ impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
         }
     }
 
-    /// Adds a group of an executed envelope, with one result for each of its calls.
+    /// Adds calls of an executed envelope that were compressed together as `packed`, with one result for each
+    /// call.
     pub(crate) fn group(
         &mut self,
         calls: &'a [Call],
@@ -187,23 +192,25 @@ impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
         self.hold(calls, length);
     }
 
-    /// Adds the calls of a group one by one, because reading one transaction unpacks its whole record.
+    /// Adds calls one by one instead of as a compressed group, so that large transactions get records of
+    /// their own. Reading one transaction decompresses its whole record.
     fn split(&mut self, calls: &'a [Call], results: &[TransactionResult]) {
         for (call, result) in calls.iter().zip(results) {
             self.single(std::slice::from_ref(call), 1, result);
         }
     }
 
-    /// Adds a refused envelope: all its calls have one result.
+    /// Adds a refused envelope, which has one result for all its calls.
     pub(crate) fn refused(&mut self, calls: &'a [Call], result: &TransactionResult) {
-        // Limits on envelopes keep their number far below 4 billion.
+        // The cast is safe: the limits on envelopes keep the number of calls far below 4 billion.
         self.single(calls, calls.len() as u32, result);
     }
 
     /// Adds calls that share one result. They are compressed when the record is closed.
     fn single(&mut self, calls: &'a [Call], count: u32, result: &TransactionResult) {
         let length = calls.iter().map(Call::size).sum();
-        // Otherwise a leader could make a small event costly to read, by ordering a large forgery after it.
+        // Start a new record for a large transaction. Otherwise a leader could make a small event costly to
+        // read, by ordering a large forged envelope right after it.
         if length >= SMALL_GROUP || result.output.len() >= GROUP_BYTES {
             self.close();
         }
@@ -226,7 +233,7 @@ impl<'a, F: FnMut(&[u8], &[u8])> TransactionWriter<'a, F> {
         debug_assert!(written.is_ok(), "memory accepts every byte");
     }
 
-    /// Writes the open record, if there is anything in it.
+    /// Writes the record that is being built, unless it is empty.
     pub(crate) fn close(&mut self) {
         if self.count == 0 {
             return;

@@ -1,5 +1,5 @@
 //! Checks and rebuilds the records that no Merkle root covers: the indexes of transactions and batches, and
-//! the references that log entries are stored as.
+//! the stored form of log entries, which are references to transactions.
 
 use crate::disk::columns::{
     LOGS, TX_INDEX, log_key, log_node_key, log_prefix, parse_transaction_key, short_id,
@@ -19,15 +19,16 @@ use rocksdb::WriteBatch;
 
 /// Log entries read at a time.
 const STRIDE: usize = 1024;
-/// Most bytes of arguments and values that this peer reads to resolve one response of another peer.
+/// Another peer sends log entries as references to transactions. This peer reads at most this many bytes of
+/// arguments and values to resolve the references in one response.
 const REFERRED_BYTES: usize = 64 << 20;
 
 impl View {
-    /// Resolves log references from another peer, and appends their entries to `head`. Returns false if a
-    /// reference is invalid.
+    /// Resolves log entries that another peer has sent as references to transactions, and appends the entries
+    /// to `head`. Returns false if a reference is invalid.
     ///
-    /// A reference of 13 bytes can name megabytes. So this stops early after 64 MiB, and the length of `head`
-    /// says where.
+    /// A reference of 13 bytes can point to megabytes. So this stops early after reading 64 MiB, and
+    /// `head.length` then shows how far it got.
     ///
     /// # Errors
     /// The database cannot be read.
@@ -128,7 +129,7 @@ impl View {
         Ok(found.into_iter().map(|(key, _)| key).collect())
     }
 
-    /// Reads a whole log and verifies it against its head.
+    /// Reads a whole log and verifies it against its [`LogHead`] in the state.
     ///
     /// # Errors
     /// An entry is missing, altered or unreadable.
@@ -140,7 +141,8 @@ impl View {
 
     /// Verifies a log incrementally: appends its next entries, at most 1,024 or 1 MiB, to `found`.
     ///
-    /// Returns true once `found` has reached the log's head and equals it. The log may grow between calls.
+    /// Returns true once `found` covers the whole log and equals the [`LogHead`] in the state. The log may
+    /// grow between calls.
     ///
     /// # Errors
     /// An entry is missing, altered or unreadable.
@@ -170,8 +172,8 @@ impl View {
         damaged("its entries are not those that the state commits to")
     }
 
-    /// Returns the encoded references of up to `limit` log entries from position `from` on, with which
-    /// another peer can repair its log.
+    /// Returns up to `limit` log entries from position `from` on, encoded as references to transactions.
+    /// Another peer can repair its log with them.
     ///
     /// # Errors
     /// A record is missing, corrupt or cannot be read.
@@ -203,7 +205,8 @@ impl LedgerStore {
         let _one_at_a_time = self.lock_writing();
         let database = self.database();
         let mut batch = WriteBatch::default();
-        // Delete entries that point beyond this block, or a refused envelope would count as already indexed.
+        // A refused envelope is indexed only if its id has no index entry yet. So first delete the entries
+        // that are malformed or point beyond this block.
         for result in &block.results {
             let key = short_id(&result.id);
             let column = database.column(TX_INDEX)?;
@@ -228,10 +231,11 @@ impl LedgerStore {
         Ok(())
     }
 
-    /// Rebuilds a log's stored entries from `references`, up to its length in `view`. Durable on return.
+    /// Rebuilds a log's stored entries from `references`, up to the log's length in `view`. Durable on
+    /// return.
     ///
-    /// Returns false, and writes nothing, unless the references match the log's head in `view`. Later entries
-    /// are not touched.
+    /// Returns false, and writes nothing, unless the references match the log's [`LogHead`] in `view`. Later
+    /// entries are not touched.
     ///
     /// # Errors
     /// This or an earlier write failed, or the database cannot be read.

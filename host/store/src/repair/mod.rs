@@ -1,8 +1,8 @@
 //! Finds and repairs damage.
 //!
 //! A damaged block, index or log is copied into [`quarantine`], and then rewritten from verified data. A
-//! damaged state, which [`state_check`] finds, cannot be repaired in place: the ledger is condemned and
-//! restored from other peers, and [`salvage`] keeps its evidence and incidents.
+//! damaged state, which [`state_check`] finds, cannot be repaired in place. The whole ledger is then restored
+//! from other peers, and [`salvage`] copies the old ledger's evidence and incidents into the new one.
 
 pub(crate) mod indexes;
 pub(crate) mod quarantine;

@@ -1,5 +1,5 @@
-//! Quarantines damaged records unchanged, and rewrites damaged blocks from a copy that the caller has
-//! verified.
+//! Keeps unchanged copies of damaged records for investigation (the *quarantine*). Also rewrites a damaged
+//! block from a copy that the caller has verified.
 
 use crate::disk::columns::{
     BATCHES, BLOCKS, HEADERS, LOGS, META, TRANSACTIONS, TX_INDEX, VOTES, batch_key, log_prefix, short_id,
@@ -16,7 +16,7 @@ use crate::records::skeleton::Skeleton;
 use e2l_ledger::{Block, Digest, Envelope, SignedVote, StateKey};
 use rocksdb::WriteBatch;
 
-/// Records of a log that are written in one batch.
+/// Most records of a damaged log that are copied in one write batch.
 const BATCH_RECORDS: usize = 4096;
 
 impl LedgerStore {
@@ -78,7 +78,7 @@ impl LedgerStore {
                 Envelope::Request(_) => None,
             });
         let pages = match self.view().wrong_origin_pages(block) {
-            // A damaged file has nothing to copy.
+            // If the pages' file is damaged, there is nothing to copy.
             Err(error) if error.is_damage() => Vec::new(),
             keys => keys?,
         };
@@ -117,8 +117,8 @@ impl LedgerStore {
         Ok(usize::from(found.is_some()))
     }
 
-    /// Copies the records of a log that a repair has changed into quarantine, and returns how many. `before`
-    /// is a view from before the repair. Durable on return.
+    /// After a log was repaired, copies the old versions of the changed records into quarantine, and returns
+    /// how many. `before` is a view from before the repair. Durable on return.
     ///
     /// # Errors
     /// The database cannot be read now, or this or an earlier write failed.
@@ -163,8 +163,8 @@ impl LedgerStore {
         Ok(())
     }
 
-    /// Overwrites a block's header, content and indexes. Durable on return. The caller has verified that it
-    /// is the final block of its height. State, logs and endorsements are not touched.
+    /// Overwrites a block's header, content and indexes. Durable on return. The caller must have verified
+    /// that `block` is the final block of its height. State, logs and endorsements are not touched.
     ///
     /// # Errors
     /// The height is above the tip, or this or an earlier write failed.

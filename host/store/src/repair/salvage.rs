@@ -1,5 +1,5 @@
-//! Copies evidence and incidents from a damaged ledger that was set aside into its replacement. Unlike
-//! blocks, they cannot be fetched from other peers.
+//! Copies evidence and incidents from a damaged ledger into the ledger that replaces it. Unlike blocks, these
+//! records cannot be fetched from other peers.
 
 use crate::disk::checksum::verify_checksum;
 use crate::disk::columns::META;
@@ -14,8 +14,8 @@ impl LedgerStore {
     /// Copies all intact evidence and incidents from the ledger in `from`, and returns how many. Durable on
     /// return.
     ///
-    /// No process may have `from` open; it is only read. Existing records are not overwritten, and damaged
-    /// ones are skipped.
+    /// No process may have `from` open, and this function only reads it. Existing records are not
+    /// overwritten, and damaged records are skipped.
     ///
     /// # Errors
     /// This or an earlier write failed. Or `from` cannot be read for lack of file descriptors, memory or
@@ -96,8 +96,8 @@ impl<'a> Salvage<'a> {
     }
 }
 
-/// Fails on a transient error, which aborts the peer's start: this is the only chance to salvage the records.
-/// Any other error is only logged.
+/// Fails on a transient error, so that the peer's start is aborted and can be retried. Going on would lose
+/// the only chance to salvage the records. Any other error is only logged.
 fn fail_if_transient(error: &rocksdb::Error, dir: &Path) -> Result<(), StoreError> {
     let why = Reason::of_database(error, dir);
     if why.is_transient() {

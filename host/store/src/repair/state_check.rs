@@ -1,8 +1,8 @@
 //! Compares the whole state with its Merkle map, in constant memory.
 //!
 //! The state is ordered by key and the map by hashed key. Each is read in its own order, and both must give
-//! the same multiset hash: the XOR of a keyed hash of each pair (Clarke et al., 2003). The key is random, so
-//! nobody can prepare edits that cancel out.
+//! the same multiset hash: the XOR of a keyed hash of each key-value pair (Clarke et al., 2003). The hash
+//! function's key is random, so nobody can prepare edits that cancel out.
 
 use crate::disk::columns::STATE;
 use crate::disk::error::StoreError;
@@ -10,7 +10,7 @@ use crate::read::view::{STEP_BYTES, View};
 use e2l_ledger::{Digest, Domain, MerkleMap, PagePath, StateKey};
 use std::hash::{BuildHasher, RandomState};
 
-/// Most pages, or state keys, of one step.
+/// Most pages of the Merkle map, or state keys, that one call of [`StateCheck::step`] reads.
 const STEP: usize = 2048;
 
 /// An incremental check of the whole state against its Merkle map. It holds a snapshot of the database until
@@ -82,7 +82,7 @@ impl StateCheck {
                 self.difference ^= self.hasher.hash_one(leaf);
                 self.keys.0 += 1;
             }
-            // Depth first is the order of the pages on disk.
+            // Visit the pages depth first, which is their order on disk.
             let children = page.children().rev();
             self.pages
                 .extend(children.map(|(nibble, hash)| ([&path[..], &[nibble]].concat(), *hash)));
@@ -92,7 +92,7 @@ impl StateCheck {
 
     /// Hashes the next state keys and values. Returns whether the end is reached.
     fn read_state(&mut self) -> Result<bool, StoreError> {
-        // Keys start with a small prefix byte.
+        // Every state key starts with a small prefix byte, so `u8::MAX` is above all of them.
         let mut iterator = self.view.iterate(STATE, &self.next_key, &[u8::MAX])?;
         let (mut keys, mut bytes) = (0, 0);
         while let Some((key, value)) = iterator.item() {

@@ -1,6 +1,7 @@
 //! Computes the corrections of earlier statements.
 //!
-//! A period closes `late_days` after its end. After that, only a change of the exclusions can correct it.
+//! A statement's period *closes* when the tariff's `late_days` have passed since its end. After that, only a
+//! change of the exclusions can lead to a correction.
 
 use super::reading::LedgerView;
 use super::{Biller, billed, decimals};
@@ -22,7 +23,7 @@ pub(super) struct Corrections {
     pub lines: Vec<(Correction, Vec<RunPart>)>,
     /// The part of the corrections' amounts that is for unproven usage.
     pub uncertain: Exact,
-    /// Run time that was reported only after its period had closed.
+    /// Run time that is not billed, because it was reported after its period had closed to corrections.
     pub late: Vec<LateRun>,
 }
 
@@ -60,7 +61,7 @@ impl<S: Source> Biller<'_, S> {
     }
 
     /// Adds a correction for each line of statement `number` whose amount differs between the two `heights`.
-    /// Does nothing if the statement's period had closed by `open_after`.
+    /// Does nothing if the statement's period had closed to corrections by the time `open_after`.
     async fn correct(
         &self,
         record: &Record,
@@ -72,8 +73,7 @@ impl<S: Source> Biller<'_, S> {
         let time = billed(record, self.issued(record, number)?, &versions)
             .map_or(Interval::new(0, 0), |billed| billed.time);
         let scopes = scopes(&versions, time);
-        // If a statement was issued more than `late_days` after its end, its period closes when it was
-        // issued.
+        // The period closes `late_days` after its end, but not before the statement was issued.
         let issued_nano = record.issued(number).map_or(0, |(_, said)| said.time_nano);
         let closed = scopes
             .iter()
@@ -110,7 +110,8 @@ impl<S: Source> Biller<'_, S> {
                 found.uncertain += uncertain - was_uncertain;
             }
         }
-        // Late runs are only possible if a collector had not reported the whole period by its closing.
+        // If every collector had reported up to the period's end before the period closed, no run can be
+        // late.
         if read[1]
             .iter()
             .flat_map(Gathered::watches)

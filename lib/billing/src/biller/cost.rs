@@ -1,5 +1,5 @@
-//! Computes the cost of usage, whether or not it is billed yet. All amounts are before taxes, corrections and
-//! extras.
+//! Computes the cost of usage, whether or not it is billed yet. All amounts exclude taxes, corrections, and
+//! the credits and fees that the issuer adds by hand.
 
 use super::reading::LedgerView;
 use super::{Biller, decimals};
@@ -15,7 +15,8 @@ use e2l_reader::{Source, actor_of};
 use e2l_usage::{Filter, Interval, Key};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Decimals in the cost of one step of a chart, such as a day. That cost may be far below one cent.
+/// The number of decimals in the cost of one chart interval, such as a day. That cost may be far below one
+/// cent.
 const STEP_DECIMALS: u8 = 9;
 
 /// The cost of a period under one tariff, in its currency.
@@ -23,9 +24,9 @@ const STEP_DECIMALS: u8 = 9;
 pub struct Cost {
     /// The sum of the lines that a statement for the period would have, as a decimal number.
     pub total: String,
-    /// The total by service, as in a statement.
+    /// The total divided among services, as in a statement.
     pub services: Vec<ServiceAmount>,
-    /// The cost of each step of the period, such as a day, by service.
+    /// The cost of each chart interval, such as a day, by service.
     pub steps: Vec<BTreeMap<CostGroup, Exact>>,
 }
 
@@ -43,8 +44,8 @@ pub struct ContainerCost {
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// Computes the cost of a period, and of consecutive steps such as days. `bounds` are the starts of the
-    /// steps and the end of the last step, ascending, in nanoseconds since the Unix epoch.
+    /// Computes the cost of a period, and of a chart's consecutive intervals, such as days. `bounds` has the
+    /// start of each interval and the end of the last one, ascending, in nanoseconds since the Unix epoch.
     ///
     /// # Errors
     /// The ledger cannot be read or proven, or this release cannot compute one of the tariff's versions.
@@ -81,8 +82,8 @@ impl<S: Source> Biller<'_, S> {
         })
     }
 
-    /// Computes the cost so far of the container with this full id, for each line of each version that bills
-    /// it. No other container is read.
+    /// Computes the cost so far of the container with this full id, for each line of each tariff version that
+    /// bills the container. No other container is read.
     ///
     /// # Errors
     /// As for [`cost`](Self::cost).

@@ -23,11 +23,11 @@ pub struct Findings {
     /// Other tariffs that bill some of the same containers at the same time, with the ids and names of those
     /// containers.
     pub overlaps: BTreeMap<TariffName, BTreeMap<String, String>>,
-    /// The names of billed containers whose image the collector could not read. Their labels may come from
-    /// that image.
+    /// The names of billed containers for which the collector could not read the image's labels. Such a
+    /// container may have inherited its labels from the image.
     pub unread_images: BTreeSet<String>,
-    /// Service names that the tariff selects without a project and that occur in several projects, each with
-    /// those projects.
+    /// The service names that are ambiguous: the tariff gives no project for them, and several projects have
+    /// such a service. Each name maps to those projects.
     pub shared_services: BTreeMap<String, BTreeSet<String>>,
 }
 
@@ -94,7 +94,8 @@ impl<S: Source> Biller<'_, S> {
                 let mut is_matched = false;
                 for usage in book.recorded_for(scope) {
                     let billed = book.billed(usage, scope, line);
-                    // A new version bills future containers, so a match with an earlier container is enough.
+                    // When a proposed version is checked, the containers that it will bill may not exist yet.
+                    // So a container that ran before the version begins also counts as a match.
                     is_matched |= !billed.is_empty() && time.to == i64::MAX;
                     let runs = Vec::from_iter(running_within(usage, &billed, time));
                     if !runs.is_empty() {
@@ -112,8 +113,8 @@ impl<S: Source> Biller<'_, S> {
     }
 }
 
-/// Returns the parts of a container's runs that lie within `times`. If `checked` has no end, an open run is
-/// treated as endless.
+/// Returns the parts of a container's runs that lie within `times`. If the interval `checked` has no end, a
+/// run that has not ended is assumed to last forever.
 fn running_within(
     usage: &ContainerUsage<'_>,
     times: &[Interval],

@@ -1,8 +1,8 @@
-//! Computes statements and costs from the ledger. Only this room sends requests.
+//! Computes statements and costs from the ledger. No other module of this crate sends requests.
 //!
-//! A [`Biller`] reads one tariff's [`Record`] and the recordings of its containers, prices them, and adds
+//! A [`Biller`] reads one tariff's [`Record`] and the events of its containers, prices the usage, and adds
 //! corrections, taxes and the witnesses' contradictions. This file has that main path. Each of the other
-//! files adds one group of methods to the type.
+//! files adds one group of methods to `Biller`.
 
 mod corrections;
 mod cost;
@@ -41,7 +41,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub enum Until {
     /// A given time, in nanoseconds since the Unix epoch.
     Moment(i64),
-    /// The time up to which all awaited collectors have reported.
+    /// The time up to which all collectors have reported, except those that are a day or more behind the
+    /// others.
     Reported,
 }
 
@@ -169,7 +170,7 @@ impl<'a, S: Source> Biller<'a, S> {
     }
 
     /// Checks that statements can be computed from a tariff version. Nobody should agree to a version that
-    /// fails.
+    /// fails this check.
     ///
     /// # Errors
     /// `recorded_by` names no actor of the network, or a selector uses a label that the actors have not
@@ -268,7 +269,8 @@ impl<'a, S: Source> Biller<'a, S> {
         }
         let versions = self.versions(record, number)?;
         let scopes = scopes(&versions, billed.time);
-        // A statement after the tariff's end has no lines, but can still carry corrections.
+        // If the period begins after the tariff's end, the statement has no lines, but can still carry
+        // corrections. So use the last version that applied before the period's end.
         let Some(last) = versions
             .iter()
             .rfind(|terms| terms.from < billed.time.to.min(terms.until))
@@ -293,7 +295,8 @@ impl<'a, S: Source> Biller<'a, S> {
             .iter()
             .map(|one| &one.amount)
             .chain(extras.iter().map(|one| &one.amount));
-        // Corrections may have more decimals than the tariff has now.
+        // A correction of an older tariff version may have more decimals than the current version, so use the
+        // maximum.
         let decimals = decimals(&versions);
         let net = sum(|line| &line.amount) + others.filter_map(|amount| parse(amount)).sum::<Exact>();
         let net = round(&net, decimals, last.rounding);
@@ -344,8 +347,9 @@ impl<'a, S: Source> Biller<'a, S> {
         })
     }
 
-    /// Returns the time up to which the collectors of the customer's containers have reported. If there are
-    /// no such containers, all collectors of `recorded_by` count.
+    /// Returns the time up to which the relevant collectors have reported. Normally these are the collectors
+    /// that have recorded the customer's containers. If no such container was found, they are all collectors
+    /// that the tariff's `recorded_by` names.
     async fn reported(&self, versions: &[Terms], view: &LedgerView) -> Result<i64, BillingError<S::Error>> {
         let read = self.read(versions, view).await?;
         let mut reported = LastReports::of(read.iter().flat_map(Gathered::watches), versions).all();
@@ -377,8 +381,8 @@ fn begin(record: &Record, number: u32, versions: &[Terms]) -> Option<i64> {
     before.or_else(|| versions.first().map(|first| first.from))
 }
 
-/// Returns the period and height of an issued statement; `None` if the period is empty. The start is derived,
-/// not taken from the issuer.
+/// Returns the period and height of an issued statement; `None` if the period is empty. The period's start
+/// comes from [`begin`]: the start that the issuer has claimed is ignored.
 fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<BilledPeriod> {
     let since = begin(record, issued.number, versions).filter(|since| *since < issued.until_nano)?;
     Some(BilledPeriod {
@@ -387,7 +391,8 @@ fn billed(record: &Record, issued: &Issued, versions: &[Terms]) -> Option<Billed
     })
 }
 
-/// Computes a version's taxes, each on the net sum alone. Returns them, and the total including taxes.
+/// Computes a tariff version's taxes. Each is a percentage of `net`, without the other taxes. Returns the
+/// taxes, and the total including them.
 fn taxes(tariff: &Tariff, net: &Exact, decimals: u8) -> (Vec<TaxAmount>, Exact) {
     let mut total = net.clone();
     let taxes = Vec::from_iter(tariff.taxes.iter().filter_map(|tax| {
@@ -412,7 +417,8 @@ fn decimals(versions: &[Terms]) -> u8 {
     each.max().unwrap_or_default()
 }
 
-/// Returns the distinct recordings in `read`. Several selectors may have found the same recording.
+/// Returns the containers in `read`, once for each collector that has recorded them. `read` has duplicates if
+/// several selectors match one container.
 fn recordings(read: &[Gathered]) -> Vec<&Container> {
     let all = read.iter().flat_map(Gathered::recordings);
     let distinct = BTreeMap::from_iter(all.map(|(one, _)| ((&one.recorder, &one.id, one.begun()), one)));

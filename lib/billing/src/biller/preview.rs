@@ -12,31 +12,32 @@ use e2l_reader::Source;
 use e2l_usage::Interval;
 use std::collections::BTreeMap;
 
-/// The effect of an exclusion on the cost of all usage so far, billed or not. Each pair has the value with
-/// the excluded events, and then the value without them.
+/// The effect of an exclusion on the cost of all usage so far, billed or not. Each pair has the value before
+/// the exclusion is applied, and then the value after.
 #[derive(Debug, Default)]
 pub struct Preview {
-    /// The total cost with and without the events, as decimal numbers in the tariff's currency.
+    /// The total cost before and after the exclusion, as decimal numbers in the tariff's currency.
     pub total: [String; 2],
     /// The containers that lose events or whose cost changes, by id.
     pub containers: BTreeMap<String, Affected>,
 }
 
-/// The effect of an exclusion on one container. Each pair has the value with the excluded events, and then
-/// the value without them.
+/// The effect of an exclusion on one container. Each pair has the value before the exclusion is applied, and
+/// then the value after.
 #[derive(Debug, Default)]
 pub struct Affected {
     /// The container's name.
     pub name: String,
-    /// The number of the container's events, with and without the excluded ones.
+    /// The number of the container's events, before and after the exclusion.
     pub events: [u64; 2],
-    /// The container's cost with and without the events. It is not rounded, and ignores free units and tiers.
+    /// The container's cost before and after the exclusion. It is not rounded, and ignores free units and
+    /// tiers.
     pub cost: [Exact; 2],
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// Computes the cost of all usage up to `until_nano`, with and without the events of `exclusion`. The
-    /// other exclusions in force apply to both.
+    /// Computes the cost of all usage up to `until_nano` twice: with and without the events that `exclusion`
+    /// covers. All other exclusions in force apply to both results.
     ///
     /// # Errors
     /// The ledger cannot be read or proven, or the customer has not agreed to the tariff.

@@ -1,4 +1,4 @@
-//! Reads the messages about a tariff, and the recordings that a statement is computed from.
+//! Reads the messages about a tariff, and the container events that a statement is computed from.
 
 use super::Biller;
 use crate::CHAINCODE;
@@ -49,7 +49,8 @@ impl<'a, S: Source> Biller<'a, S> {
             .excluding(view.excluded.iter().map(excluded_events).collect())
     }
 
-    /// Reads the recordings of the customer's containers, once for each distinct selector of the versions.
+    /// Reads the events of the customer's containers. Returns one result for each distinct selector in the
+    /// tariff's `versions`.
     pub(super) async fn read(
         &self,
         versions: &[Terms],
@@ -67,8 +68,8 @@ impl<'a, S: Source> Biller<'a, S> {
         self.gather(selectors, since, view).await
     }
 
-    /// Reads the containers that may have run at or after `since_nano`, once for each selector. A selector is
-    /// a pair of `recorded_by` and a filter.
+    /// Reads the containers that may have run at or after `since_nano`, once for each selector. Each selector
+    /// pairs the actor or collector whose events are read with a filter on containers.
     pub(super) async fn gather(
         &self,
         selectors: Vec<(&str, &Filter)>,
@@ -113,10 +114,11 @@ impl<S: Source> Biller<'_, S> {
         }
     }
 
-    /// Reads the contract's short summary of the tariff; `None` if there is none. Do not rely on it for
-    /// agreements: only the [record](Self::record) proves who has agreed.
+    /// Reads the billing contract's short summary of the tariff; `None` if there is none. Do not rely on the
+    /// summary for agreements: only the [record](Self::record) proves who has agreed.
     ///
-    /// Lists should read this first, because each side can pad its messages to 16 MiB.
+    /// Code that lists many tariffs should read the summary before the record, because issuer and customer
+    /// can each pad their messages to 16 MiB.
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.

@@ -1,6 +1,7 @@
 //! Compares billed containers with the tasks that Swarm managers have recorded.
 //!
-//! Tariffs select a service by a label, which any container can set.
+//! Tariffs select a service by a label, so any container could claim to belong to the service by setting that
+//! label.
 
 use super::Biller;
 use super::reading::{LedgerView, excluded_events};
@@ -79,8 +80,9 @@ impl<S: Source> Biller<'_, S> {
     /// Returns the containers that an actor's Swarm managers have listed as tasks of the services called
     /// `name`. `None` if no manager has reported on any of these services.
     ///
-    /// A service that is older than its collectors is not indexed by name. Then the service ids in the labels
-    /// of `claimants` are used, and the name is not checked.
+    /// If a service was created before the collectors began recording, the name index lacks it. In that case
+    /// we take the service ids from the labels of `claimants`, the containers that claim the service, and do
+    /// not check the name.
     async fn tasks_of(
         &self,
         (actor, name): (&str, &str),

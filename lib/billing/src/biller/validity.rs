@@ -10,8 +10,8 @@ use e2l_reader::{Source, rfc3339};
 use e2l_usage::Recorder;
 
 impl<S: Source> Biller<'_, S> {
-    /// Recomputes an issued statement from the ledger. If the issuer was honest, the result equals what it
-    /// issued.
+    /// Recomputes an issued statement from the ledger. If the issuer was honest, the result equals the issued
+    /// statement.
     ///
     /// # Errors
     /// The ledger cannot be read or proven, the statement does not exist, or the issuer has chosen an old
@@ -27,8 +27,8 @@ impl<S: Source> Biller<'_, S> {
         let Some(height) = newest.filter(|newest| *newest > billed.height) else {
             return Ok(statement);
         };
-        // An issuer may stop waiting for a silent collector, but may not choose an old height to make it look
-        // silent.
+        // An issuer may stop waiting for a collector that has gone silent. But the issuer must not fake that
+        // silence by choosing a height below the collector's latest reports.
         if record.unawaited_collector(&statement).is_none()
             && self.has_reported_since(record, &statement, height).await?
         {
@@ -36,8 +36,8 @@ impl<S: Source> Biller<'_, S> {
                 "statement {number} leaves out what collectors had reported before it was issued"
             )));
         }
-        // An old height must not hide a credit: the later statement that would correct it may never be
-        // issued.
+        // If newer blocks lower the total, the issuer must not hide that by choosing an old height. A later
+        // statement would correct the amount, but might never be issued.
         let newer = self
             .statement(record, number, BilledPeriod { height, ..billed }, extras)
             .await?;
@@ -51,7 +51,8 @@ impl<S: Source> Biller<'_, S> {
         Ok(statement)
     }
 
-    /// Returns whether a collector that the statement still awaited has reported more by `height`.
+    /// Returns whether any collector that the statement was still waiting for has sent a newer report by
+    /// `height`.
     async fn has_reported_since(
         &self,
         record: &Record,
@@ -75,8 +76,8 @@ impl<S: Source> Biller<'_, S> {
         Ok(false)
     }
 
-    /// Computes the statement that `shown` should equal. That is the issued statement of that number, or else
-    /// a draft with the same end, height and extras.
+    /// Computes the statement that `shown` should equal. If a statement with `shown`'s number was issued,
+    /// recomputes that one. Otherwise computes a draft with `shown`'s end, height and extras.
     ///
     /// # Errors
     /// As for [`again`](Self::again).

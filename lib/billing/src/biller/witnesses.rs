@@ -12,20 +12,21 @@ use e2l_usage::{Container, Gathered, Interval, Recorder, Watch, decimal, merged}
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The recordings of one witness.
+/// The containers and collectors of one witness.
 struct WitnessRecordings<'a> {
-    /// The witness's recordings of the tariff's containers, by container id.
+    /// The tariff's containers as the witness has recorded them, by container id.
     containers: BTreeMap<&'a str, Vec<(&'a Container, &'a Watch)>>,
     collectors: Vec<(Recorder, Arc<Watch>)>,
 }
 
 impl WitnessRecordings<'_> {
-    /// Returns each of the witness's collectors that should know a billed container, with the times in which
-    /// it contradicts the billed recording.
+    /// Compares a billed container with the witness's collectors that have recorded it, or else with those
+    /// that watch its host. Returns each such collector with the times in which it contradicts the billed
+    /// runs.
     fn against(&self, usage: &ContainerUsage<'_>) -> Vec<(&Recorder, Vec<Interval>)> {
         let is_same_host =
             |watch: &Watch| watch.host().name.is_some() && watch.host().name == usage.watch.host().name;
-        // A containerd id is a name, which other hosts may use too.
+        // A containerd id (`NAMESPACE/NAME`) is only a name, which other hosts may use too.
         let is_unique = !usage.container.id.contains('/');
         let recordings = self
             .containers
@@ -49,8 +50,8 @@ impl WitnessRecordings<'_> {
 }
 
 impl<S: Source> Biller<'_, S> {
-    /// Returns the witnesses' contradictions of a statement, as of the record's height. A witness may have
-    /// reported after the statement's own height.
+    /// Returns where the witnesses contradict a statement. The witnesses' events are read up to `record`'s
+    /// height, because a witness may have reported after the statement was computed.
     ///
     /// # Errors
     /// The ledger cannot be read or proven, or this release cannot compute the tariff.
@@ -78,7 +79,8 @@ impl<S: Source> Biller<'_, S> {
         .await
     }
 
-    /// Finds where the witnesses' recordings in `view` contradict the containers that `scopes` bill.
+    /// Finds where the witnesses' events in `view` contradict the containers that the tariff versions in
+    /// `scopes` bill.
     pub(super) async fn contradictions(
         &self,
         scopes: &[VersionScope<'_>],

@@ -1,8 +1,8 @@
 //! Writes a bill: one HTML file that is both an invoice and its proof (docs/spec/billing.md, "Files").
 //!
-//! The whole text is a function of the embedded statement file and of the tariff record that this file
-//! proves. A verifier therefore writes the bill again, and compares the bytes. Any change of the markup, the
-//! style or a sentence needs a new version of the file.
+//! The HTML depends only on the embedded statement file, and on the tariff's messages that the statement file
+//! proves. A verifier therefore writes the bill again, and compares the bytes. So any change of the markup,
+//! the style or a sentence needs a new version of the file format.
 
 use crate::statement::Statement;
 use crate::statement::text::Row;
@@ -21,16 +21,16 @@ pub fn data_of(html: &str) -> Option<&str> {
     Some(rest.split_once(DATA.1)?.0)
 }
 
-/// Writes the bill of a statement. `json` is the statement file to embed, and `record` the tariff record that
-/// it proves.
+/// Writes the bill of a statement. `json` is the statement file to embed. `record` has the tariff's messages,
+/// as that file proves them.
 pub fn write(statement: &Statement, json: &str, record: &Record) -> String {
     // `<` and `&` occur only within JSON strings, where these escapes do not change the value.
     let json = json.replace('<', "\\u003c").replace('&', "\\u0026");
     format!("{}{}{json}{}\n</html>\n", page(statement, record), DATA.0, DATA.1)
 }
 
-/// Compares a bill with the correct one. Returns the text of the first differing line of each, or `None` if
-/// they are equal.
+/// Compares the bill `shown` with the correct one, `written`. Returns the first line that differs, as text
+/// from each bill; `None` if the bills are equal.
 ///
 /// Line ends and a byte order mark are ignored: mail programs and editors change them, and browsers do not
 /// show them.

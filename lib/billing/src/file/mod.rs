@@ -23,12 +23,12 @@ use std::sync::Arc;
 const VERSION: u32 = 1;
 /// Maximum size of the uncompressed proofs, in bytes: enough for about three million events.
 const MAX_PROOFS: usize = 1 << 30;
-/// Maximum size of the compressed proofs, in bytes. Hexadecimal doubles that, and `e2l verify` reads up to
-/// 256 MiB.
+/// Maximum size of the compressed proofs, in bytes. They are stored in hexadecimal, which doubles their size,
+/// and `e2l verify` reads files of up to 256 MiB.
 const MAX_PACKED: usize = 120 << 20;
-/// The highest compression ratio that LZ4 can reach. A file that claims more is refused before memory is
-/// allocated. With a lower bound, a member could prevent statement files by recording texts that compress
-/// well.
+/// The highest compression ratio that LZ4 can reach. A file that claims a higher ratio is refused before
+/// memory is allocated. If this bound were lower, a member could get honest files refused by recording texts
+/// that compress well.
 const MAX_COMPRESSION_RATIO: usize = 255;
 
 /// The `kind` field that marks a JSON file as a statement file.
@@ -78,8 +78,8 @@ impl Verified {
     /// The sentence that explains the verdict "valid" to people.
     pub const VALID: &str = "every charge follows from the signed events and the agreed tariff";
 
-    /// Returns the reasons not to pay the verified statement as it is. Each is a clause that can follow
-    /// "but".
+    /// Returns the reasons why the customer should not simply pay the statement, although it has passed
+    /// verification. Each reason is a clause that can follow "valid, but".
     pub fn reservations(&self, statement: &Statement) -> Vec<String> {
         let all = [
             self.issued
@@ -99,8 +99,8 @@ impl Verified {
         all.into_iter().flatten().collect()
     }
 
-    /// Returns whether only the issuer's own peer has endorsed the ledger. A single actor can forge such a
-    /// ledger, so the statement is then not proven.
+    /// Returns whether only the issuer's own peer has endorsed the ledger. The issuer could have forged such
+    /// a ledger alone, so the statement is then not proven.
     pub fn rests_on_issuer(&self) -> bool {
         let issuer = &self.record.name.issuer;
         self.record.exchange.customer != *issuer && self.signed_by.iter().all(|actor| actor == issuer)
@@ -113,7 +113,8 @@ pub enum InvalidStatement {
     /// The file has a format version that this release cannot read.
     #[error("the file has version {0}, and this release reads version {VERSION}")]
     Version(u32),
-    /// The statement in the file differs from the one that its proofs yield, which is enclosed.
+    /// The statement in the file differs from the one that its proofs yield. The variant holds the recomputed
+    /// statement.
     #[error("its data were changed: they do not follow from its proofs")]
     Other(Box<Statement>),
     /// The visible page of a bill differs from the one that follows from its proofs.
@@ -135,8 +136,8 @@ pub enum InvalidStatement {
 }
 
 impl StatementFile {
-    /// Packs a statement with the `answers` that it was computed from. `agreements` are the receipts of
-    /// [`Record::agreements`].
+    /// Packs a statement with the proven log pages that it was computed from, `answers`. `agreements` are the
+    /// receipts of [`Record::agreements`].
     ///
     /// # Errors
     /// The proofs are too large for a file. The error is their uncompressed size in bytes.
@@ -265,8 +266,8 @@ impl StatementFile {
         })
     }
 
-    /// Returns the certificate that has signed the agreement with this index; `None` if the file's receipt
-    /// does not prove that agreement.
+    /// Returns the certificate that has signed `agreement`, from the file's receipt at index `number`. `None`
+    /// if that receipt does not prove the agreement.
     fn signer(&self, number: usize, agreement: &TariffMessage, anchor: &Anchor) -> Option<Certificate> {
         let receipt = Receipt::decode(&hex::decode(self.agreements.get(number)?).ok()?).ok()?;
         let proven = receipt.verify(anchor).ok()?;

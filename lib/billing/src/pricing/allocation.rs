@@ -1,7 +1,7 @@
 //! Allocates the amounts of a statement's lines to services.
 //!
-//! Each service bears a line in proportion to its share of the line's quantity. So free units and tiers
-//! benefit all services alike.
+//! A line's amount is divided among the services in proportion to their shares of the line's quantity. So
+//! free units and tiers benefit all services alike.
 
 use super::book::{UsageBook, VersionScope};
 use super::lines::{billed, priced};
@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 /// Maximum number of cost groups in a statement.
 const MAX_GROUPS: usize = 20;
 
-/// Divides `amounts`, one for each tariff line, among the cost groups. The amounts and the resulting parts
-/// have `decimals` decimals, and both have the same sum.
+/// Divides `amounts`, one for each tariff line, among the [`CostGroup`]s. The amounts must be rounded to
+/// `decimals` decimals. The resulting parts are rounded likewise, and add up to the sum of the amounts.
 pub fn allocate(
     scopes: &[VersionScope<'_>],
     book: &UsageBook<'_>,

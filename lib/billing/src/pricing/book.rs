@@ -12,8 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum difference between an event's time and the start or end that it reports, in nanoseconds.
 const REPORTED_WITHIN: i64 = 1_000_000_000;
-/// If more runs of a container than this start at the same time, each lists only this many events. That
-/// bounds the cost of forged events: no container engine reports such runs.
+/// If more than this many runs of a container start at the same time, each of these runs lists at most this
+/// many events. No container engine reports such runs, so the limit only bounds the work that forged events
+/// cause.
 const SHARED_EVENTS: usize = 8;
 
 /// A container's runs, according to the collectors that the tariff's `recorded_by` names.
@@ -23,7 +24,8 @@ pub struct ContainerUsage<'a> {
     pub watch: &'a Watch,
     /// The smallest interval that contains all runs, and all times in which the container may have run.
     hull: Interval,
-    /// The event that first records each run; `None` if the container has no event that affects usage.
+    /// For each run, the first event on the ledger that records it. `None` if the container has no event that
+    /// affects usage.
     first_records: Vec<Option<&'a EventRef>>,
 }
 
@@ -33,8 +35,9 @@ impl<'a> ContainerUsage<'a> {
         events_of(run, &self.life.runs, |time| self.container.deciding_events(time))
     }
 
-    /// Returns the quantity that each run adds to a line within a scope. The last item has no run: it is the
-    /// time in which the container may have run besides. `life` is `self.life`, or a modified copy.
+    /// Returns the quantity that each run adds to the line `priced` within `scope`. A final item without a
+    /// run covers the time outside all runs in which the container may also have run. `life` is `self.life`,
+    /// or a modified copy.
     pub fn quantities<'b>(
         &'b self,
         life: &'b Life,
@@ -60,8 +63,8 @@ impl<'a> ContainerUsage<'a> {
         *self.first_records.get(number)?
     }
 
-    /// Returns whether the container may add to a line within a scope. The line's minimum duration extends
-    /// its last run.
+    /// Returns whether the container may add to the line `priced` within `scope`. A run that ended just
+    /// before the scope can still count, because it is extended to the line's minimum duration.
     fn is_near(&self, scope: VersionScope<'_>, priced: &PricedLine) -> bool {
         let until = self.hull.to.saturating_add(priced.measure.minimum.max(1));
         Interval::new(self.hull.from, until).common(scope.time).is_some()
@@ -109,7 +112,8 @@ fn first_record<'a>(container: &'a Container, run: &Run, next: i64) -> Option<&'
     events.iter().filter(reports).min_by_key(|event| event.height)
 }
 
-/// Returns a container's first usage-relevant event at or after `from`, or else its last one.
+/// Returns the first event at or after `from` that affects the container's usage. If there is none, returns
+/// the last such event before `from`.
 fn next_event(container: &Container, from: i64) -> Option<&EventRef> {
     let [before, after] = [(i64::MIN, from), (from, i64::MAX)]
         .map(|(from, to)| container.deciding_events(Interval::new(from, to)));
@@ -131,10 +135,11 @@ fn events_of<'a>(run: &Run, runs: &[Run], within: impl Fn(Interval) -> &'a [Even
     events.iter().take(most).cloned().collect()
 }
 
-/// The recordings of one container by collector, each with that collector's reports.
+/// One container as each collector has recorded it, with that collector's reports about itself.
 type Recordings<'a> = BTreeMap<&'a Recorder, (&'a Container, &'a Watch)>;
 
-/// The customer's containers with their runs, for each `recorded_by` of the tariff's versions.
+/// The customer's containers with their runs. They are kept separately for each `recorded_by`: the actor or
+/// collector whose events a tariff version bills.
 pub struct UsageBook<'a> {
     usage: BTreeMap<&'a str, Vec<ContainerUsage<'a>>>,
     /// Pairs of recording actor and id, for Docker and Podman containers.
@@ -143,13 +148,14 @@ pub struct UsageBook<'a> {
 }
 
 impl<'a> UsageBook<'a> {
-    /// Builds the book from the gathered recordings. The recordings that several collectors have of one
-    /// container are merged.
+    /// Builds the book from the containers in `read`. If several collectors have recorded one container,
+    /// their recordings are merged.
     pub fn of(versions: &'a [Terms], read: &'a [Gathered], labels: LabelDays) -> Self {
         let mut all: BTreeMap<_, Recordings<'_>> = BTreeMap::new();
         let mut ids = BTreeSet::new();
         for (container, watch) in read.iter().flat_map(Gathered::recordings) {
-            // A containerd id is a name: another host, or a later container, may have the same id.
+            // A containerd id (`NAMESPACE/NAME`) is only a name: another host, or a later container, may have
+            // the same id.
             let holder = container
                 .id
                 .contains('/')
@@ -182,14 +188,15 @@ impl<'a> UsageBook<'a> {
         }
     }
 
-    /// Returns the containers that were recorded by the `recorded_by` of the scope's version.
+    /// Returns the containers that were recorded by the collectors which the scope's tariff version names in
+    /// `recorded_by`.
     pub fn recorded_for(&self, scope: VersionScope<'_>) -> &[ContainerUsage<'a>] {
         let usage = self.usage.get(scope.terms.tariff.recorded_by.as_str());
         usage.map_or(&[][..], Vec::as_slice)
     }
 
-    /// Returns whether a `container=` selector is the id of a different container. Anybody could name a
-    /// container like that id, so such a name must not match.
+    /// Returns whether the value of a `container=` selector is the id of a container other than `container`.
+    /// Anybody could use that id as the name of their own container, and such a container must not match.
     fn is_id_of_another(&self, filter: &Filter, container: &Container) -> bool {
         let (actor, value) = (container.recorder.actor.as_str(), filter.value.as_str());
         if filter.key != Key::Container || value.len() < SHORT_ID {
@@ -217,9 +224,9 @@ impl<'a> UsageBook<'a> {
         self.labels.billed(scope.terms, priced, scope.time, holds)
     }
 
-    /// Returns the containers that a line bills and that ran within the scope's time, or shortly before it. A
-    /// container occurs once for each interval in which it is billed, with the scope narrowed to that
-    /// interval.
+    /// Returns the containers that a line bills and that ran within the scope's time, or shortly before it.
+    /// If a container is billed in several separate intervals, it is returned once for each, with the scope
+    /// narrowed to that interval.
     pub fn selected<'b>(
         &'b self,
         scope: VersionScope<'b>,
@@ -245,8 +252,8 @@ pub struct VersionScope<'a> {
     pub since: i64,
 }
 
-/// Splits an interval among the tariff's versions. Each applies from its first day until the next version
-/// begins, or the tariff ends.
+/// Splits an interval among the tariff's versions. Each version applies from its first day until the next
+/// version begins, or the tariff ends.
 pub fn scopes(versions: &[Terms], time: Interval) -> Vec<VersionScope<'_>> {
     let nexts = versions.iter().skip(1).map(|terms| terms.from);
     let held = versions.iter().zip(nexts.chain([i64::MAX]));

@@ -46,7 +46,7 @@ impl Coverage {
     }
 
     /// Splits a container's run time within a period by the set of tariffs that bill it. The values are
-    /// nanoseconds. The empty set has the time that no tariff bills.
+    /// nanoseconds. Time that no tariff bills is listed under the empty set.
     pub fn run_time(
         &self,
         (container, watch): (&Container, &Watch),
@@ -77,8 +77,8 @@ impl Coverage {
         run_time
     }
 
-    /// Returns the tariffs that share a selector with `terms` at some time after `terms` begins, each with
-    /// that selector.
+    /// Returns the tariffs that use one of the selectors of `terms` at some time after `terms` begins. Each
+    /// tariff is paired with the shared selector.
     pub fn with_same_selector<'a>(&'a self, terms: &'a Terms) -> BTreeSet<(&'a TariffName, String)> {
         let mut same = BTreeSet::new();
         for (name, versions, _) in &self.0 {

@@ -6,10 +6,10 @@ use e2l_reader::rfc3339;
 use e2l_usage::{DAY, Recorder, Watch};
 use std::collections::BTreeMap;
 
-/// The time of the last report of each collector whose recordings count.
+/// The time of the last report of each collector that the tariff's `recorded_by` names.
 ///
-/// A collector that is a day or more behind the newest report is not awaited, because it may be gone for
-/// good. What it reports later becomes a correction.
+/// If a collector's last report is a day or more older than the newest report of any collector, it may be
+/// gone for good, so statements do not wait for it. What it reports later becomes a correction.
 pub struct LastReports<'a> {
     /// Time of each collector's last report, in nanoseconds since the Unix epoch. `None` if the collector has
     /// never reported.
@@ -36,8 +36,8 @@ impl<'a> LastReports<'a> {
         self.newest.saturating_sub(last) < DAY
     }
 
-    /// Returns the time up to which every awaited collector has reported; `None` if no collector has
-    /// reported.
+    /// Returns the time up to which all collectors have reported, except those that statements do not wait
+    /// for. `None` if no collector has reported.
     pub fn all(&self) -> Option<i64> {
         let times = self.last.values().flatten().copied();
         times.filter(|last| self.is_waited_for(*last)).min()

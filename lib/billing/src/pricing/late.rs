@@ -8,8 +8,9 @@ use e2l_reader::rfc3339;
 use e2l_usage::{Interval, merged};
 use std::collections::BTreeMap;
 
-/// Returns the parts of runs that were recorded too late to be billed. It lists those within `time`, and
-/// those of earlier periods that were first recorded above `previous`, the previous statement's height.
+/// Returns the parts of runs that were recorded too late to be billed, within the period `time`. Parts in
+/// earlier periods are included if their run was first recorded above `previous`, the previous statement's
+/// height.
 pub fn runs(versions: &[Terms], book: &UsageBook<'_>, time: Interval, previous: Option<u64>) -> Vec<LateRun> {
     let mut late = Vec::new();
     for scope in scopes(versions, Interval::new(0, time.to)) {
@@ -40,8 +41,8 @@ pub fn runs(versions: &[Terms], book: &UsageBook<'_>, time: Interval, previous: 
     late
 }
 
-/// Returns the run time that was reported after a period had closed. `parts` has the runs of each line as of
-/// the closing, and then with all blocks.
+/// Returns the run time that was reported after a period had closed to corrections. `parts` has each line's
+/// runs twice: first as known when the period closed, then as known from all blocks.
 pub fn after_closing(parts: [Vec<Vec<RunPart>>; 2]) -> Vec<LateRun> {
     let [closed, all] = parts.map(|lines| {
         let mut times = BTreeMap::<_, (String, Vec<Interval>)>::new();

@@ -21,7 +21,8 @@ pub struct RunPart {
     pub name: String,
     /// The collector that has recorded the run, as `ACTOR/COLLECTOR`.
     pub recorder: String,
-    /// The run; `None` for a possible run that a gap may hide.
+    /// The run; `None` for time outside the recorded runs in which the container may have run, as during a
+    /// gap.
     pub run: Option<Run>,
     /// The events that report the run.
     pub events: Vec<EventRef>,
@@ -33,14 +34,15 @@ pub struct RunPart {
     /// The container's own limits within `time`, each with the time from which it applies. `None` stands for
     /// unknown limits.
     pub limits: Vec<(i64, Option<Share>)>,
-    /// Whether the line counts limits or requests.
+    /// Whether the line charges by CPU and memory limits, or by Kubernetes requests.
     pub basis: Basis,
-    /// The run's contribution to the line's quantity, in the line's unit. In a correction it is the change.
+    /// The run's contribution to the line's quantity, in the line's unit. In a correction, the change of that
+    /// contribution.
     pub exact: Exact,
-    /// Whether the quantity is lower because the container's limit exceeds its host's size.
+    /// Whether the quantity was reduced, because the container's limit exceeds what its host has.
     pub is_capped: bool,
-    /// Since when the collector cannot confirm the run: see [`Life::unconfirmed_since`]. `None` if the run is
-    /// confirmed for the whole billed time.
+    /// The time since which the collector cannot confirm that the run continues: see
+    /// [`Life::unconfirmed_since`]. `None` if the run is confirmed for the whole billed time.
     pub unconfirmed_since: Option<i64>,
     /// The line's `minimum_seconds`, in nanoseconds.
     pub minimum: i64,
@@ -101,7 +103,7 @@ pub struct LineTotal {
     pub amount: Exact,
     /// The part of `amount` that is for unproven usage.
     pub uncertain: Exact,
-    /// The recordings that add to the line, each identified by the height and index of its first event.
+    /// The containers that add to the line, each identified by the height and index of its first event.
     pub billed: BTreeSet<(u64, u32)>,
 }
 
@@ -194,8 +196,8 @@ pub fn parts_of(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'
     parts
 }
 
-/// Returns a container's limits within `time`, each with its start. The earliest known limits also apply
-/// before they were read.
+/// Returns a container's limits within `time`, each with the time from which it applies. The earliest known
+/// limits are assumed to have applied from the beginning.
 fn limits_within(life: &Life, time: Interval) -> Vec<(i64, Option<Share>)> {
     let first = life
         .resources
@@ -260,8 +262,8 @@ fn quantity(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) 
     all.in_units(&priced.measure)
 }
 
-/// Returns the lowest and the highest quantity of a line, each divided among the line's tiers. Tiers count
-/// the usage of a whole month, including what earlier statements have billed.
+/// Returns the lowest and the highest quantity of a line, each divided among the line's tiers. The tier
+/// depends on the whole month's usage so far, including what earlier statements have billed.
 fn by_tier(scope: VersionScope<'_>, priced: &PricedLine, book: &UsageBook<'_>) -> (Vec<Exact>, Vec<Exact>) {
     let within = |time| quantity(VersionScope { time, ..scope }, priced, book);
     if priced.tiers.len() == 1 {
@@ -341,7 +343,8 @@ fn line(number: u32, scope: VersionScope<'_>, priced: &PricedLine, book: &UsageB
         tiers: tiers.collect(),
         exact: exact(&sum),
         amount: money(&amount),
-        // More usage early in a month can move later usage into a cheaper tier.
+        // The highest quantity can cost less than the lowest: more usage early in a month can move later
+        // usage into a cheaper tier.
         lowest: money((&proven).min(&possible)),
         highest: money((&proven).max(&possible)),
         containers: containers.len() as u64,

@@ -1,4 +1,5 @@
-//! Prices recordings that are already read (docs/spec/billing.md, "How a statement follows from the ledger").
+//! Prices containers that were already read from the ledger (docs/spec/billing.md, "How a statement follows
+//! from the ledger").
 //!
 //! The [`book`] has the customer's containers, and splits a period among the tariff's versions. [`lines`]
 //! turns each tariff line into a quantity and an amount, and [`allocation`] divides the amounts among

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Reasons<'a> {
     time: Interval,
     of_containers: BTreeSet<&'a Uncertainty>,
-    /// For each collector, the runs that its gaps overlap. This way its gaps are scanned once, not once per
-    /// container.
+    /// For each collector, the runs that overlap one of its gaps. Collecting the runs first lets us scan the
+    /// collector's gaps once, not once per container.
     runs: BTreeMap<&'a Recorder, (&'a Watch, Vec<Interval>)>,
 }
 

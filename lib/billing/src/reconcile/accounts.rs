@@ -1,4 +1,5 @@
-//! Sorts a bill's rows and a statement's runs into accounts: one for each line and container.
+//! Groups the rows of another system's bill, and a statement's runs, into [`Account`]s: one for each line and
+//! container.
 
 use super::row::BilledRow;
 use crate::money::{Exact, number, whole};
@@ -8,8 +9,8 @@ use billing_terms::Unit;
 use e2l_usage::SHORT_ID;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One tariff line across all versions, with the bill's rows for it. If the bill names no lines, all usage
-/// lines form one charge.
+/// One tariff line across all tariff versions, with the other bill's rows for that line. If the bill names no
+/// lines, all usage lines are combined into one `Charge`.
 pub struct Charge<'a> {
     /// The line's name; empty if the charge combines different lines.
     pub name: &'a str,
@@ -19,19 +20,19 @@ pub struct Charge<'a> {
     pub prices: BTreeSet<Exact>,
     /// Whether the line has free units or tiers. Then only the line's total can be checked.
     pub has_tiers: bool,
-    /// The line's exact amount. `amount` is the same as the statement has rounded it.
+    /// The line's exact amount. The field `amount` has it as the statement has rounded it.
     pub exact: Exact,
     pub amount: Exact,
     /// The number of decimals in `amount`.
     pub decimals: u8,
     pub accounts: Vec<Account<'a>>,
-    /// The bill's rows without a container. Filled only if the line has tiers, and other rows do name
-    /// containers.
+    /// The bill's rows for this line that name no container. Filled only if the line has tiers, and some of
+    /// its other rows do name containers.
     pub general: Vec<&'a BilledRow>,
 }
 
-/// The billed rows and the recorded runs of one container, of all containers with one name, or of a whole
-/// line.
+/// Rows of the other bill, and the recorded runs that they are compared with. An account covers one
+/// container, all containers with one name, or a whole line.
 #[derive(Default)]
 pub struct Account<'a> {
     /// The container's id or name; empty for a whole line.
@@ -45,7 +46,7 @@ pub struct Account<'a> {
     pub due: Exact,
 }
 
-/// The rows that fit no account, in groups, each with an explanation.
+/// The rows that match no [`Account`], in groups. Each group has an explanation.
 type Invented<'a> = Vec<(String, Vec<&'a BilledRow>)>;
 /// Lines of a statement, each with its runs.
 type Lines<'a> = Vec<(&'a Line, &'a [RunPart])>;
@@ -58,8 +59,8 @@ pub fn is_by_second(unit: Unit) -> bool {
     )
 }
 
-/// Assigns a bill's rows to the statement's lines. Returns the charges, the rows that fit no charge, and the
-/// remaining rows without a container.
+/// Assigns a bill's rows to the statement's lines. Returns one [`Charge`] per line, the rows for lines or
+/// containers that the statement lacks, and the remaining rows that name no container.
 pub fn assign<'a>(
     statement: &'a Statement,
     parts: &'a [Vec<RunPart>],
@@ -177,8 +178,8 @@ fn charge<'a>(
     charge
 }
 
-/// Creates one account for each container, and assigns the rows. Containers share an account if the bill
-/// refers to them by a common name.
+/// Creates one [`Account`] for each container, and assigns the rows. If the bill uses a name that several
+/// containers have, those containers share an account.
 fn accounts<'a>(
     lines: &Lines<'a>,
     rows: Vec<&'a BilledRow>,

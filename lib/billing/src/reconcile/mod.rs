@@ -26,8 +26,8 @@ pub struct Comparison {
     pub differences: Vec<Difference>,
     /// How much the bill's rounding adds to the statement's amounts.
     pub rounding: Exact,
-    /// The names of the statement's taxes that the bill lacks. They are not differences, because a bill may
-    /// show net amounts.
+    /// The names of the statement's taxes that the bill lacks. A missing tax is not a [`Difference`], because
+    /// a bill may show net amounts.
     pub missing_taxes: Vec<String>,
 }
 
@@ -129,8 +129,8 @@ pub fn reconcile(statement: &Statement, parts: &[Vec<RunPart>], bill: &Bill) -> 
     };
     let (outside, rows): (Vec<_>, Vec<_>) =
         without_sums(statement, bill).partition(|row| !row.container.is_empty() && is_outside(row));
-    // Spreadsheets drop trailing zeros and floating point adds spurious digits, so bound the precision on
-    // both sides.
+    // The bill's apparent precision can mislead: spreadsheets drop trailing zeros, and floating point adds
+    // spurious digits. So clamp the number of decimals from below and above.
     let decimals = statement
         .total
         .split_once('.')
@@ -257,7 +257,8 @@ fn compare(
             .flat_map(|account| &account.rows)
             .chain(&charge.general)
     };
-    // A bill may list only the units beyond the free ones, so a line with tiers passes if its sum is right.
+    // With free units or tiers, a bill may list only the units that are not free. So accept such a line if
+    // its sum is right.
     if charge.has_tiers
         && distance(&(rows().map(|row| &row.amount).sum::<Exact>() - &charge.exact))
             < last_digit(precision.amount)
@@ -325,7 +326,8 @@ impl Check<'_> {
         let (account, digit) = (self.account, last_digit(self.precision.amount));
         let mut rest = account.rows.iter().map(|row| &row.amount).sum::<Exact>() - &account.due;
         let is_paid = distance(&rest) < digit;
-        // If the amount is right, other units or another split into rows do not matter.
+        // If the amount is right, it does not matter which units the bill uses, or how it splits the amount
+        // into rows.
         if is_paid && !self.charge.has_tiers {
             return (rest, digit);
         }
@@ -336,7 +338,8 @@ impl Check<'_> {
             return (whole(0), digit);
         }
         let (again, rows) = doubled(&account.rows, account.containers);
-        // Look for duplicates only within a single line: rows of several unnamed lines overlap legitimately.
+        // Look for duplicates only if all rows belong to one line. If the bill names no lines, rows of
+        // different lines may rightly cover the same time.
         let rows = if self.charge.unit.is_some() && !again.is_empty() && self.is_too_much() {
             let amount: Exact = again.iter().map(|row| &row.amount).sum();
             rest -= self.note(
@@ -377,8 +380,8 @@ impl Check<'_> {
         (rest, digit * count + tolerance * self.price())
     }
 
-    /// Returns how many of the rows the recorded runs can fill. Surplus rows must not widen the rounding
-    /// tolerance.
+    /// Returns how many of `rows` are plausibly needed to bill the recorded run time. Each counted row widens
+    /// the rounding tolerance, so surplus rows must not count.
     fn needed(&self, rows: &[&BilledRow]) -> usize {
         let ran: u64 = self
             .account
@@ -397,8 +400,8 @@ impl Check<'_> {
         })
     }
 
-    /// Returns how many rows may have a rounded quantity: those whose last digit is not zero, and one for
-    /// each run.
+    /// Returns how many rows may have a rounded quantity. We count each row whose last decimal digit is not
+    /// zero. A rounded quantity can also end in zero, so we allow one more row for each run.
     fn rounded(&self, rows: &[&BilledRow]) -> usize {
         let scale = last_digit(self.precision.quantity) * whole(10);
         let uses_digit = |row: &&&BilledRow| {
@@ -447,8 +450,9 @@ impl Check<'_> {
         }
     }
 
-    /// Returns the tolerance for a bill with times in whole seconds: the quantity of two seconds of each run,
-    /// multiplied by `weight`. It is 0 for a bill with finer times.
+    /// Returns the tolerance for a bill whose times are whole seconds, and 0 for a bill with finer times.
+    /// Each run may be off by two seconds, so it adds the quantity of those two seconds, multiplied by
+    /// `weight`.
     fn seconds(&self, weight: impl Fn(&RunPart) -> Exact) -> Exact {
         let runs = self.account.runs.iter().filter(|_| self.precision.whole_seconds);
         let each = runs.filter_map(|part| {
@@ -457,7 +461,7 @@ impl Check<'_> {
                     / whole(part.time?.length().max(part.minimum.unsigned_abs()).max(1)),
             )
         });
-        // The exact sum of many such fractions would have a huge denominator.
+        // Round each term, because the exact sum of many such fractions would have a huge denominator.
         each.map(|amount| round(&amount, 12, Rounding::HalfUp)).sum()
     }
 
@@ -525,8 +529,8 @@ impl Check<'_> {
     }
 }
 
-/// Splits rows into duplicates and the rest. A row is a duplicate if its time, quantity and price occur more
-/// often than there are `containers`.
+/// Splits rows into duplicates and the rest. Each container may have one row with a given time, quantity and
+/// price, so such rows beyond the first `containers` are duplicates.
 fn doubled<'a>(rows: &[&'a BilledRow], containers: usize) -> (Vec<&'a BilledRow>, Vec<&'a BilledRow>) {
     let mut counts = std::collections::BTreeMap::new();
     rows.iter().partition(|row| {
@@ -540,7 +544,7 @@ fn doubled<'a>(rows: &[&'a BilledRow], containers: usize) -> (Vec<&'a BilledRow>
     })
 }
 
-/// Compares the rows without a container with the statement's corrections and extras.
+/// Compares the rows that name no container with the statement's corrections, credits and one-time fees.
 fn compare_others(statement: &Statement, mut rows: Vec<&BilledRow>) -> Vec<Difference> {
     let lacking = |what, line: &str, amount: Exact, explained: &str| Difference {
         line: line.to_owned(),

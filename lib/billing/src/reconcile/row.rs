@@ -21,15 +21,15 @@ pub struct Bill {
 pub struct Precision {
     /// The number of decimals in the bill's amounts.
     pub amount: u8,
-    /// The number of decimals in the bill's quantities. With 0 they count as exact, unless their unit is
-    /// measured in seconds.
+    /// The number of decimals in the bill's quantities. If it is 0, the quantities are taken as exact, unless
+    /// their unit is measured in seconds.
     pub quantity: u8,
     /// Whether the bill has the start and end of each run only to the second.
     pub whole_seconds: bool,
 }
 
 impl Precision {
-    /// The strictest precision: six decimals, which only allows for rounding non-terminating fractions.
+    /// The strictest precision: six decimals. It tolerates only the rounding of fractions such as 1/3.
     pub const EXACT: Self = Self {
         amount: 6,
         quantity: 6,

@@ -6,8 +6,8 @@ use crate::money::{Exact, exact, number, shortened, whole};
 use billing_terms::{Basis, Unit};
 use serde_json::{Map, Value, json};
 
-/// Decimals of a quantity. `ListCost` is the rounded quantity times the price, and `x_Amount` is the
-/// statement's amount.
+/// The number of decimals that a quantity is rounded to. The column `ListCost` is this rounded quantity times
+/// the price, while `x_Amount` has the statement's own amount.
 const DECIMALS: u8 = 12;
 
 /// The names of all columns, in order. Those that begin with `x_` are custom columns. `ProviderName` and
@@ -70,8 +70,8 @@ struct Writer<'a> {
     is_issuer: bool,
 }
 
-/// Converts a statement to FOCUS rows: one for each line or tier, correction, extra and tax. `BilledCost` is
-/// 0 unless `is_issuer` says that the exporting actor issues the bill.
+/// Converts a statement to FOCUS rows: one for each line or tier, correction, extra and tax. `is_issuer` says
+/// whether the exporting actor is the statement's issuer. If not, `BilledCost` is 0.
 pub fn rows(statement: &Statement, status: Status, is_issuer: bool) -> Vec<Value> {
     let writer = Writer {
         statement,

@@ -77,7 +77,7 @@ pub struct Statement {
     /// them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub excluded: BTreeSet<Exclusion>,
-    /// The collectors whose recordings count, and how far they have reported.
+    /// The collectors whose events are billed, and up to when each has reported.
     pub reporting: Vec<Reporting>,
 }
 
@@ -87,9 +87,9 @@ pub struct Statement {
 pub struct EventCounts {
     /// Events of the containers that the lines bill.
     pub counted: u64,
-    /// Health checks and steps of an `exec`, which cost nothing.
+    /// Events of health checks and of `exec` commands, which cost nothing.
     pub routine: u64,
-    /// Events of the recordings that no line bills in this period.
+    /// Events of the containers that no line bills in this period.
     pub not_billed: u64,
 }
 
@@ -109,7 +109,7 @@ pub struct Line {
     pub until: String,
     /// The unit of `quantity`.
     pub per: Unit,
-    /// Whether CPU and memory are counted by limits or by requests; omitted for limits.
+    /// Whether CPU and memory are counted by limits or by Kubernetes requests; omitted for limits.
     #[serde(default, skip_serializing_if = "Basis::is_limits")]
     pub basis: Basis,
     /// The billed quantity, as an exact decimal or fraction.
@@ -185,8 +185,9 @@ pub struct TaxAmount {
     pub amount: String,
 }
 
-/// A part of a run that is not billed because it was recorded too late. It lies more than `late_days` before
-/// the block that first records the run, or was reported after its period had closed.
+/// A part of a run that is not billed because it was recorded too late. Either the part lies more than the
+/// tariff's `late_days` before the block that first records the run, or it was reported after its period had
+/// closed to corrections.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LateRun {
@@ -200,8 +201,8 @@ pub struct LateRun {
     pub until: String,
 }
 
-/// A billed container that a witness has recorded differently, or has not recorded although it watched the
-/// same host.
+/// A billed container that a witness has recorded differently, or has not recorded although the witness
+/// watched the container's host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Contradiction {
@@ -211,7 +212,7 @@ pub struct Contradiction {
     pub container: String,
     /// The container's name.
     pub name: String,
-    /// For how many seconds of the period the recordings differ, as a decimal number.
+    /// For how many seconds of the period the witness contradicts the billed runs, as a decimal number.
     pub seconds: String,
 }
 
@@ -233,7 +234,7 @@ pub struct Correction {
     pub amount: String,
 }
 
-/// How far a collector has reported.
+/// The time up to which a collector has reported.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reporting {
@@ -287,8 +288,8 @@ impl Statement {
     }
 
     /// Returns the collectors that must still report before the statement can be issued at `now_nano`
-    /// (nanoseconds since the Unix epoch). From a day after the period's end none is awaited, because they
-    /// may all be gone for good.
+    /// (nanoseconds since the Unix epoch). Returns none once a day has passed since the period's end, because
+    /// by then the silent collectors may be gone for good.
     pub fn awaited_at(&self, now_nano: i64) -> impl Iterator<Item = &str> {
         let is_overdue = self
             .time()

@@ -63,7 +63,7 @@ impl fmt::Display for CostGroup {
     }
 }
 
-/// Describes a message as the rest of a sentence that begins with its sender: `accepted statement 2`.
+/// Describes a message about a tariff in words that follow the sender's name, such as `accepted statement 2`.
 pub fn deed_in_words(deed: &TariffAction) -> String {
     match deed {
         TariffAction::Propose(tariff) => format!("proposed version {}", tariff.version),
@@ -324,7 +324,7 @@ impl Statement {
         groups.into_iter().map(sentence).collect()
     }
 
-    /// Pads an amount with zeros to at least the decimals of the statement's total.
+    /// Pads an amount with zeros, so that it has at least as many decimals as the statement's total.
     fn padded(&self, amount: &str) -> String {
         fixed(&number(amount), self.decimals().max(decimals_of(amount)))
     }
@@ -351,7 +351,7 @@ fn decimals_of(amount: &str) -> u8 {
     u8::try_from(fraction.len()).unwrap_or(u8::MAX)
 }
 
-/// Returns the first [`MAX_LISTED`] sentences, followed by one that counts the omitted `what`.
+/// Returns the first [`MAX_LISTED`] sentences. If there are more, appends "and N more `what`".
 fn first_few(sentences: impl ExactSizeIterator<Item = String>, what: &str) -> Vec<String> {
     let more = sentences.len().saturating_sub(MAX_LISTED);
     let rest = (more > 0).then(|| format!("and {more} more {what}: the statement's JSON has all"));

@@ -1,5 +1,5 @@
-//! When a tariff's selectors match a container. A label selects only on the days on which the actors had
-//! agreed on it.
+//! Determines when a tariff's selectors match a container. A selector on a label matches only on the days for
+//! which the actors had agreed to record that label.
 
 use super::terms::{PricedLine, Terms};
 use e2l_ledger::event::labels::is_always_recorded;
@@ -7,7 +7,7 @@ use e2l_ledger::proof::Anchor;
 use e2l_usage::{Filter, Interval, Key, label_days, merged};
 use std::collections::BTreeMap;
 
-/// For each label that a tariff selects by, the days on which the actors had agreed on that label.
+/// For each label that a tariff selects by, the days for which the actors had agreed to record that label.
 pub struct LabelDays(BTreeMap<String, Vec<Interval>>);
 
 impl LabelDays {
@@ -43,8 +43,9 @@ impl LabelDays {
         }
         let matching = terms.containers.iter().filter(|filter| holds(filter));
         let selected = merged(matching.flat_map(|filter| self.within(filter, time)).collect());
-        // A line's selector only narrows the selection and needs no index, so an always-recorded label needs
-        // no agreement.
+        // A line's selector only narrows down the tariff's containers, so it needs no index. It can therefore
+        // use a label that collectors always record, even on days when the actors had not agreed on that
+        // label.
         let narrowing = line
             .of
             .as_ref()
@@ -58,7 +59,8 @@ impl LabelDays {
         }
     }
 
-    /// Returns the parts of `time` in which a selector is effective.
+    /// Returns the parts of `time` in which a selector can match: the agreed days for a label, and otherwise
+    /// all of `time`.
     fn within(&self, filter: &Filter, time: Interval) -> Vec<Interval> {
         match &filter.key {
             Key::Label(key) => self

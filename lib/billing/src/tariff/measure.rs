@@ -15,7 +15,7 @@ const HOUR: u64 = 3600;
 pub struct Measure {
     /// The unit that the line is priced in.
     pub unit: Unit,
-    /// Whether the unit counts limits or requests.
+    /// Whether CPU and memory are counted by limits or by Kubernetes requests.
     pub basis: Basis,
     /// The factor by which paused time is multiplied.
     pub paused: Exact,
@@ -57,7 +57,8 @@ impl Quantity {
         *self == Self::default()
     }
 
-    /// Converts the lowest and the highest quantity to the measure's unit, with paused time weighted.
+    /// Converts the lowest and the highest quantity to the measure's unit. Paused time is multiplied by
+    /// [`Measure::paused`].
     pub fn in_units(&self, measure: &Measure) -> (Exact, Exact) {
         let of = |parts: Subunits| {
             (whole(parts.running) + whole(parts.paused) * &measure.paused) / subunits_of(measure.unit)
@@ -96,11 +97,12 @@ fn subunits_of(unit: Unit) -> Exact {
 }
 
 impl Measure {
-    /// Measures each run within `period`. The last item has no run: it is the time in which the container may
-    /// have run besides. Runs that ended before `since`, the start of the tariff, count as nothing.
+    /// Measures each run within `period`. A final item without a run covers the time outside all runs in
+    /// which the container may also have run. Runs that ended before `since`, the start of the tariff, count
+    /// as zero.
     ///
-    /// `earliest` returns the earliest billable time. It gets the run's index, or `None` for time outside any
-    /// run, and the start of the interval.
+    /// The callback `earliest` returns the earliest billable time of an interval. Its arguments are the run's
+    /// index (`None` for time outside any run) and the interval's start.
     pub fn of_runs<'a>(
         &'a self,
         life: &'a Life,
@@ -155,7 +157,8 @@ impl Measure {
     }
 
     /// Returns the limit or request that the unit counts, in billionths of a CPU or in bytes. `Some(0)` means
-    /// that the container has none, and `None` that the unit counts neither.
+    /// that the container has no such limit or request. `None` means that the unit counts neither CPU nor
+    /// memory.
     pub fn limit(&self, share: &Share) -> Option<u64> {
         let (cpus, memory) = match self.basis {
             Basis::Limits => (share.nano_cpus, share.memory),
@@ -174,7 +177,7 @@ impl Measure {
         Interval::new(run.time.from, run.time.to.max(least))
     }
 
-    /// Returns the end of a run's minimum duration; `None` while the run is open.
+    /// Returns when a run's minimum billed duration ends; `None` if the run has not ended.
     fn least_end(&self, run: &Run) -> Option<i64> {
         (run.end != End::Open).then(|| run.time.from.saturating_add(self.minimum))
     }

@@ -1,7 +1,7 @@
-//! A tariff as the ledger has it, ready for computing.
+//! Parses a tariff from the ledger into the form that pricing needs.
 //!
 //! A [`Record`](record::Record) replays the messages of issuer and customer. Each agreed version is parsed
-//! into [`Terms`](terms::Terms), and each of its lines has a [`Measure`](measure::Measure) that counts runs
+//! into [`Terms`](terms::Terms). Each line of a version has a [`Measure`](measure::Measure) that counts runs
 //! in the line's unit.
 
 pub mod label_days;

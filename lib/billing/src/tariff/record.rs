@@ -152,8 +152,8 @@ impl Record {
         })
     }
 
-    /// Returns the exclusions that `actor` requests but a statement does not apply. The other side may have
-    /// withdrawn them just for this statement.
+    /// Returns the exclusions that `actor` requests but `statement` does not apply. This can reveal that the
+    /// other side withdrew its consent just while the statement was computed.
     pub fn unapplied_exclusions<'a>(&'a self, actor: &str, statement: &'a Statement) -> Vec<&'a Exclusion> {
         let wanted = &self.exchange.exclusions;
         let wanted = match actor {
@@ -178,8 +178,8 @@ impl Record {
         in_force.into_iter().cloned().collect()
     }
 
-    /// Returns whether the customer has accepted a statement. The issuer's choice of rules, height and time
-    /// is then no longer checked, because the statement cannot be cancelled.
+    /// Returns whether the customer has accepted a statement. An accepted statement cannot be cancelled, so
+    /// we no longer check the rules, height and time that its issuer chose.
     pub(crate) fn is_accepted(&self, number: u32) -> bool {
         self.state(number).is_some_and(|state| state.is_accepted)
     }
@@ -190,7 +190,8 @@ impl Record {
         let (_, said) = self
             .issued(statement.number)
             .filter(|_| !self.is_accepted(statement.number))?;
-        // A leader can backdate the block by half a day, so allow for that.
+        // A leader can backdate a block by up to half a day, so the statement may have been issued that much
+        // later than its block says.
         statement
             .awaited_at(said.time_nano.saturating_add(DAY / 2))
             .next()
@@ -213,8 +214,8 @@ impl Record {
                 _ => {}
             }
         }
-        // A tariff's end is later than the block that sets it, so it cannot change a statement issued
-        // earlier.
+        // Apply the tariff's end even if it was set after this statement. That cannot change the statement,
+        // because an end always lies after the block that sets it.
         let until = self.exchange.until_nano.unwrap_or(i64::MAX);
         agreed
             .into_iter()
@@ -223,7 +224,8 @@ impl Record {
     }
 
     /// Returns the numbers of the earlier statements that were not cancelled when statement `number` was
-    /// issued, ascending. If it is not issued, returns all that are not cancelled now.
+    /// issued, ascending. If statement `number` is not issued, returns all statements that are not cancelled
+    /// now.
     pub fn valid_before(&self, number: u32) -> impl DoubleEndedIterator<Item = u32> {
         let mut valid = BTreeSet::new();
         for said in self.messages_before(number) {
@@ -236,8 +238,8 @@ impl Record {
         valid.into_iter()
     }
 
-    /// Returns the number of the last valid statement that corrects statement `number`, according to the
-    /// issuer's messages.
+    /// Returns the number of the last uncancelled statement that corrects statement `number`, according to
+    /// the issuer's messages.
     pub fn corrected_by(&self, number: u32) -> Option<u32> {
         let corrects = |later: &u32| {
             self.issued(*later)
@@ -258,13 +260,15 @@ impl Record {
         self.said.iter().take_while(move |said| !is_issue(said))
     }
 
-    /// Returns the last valid statement before statement `number`, as it was issued.
+    /// Returns what the issuer put on the ledger for the last uncancelled statement before statement
+    /// `number`.
     pub fn before(&self, number: u32) -> Option<&Issued> {
         let before = self.valid_before(number).next_back()?;
         self.issued(before).map(|(issued, _)| issued)
     }
 
-    /// Returns the contract's state of a statement; `None` if it was not issued.
+    /// Returns the state that the billing contract keeps for a statement; `None` if the statement was not
+    /// issued.
     pub fn state(&self, number: u32) -> Option<&StatementState> {
         let place = (number as usize).checked_sub(1)?;
         self.exchange.statements.get(place)

@@ -48,8 +48,8 @@ impl Terms {
         let containers = tariff.containers.iter().map(|text| {
             let filter = Filter::parse(text).map_err(|error| format!("`{}`: {error}", text.escape_debug()))?;
             match filter.key {
-                // Only an index on the ledger can prove that no container is missing, and these keys have
-                // none.
+                // Only an index on the ledger can prove that no matching container was left out, and these
+                // keys have no such index.
                 Key::Image | Key::Host | Key::Node => Err(format!(
                     "`{text}`: select the customer's containers by project, service, namespace, workload, pod, container \
                      or label: the ledger indexes only these"
@@ -92,8 +92,9 @@ impl Terms {
         months.filter_map(move |month| Some((month, month.common(time)?)))
     }
 
-    /// Returns the earliest time whose usage can affect the cost of a period that starts at `from`. Tiers
-    /// count from the start of the month, and a minimum duration can extend an earlier run.
+    /// Returns the earliest time whose usage can affect the cost of a period that starts at `from`. That can
+    /// be before `from`: tiers count usage from the start of the month, and a line's minimum duration can
+    /// extend an earlier run into the period.
     pub(crate) fn reaches_back_to(&self, from: i64) -> i64 {
         let each = self.lines.iter().map(|line| {
             let from = if line.tiers.len() > 1 {

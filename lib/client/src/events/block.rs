@@ -79,8 +79,8 @@ pub fn log_events(
     found
 }
 
-/// Returns a block's events that match the filter, and the gaps relevant to the filter. Only valid
-/// transactions count, unless the filter sets `any_code`.
+/// Returns a block's events that match the filter, and the gaps during which matching events may be missing.
+/// Only valid transactions count, unless the filter sets `any_code`.
 pub fn block_events(
     block: &Block,
     filter: &EventFilter,

@@ -49,7 +49,8 @@ pub fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
         gap.from.unwrap_or(event.time_nano),
         gap.to.unwrap_or(event.time_nano),
     );
-    // A gap names one container or service, or else the collector, which means all of its containers.
+    // A gap's subject is one container, one service, or the collector. A gap of the collector affects all of
+    // its containers.
     let of_all = matches!(Subject::of(&event.actor_id), Some(Subject::Collector { .. }));
     let of = |wanted: Option<Reference<'_>>| of_all || wanted.is_none_or(|wanted| wanted.is_about(event));
     let (container, service) = wanted_objects(filter);
@@ -64,11 +65,12 @@ pub fn says_gap(filter: &EventFilter, event: &Event, sender: &Member) -> bool {
         && (filter.until_nano == 0 || from <= filter.until_nano)
 }
 
-/// Returns whether `wanted` is a Swarm node's id or a prefix of it. A complete id never counts as a prefix,
-/// because a forged id could extend it.
+/// Returns whether `wanted` equals the Swarm node id `id`, or is a prefix of it. If `wanted` is as long as a
+/// complete id, it must match exactly, because a forged longer id could begin with it.
 fn is_node(id: &str, wanted: &str) -> bool {
     const WHOLE_ID: usize = 25;
-    // Any other text is a collector's name, which a forged label must not match.
+    // Text that cannot be an id prefix is a collector's name. A forged node id that begins with that name
+    // must not match.
     let may_be_start = wanted.len() < WHOLE_ID && wanted.bytes().all(|byte| byte.is_ascii_alphanumeric());
     id == wanted || (may_be_start && id.starts_with(wanted))
 }
@@ -105,7 +107,8 @@ impl<'a> Reference<'a> {
 
     fn is_about(self, event: &Event) -> bool {
         let attribute = |name: &str| event.attributes.get(name).map(String::as_str);
-        // A rename has two names. Container engines put a slash before the old one.
+        // A rename event matches both the new and the old name. Container engines put a slash before the old
+        // name.
         let old = attribute("oldName").filter(|_| event.action == "rename");
         let mut names = attribute("name")
             .into_iter()
@@ -120,8 +123,8 @@ impl<'a> Reference<'a> {
         }
     }
 
-    /// Returns whether `name` matches. A name that equals one of the resolved ids does not, so that no object
-    /// can impersonate another.
+    /// Returns whether `name` matches this reference. A name that equals one of the resolved ids never
+    /// matches, so a container or service cannot impersonate another by taking that id as its name.
     fn has_name(self, name: &str) -> bool {
         answers_to(name, self.text) && (self.ids.is_empty() || !self.has_id(name))
     }

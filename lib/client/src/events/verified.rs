@@ -133,8 +133,9 @@ impl Reader {
             .boxed()
     }
 
-    /// Finds the newest events by scanning down from the tip, and then follows the ledger if asked to. Keeps
-    /// the newest [`GAPS_OF_ACTOR`](e2l_usage::GAPS_OF_ACTOR) gaps of each actor, in shortened form.
+    /// Finds the newest events by scanning blocks backwards from the newest. If `follow` is set, then streams
+    /// new blocks. Only the newest [`GAPS_OF_ACTOR`](e2l_usage::GAPS_OF_ACTOR) gap events of each actor are
+    /// returned, in shortened form.
     async fn newest_first(
         self,
         heights: RangeInclusive<u64>,
@@ -144,7 +145,8 @@ impl Reader {
         let mut found: VecDeque<wire::LedgerEvent> = VecDeque::new();
         let mut gaps = NewestGaps::default();
         let mut replies = self.clone().replies(heights.rev(), tip);
-        // The newest block may be large, so it is fetched only once.
+        // The final reply needs the newest block's height and time. Take them from the scan's first reply, so
+        // that a large block is not fetched twice.
         let newest = match replies.try_next().await? {
             Some(newest) => newest,
             None => self.nothing(tip).await?,

@@ -49,7 +49,7 @@ pub enum AgreementError {
         required: usize,
         /// The actors whose peers answered.
         answered: Vec<String>,
-        /// The errors of the other peers.
+        /// The errors of the peers that did not answer.
         why: String,
     },
     /// The peers kept answering at different heights.
@@ -76,13 +76,14 @@ fn heights(said: &[PeerAnswer]) -> String {
 /// The outcome of querying the peers once.
 enum Round {
     Settled(Result<Agreed, AgreementError>),
-    /// The answers are at different heights. All peers can answer at this one, the lowest.
+    /// The answers are at different heights. Holds the lowest height, which all these peers have reached.
     Apart(u64, Vec<PeerAnswer>),
 }
 
 impl LedgerClient {
-    /// Runs a contract query at `required` actors' peers, and returns the result if all are identical at one
-    /// height. Peers are tried in the client's order of preference, and a silent one is replaced by the next.
+    /// Runs a contract query at the peers of `required` actors, and returns the result if all answers are
+    /// identical and at the same height. Peers are tried in the client's order of preference. A peer that
+    /// does not answer is replaced by the next.
     ///
     /// Agreement is not proof: these peers can lie together.
     ///
@@ -104,8 +105,8 @@ impl LedgerClient {
         let (mut tries, mut actors) = (1, Vec::from_iter(self.peers().map(|peer| peer.actor)));
         loop {
             match self.ask_enough(&mut actors, required, &request).await {
-                // A peer keeps only its newest heights. On a busy ledger that one may be gone after one slow
-                // answer.
+                // Peers answer queries only at their newest heights. On a busy ledger, the requested height
+                // can expire during one slow answer, so start again without a fixed height.
                 Round::Settled(Err(AgreementError::TooFew { .. }))
                     if request.at_height > 0 && tries < TRIES =>
                 {
@@ -120,8 +121,9 @@ impl LedgerClient {
         }
     }
 
-    /// Queries `actors` in order until `required` have answered. Moves silent actors to the end, because
-    /// waiting for them again could outlast the requested height.
+    /// Queries the peers of `actors` in order until `required` have answered. Moves the actors that did not
+    /// answer to the end of `actors`: if the next round waited for them again, the other peers might no
+    /// longer keep the requested height.
     async fn ask_enough(
         &self,
         actors: &mut [String],
@@ -172,8 +174,8 @@ impl LedgerClient {
     }
 }
 
-/// Returns the message of an error that is about the query itself. Such a rejection is compared like any
-/// other answer.
+/// Returns the peer's message if the error rejects the query itself, and `None` if the peer merely failed to
+/// answer. A rejection is compared like any other answer.
 fn refusal(error: &ClientError) -> Option<&str> {
     match error {
         ClientError::Invalid { message, .. }

@@ -43,8 +43,9 @@ impl LedgerClient {
 
     /// Creates a client that starts with `peers` and follows proven changes of the configuration.
     ///
-    /// When a peer is unreachable or untrusted, the client fetches such changes to find the current peers. It
-    /// closes a connection soon after the peer's certificate has lost its trust.
+    /// When a peer is unreachable or untrusted, the client fetches configuration changes to find the current
+    /// peers. If a peer's certificate is no longer trusted, the client soon closes the connection to that
+    /// peer.
     ///
     /// # Errors
     /// As [`LedgerClient::new`].
@@ -127,7 +128,7 @@ impl LedgerClient {
         ))
     }
 
-    /// Returns the preferred peer if it has recently failed, so that other peers are tried first.
+    /// Returns the preferred peer if it has recently failed and calls therefore go to other peers first.
     pub fn passed_over(&self) -> Option<PeerAddress> {
         let links = self.failover.roster.links();
         let (first, others) = links.split_first()?;
@@ -192,8 +193,9 @@ impl LedgerClient {
         Ok(self.failover.call("submit", Wait::Fixed(limit), attempt).await?.0)
     }
 
-    /// Opens a stream for submitting envelopes to the first peer that accepts one. At most `depth` unsent
-    /// envelopes (at least one) are buffered. The number of sent but unanswered envelopes is not bounded.
+    /// Opens a stream for submitting envelopes, at the first peer that accepts the stream. At most `depth`
+    /// unsent envelopes (at least one) are buffered. The number of sent but unanswered envelopes is not
+    /// bounded.
     ///
     /// # Errors
     /// No peer accepts the stream.
@@ -209,7 +211,8 @@ impl LedgerClient {
         Ok(SubmitStream::new(link, sender, replies))
     }
 
-    /// Returns a sender's last batch on the ledger, without proof. `None` means the caller itself.
+    /// Returns the last batch that `sender` has on the ledger, without proof. If `sender` is `None`, returns
+    /// the caller's own last batch.
     ///
     /// # Errors
     /// See [`ClientError`].
@@ -506,7 +509,8 @@ impl LedgerClient {
         self.read_within(wait, name, request, ask).await
     }
 
-    /// Like [`read`](Self::read), for an answer whose size another actor can choose.
+    /// Like [`read`](Self::read), but extends the timeout while bytes arrive. Use it for answers that another
+    /// actor can make large.
     async fn read_large<Q, A, F>(
         &self,
         name: &'static str,

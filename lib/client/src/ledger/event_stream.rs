@@ -12,7 +12,7 @@ use std::task::{Context, Poll};
 use tonic::Streaming;
 
 /// The stream of replies from [`crate::LedgerClient::events`]. It ends when all requested events have
-/// arrived, or never with `follow`. An error is its last item.
+/// arrived, unless the request sets `follow`. An error also ends the stream.
 pub struct EventStream(BoxStream<'static, Result<wire::EventsReply, ClientError>>);
 
 impl Stream for EventStream {
@@ -39,8 +39,8 @@ impl EventStream {
     }
 }
 
-/// Most consecutive streams that may break before their first reply. A faulty peer must not keep the client
-/// busy for ever.
+/// How many streams in a row may break before their first reply until the client gives up. Without a limit, a
+/// faulty peer could keep the client reconnecting for ever.
 const MAX_FRUITLESS: u32 = 20;
 
 struct Reader {
@@ -120,8 +120,8 @@ impl Position {
         self.wanted.limit > 0 && !self.wanted.newest && self.taken >= self.wanted.limit
     }
 
-    /// Returns whether the stream can continue at another peer. A partly received request for the newest N
-    /// events cannot, unless it also follows the ledger.
+    /// Returns whether the stream can continue at another peer. A request for the newest N events cannot
+    /// continue after its first reply, unless the request sets `follow`.
     fn can_resume(&self) -> bool {
         !self.wanted.newest || self.wanted.follow || (self.last.is_none() && self.as_of.is_none())
     }
@@ -148,7 +148,8 @@ impl Position {
         request
     }
 
-    /// Returns an upper bound on the duplicates in a stream that restarts at the height `next`.
+    /// Returns an upper bound on the number of events that arrive a second time if the stream restarts at the
+    /// height `next`.
     fn repeated(&self, next: u64) -> u64 {
         match self.last {
             Some((height, index)) if height == next => u64::from(index) + 1,

@@ -13,8 +13,9 @@ pub use e2l_transport::wire::submit_reply::Outcome;
 
 /// A stream of envelopes to one peer, with their outcomes.
 ///
-/// One task may both send and receive while fewer envelopes are in flight than the stream's depth. Otherwise
-/// [`split`](Self::split) the stream, or sending can deadlock on unread answers.
+/// One task may both send and receive, as long as fewer envelopes are unanswered than the `depth` with which
+/// the stream was opened. Otherwise [`split`](Self::split) the stream, or sending can deadlock on unread
+/// answers.
 pub struct SubmitStream {
     sender: SubmitSender,
     receiver: SubmitReceiver,
@@ -30,7 +31,7 @@ pub struct SubmitSender {
 pub struct SubmitReceiver {
     replies: Streaming<wire::SubmitReply>,
     shared: Arc<Shared>,
-    /// Shows whether the sender was dropped, to tell a normal end from a broken stream.
+    /// Shows whether the sending half was dropped, which distinguishes a normal end from a broken stream.
     requests: mpsc::WeakSender<wire::SubmitRequest>,
 }
 
@@ -83,7 +84,7 @@ impl SubmitStream {
         self.sender.send(tag, envelope).await
     }
 
-    /// Sends a packed envelope. See [`SubmitSender::send_packed`].
+    /// Sends a packed (compressed) envelope. See [`SubmitSender::send_packed`].
     ///
     /// # Errors
     /// [`ClientError::Disconnected`].
@@ -120,8 +121,8 @@ impl SubmitSender {
         .await
     }
 
-    /// Like [`send`](Self::send), for an envelope that is already packed (canonical bytes). Peers do not pack
-    /// it again.
+    /// Like [`send`](Self::send), for an envelope that is already packed (compressed), in canonical encoding.
+    /// Peers do not pack it again.
     ///
     /// # Errors
     /// [`ClientError::Disconnected`].

@@ -69,8 +69,8 @@ impl Failover {
                         tracing::debug!(peer = %link.peer.actor, call = name, %error, "peer failed");
                         let may_have_moved = matches!(error, ClientError::Unreachable { .. });
                         failures.push(error);
-                        // Only once: a peer that moves again and again must not keep the call from the
-                        // others.
+                        // Search for moved peers only once per call. Otherwise a peer that keeps moving could
+                        // stop the call from ever trying the other peers.
                         if may_have_moved && !std::mem::replace(&mut has_searched, true) {
                             let began = Instant::now();
                             let has_found = self.has_found_other_peers().await;
@@ -83,7 +83,8 @@ impl Failover {
                     Err(error) => return Err(error),
                 }
             }
-            // One peer's long pause must not keep this client from the others.
+            // Use the shortest retry delay that any peer asks for, so that one peer cannot delay the retries
+            // at the other peers.
             let asked = failures.iter().map(ClientError::retry_after).min().flatten();
             let pause = pauses.fail().max(asked.unwrap_or_default());
             if Instant::now() + pause > deadline {
@@ -106,8 +107,8 @@ impl Failover {
         !self.roster.links().iter().all(is_known)
     }
 
-    /// If the peer's certificate was untrusted, fetches configuration changes from that peer. Returns whether
-    /// there were any.
+    /// If this client rejected the peer's certificate, fetches configuration changes from that peer, because
+    /// they may make the certificate trusted. Returns whether there were any changes.
     async fn is_introduced_by(&self, link: &Link) -> bool {
         match &self.introduction {
             Some(introduction) if link.target().is_untrusted() => introduction.by(link).await,
@@ -151,8 +152,8 @@ impl Failover {
     }
 }
 
-/// Reduces one round's failures to one error. A refusal is preferred, because it shows that a peer was
-/// reachable.
+/// Combines the failures of one round of attempts into one error. Prefers a peer's refusal, because it shows
+/// that the peer was reachable.
 fn summary(mut failures: Vec<ClientError>, links: &[Arc<Link>]) -> ClientError {
     let refused = |error: &ClientError| matches!(error, ClientError::Refused { .. });
     if let Some(at) = failures.iter().position(refused) {
@@ -171,8 +172,8 @@ fn summary(mut failures: Vec<ClientError>, links: &[Arc<Link>]) -> ClientError {
     })
 }
 
-/// Returns an error if a majority of peers refuse the caller's certificate for the same reason. A single peer
-/// may lie, or lag behind.
+/// Returns an error if a majority of peers refuse the caller's certificate for the same reason. A majority is
+/// required because a single peer may lie or lag behind.
 fn common_refusal(links: &[Arc<Link>]) -> Option<ClientError> {
     links.iter().find_map(|link| {
         let why = link.target().refusal()?;

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// Shortest interval between two searches triggered by failed calls.
+/// Shortest interval between two searches for configuration changes that failed calls trigger.
 const SEARCH_PAUSE: Duration = Duration::from_secs(30);
 
 /// A client's means of fetching proven configuration changes from peers that it does not trust yet.
@@ -29,8 +29,8 @@ pub struct Introduction {
 }
 
 impl Introduction {
-    /// Creates an introduction that adds proven changes to `anchor`. The client's own TLS configuration must
-    /// trust that anchor.
+    /// Creates an introduction that adds proven changes to `anchor`, the client's set of verified
+    /// configurations. The client's own TLS configuration must trust the same `anchor`.
     pub fn new(tls: IntroductionConfig, anchor: Arc<Anchor>) -> Self {
         Self {
             tls,
@@ -55,8 +55,8 @@ impl Introduction {
         &self.prefer
     }
 
-    /// Returns whether a failed call may start a search now. If so, blocks further searches for
-    /// [`SEARCH_PAUSE`].
+    /// Returns whether a failed call may search for configuration changes now. If so, blocks further searches
+    /// for [`SEARCH_PAUSE`].
     pub(crate) fn may_search(&self) -> bool {
         let mut last = self.last_search.lock().unwrap_or_else(PoisonError::into_inner);
         let may = last.is_none_or(|last| last.elapsed() >= SEARCH_PAUSE);
@@ -66,9 +66,9 @@ impl Introduction {
         may
     }
 
-    /// Fetches configuration changes from the contacts and from these links' addresses. Any server may
-    /// answer, because changes carry proofs. Waits up to `within` for all answers, because the first may
-    /// withhold a change.
+    /// Fetches configuration changes from the addresses in `contacts` and `links`. Any server may answer,
+    /// because changes carry proofs. Waits up to `within` for all answers, because the first server to answer
+    /// may withhold a change.
     pub(crate) async fn search(&self, links: &[Arc<Link>], within: Duration) {
         let contacts = self.contacts.iter().map(String::as_str);
         let addresses = BTreeSet::from_iter(contacts.chain(links.iter().map(|link| link.address())));
@@ -98,8 +98,8 @@ impl Introduction {
         &self.anchor
     }
 
-    /// Fetches configuration changes from a peer whose certificate was refused. Returns whether there were
-    /// any.
+    /// Fetches configuration changes from a peer whose certificate this client has rejected. Returns whether
+    /// there were any changes.
     pub(crate) async fn by(&self, link: &Link) -> bool {
         match introduce(link.target(), &self.tls, &self.anchor).await {
             Ok(learned) => learned,
@@ -115,10 +115,11 @@ impl Introduction {
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Fetches and verifies configuration changes from a peer whose certificate need not be trusted, and adds
-/// them to `anchor`. Returns whether there were any.
+/// them to `anchor`. Returns whether there were any changes.
 ///
-/// After a failure it retries with the caller's renewed certificate, if one is waiting to become trusted. The
-/// changes may have replaced the authority of the caller's own actor.
+/// The unknown changes may have replaced the certificate authority of the caller's own actor. So if the
+/// attempt fails, and the caller has a renewed certificate that is not trusted yet, this retries with that
+/// certificate.
 ///
 /// # Errors
 /// The peer does not answer, or its proofs are invalid.

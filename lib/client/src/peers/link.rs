@@ -48,8 +48,8 @@ impl PeerAddress {
     }
 }
 
-/// A failed peer's cooldown, during which it is tried last. So a dead preferred peer does not slow down every
-/// call.
+/// The period after a failure during which a peer is tried last. It keeps a dead preferred peer from slowing
+/// down every call.
 #[derive(Debug)]
 struct Cooldown {
     backoff: Backoff,

@@ -5,18 +5,18 @@ use std::time::Duration;
 /// Timeouts of a [`crate::LedgerClient`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientOptions {
-    /// Longest wait for the answer of one peer to a read, and for a stream to open. A block or a page of a
-    /// log gets up to twelve times that while bytes arrive.
+    /// Longest wait for one peer to answer a read, or to open a stream. For large answers, such as blocks and
+    /// log pages, the wait is extended up to twelvefold while bytes keep arriving.
     pub read_timeout: Duration,
     /// Longest wait for one peer to make an envelope final. After this timeout the envelope's outcome is
     /// unknown.
     pub submit_timeout: Duration,
-    /// How long to retry the list of peers while none can serve. Zero means one round. A round that has begun
-    /// is finished.
+    /// How long to keep retrying while no peer can serve a call. Retries go in rounds, each of which tries
+    /// every peer, and a started round is always finished. Zero means one round.
     pub failover_timeout: Duration,
-    /// First pause between two rounds. It doubles after each round.
+    /// Pause after the first round of attempts at all peers. It doubles after each round.
     pub pause: Duration,
-    /// Longest pause between two rounds.
+    /// Longest pause between two rounds of attempts.
     pub max_pause: Duration,
 }
 

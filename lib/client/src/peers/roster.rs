@@ -11,7 +11,7 @@ use e2l_transport::ClientError;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio_rustls::rustls::ClientConfig;
 
-/// A client's list of peers. Its clones share it.
+/// A client's list of peers, shared by all clones of the client.
 pub(crate) struct Roster {
     given: Arc<[Arc<Link>]>,
     following: Option<Following>,
@@ -35,7 +35,8 @@ impl Roster {
         }
     }
 
-    /// A list that starts as `given`, and follows what `anchor` learns after the genesis.
+    /// Creates a list that starts as `given`, and is updated whenever `anchor` learns a configuration newer
+    /// than the genesis.
     pub fn following(
         given: Arc<[Arc<Link>]>,
         anchor: Arc<Anchor>,
@@ -81,11 +82,12 @@ impl Roster {
         links.clone()
     }
 
-    /// Returns the current peers, followed by initial peers that are no longer listed. A peer listens at its
-    /// old address until its operator has moved it.
+    /// Returns the current peers, followed by the initial peers that are no longer listed. The latter are
+    /// still tried, because a peer listens at its old address until its operator has moved it.
     ///
-    /// The first initial peer stays first while it sends changes. The known configuration is outdated then,
-    /// and may name an actor that was removed later.
+    /// As long as the first initial peer keeps sending configuration changes, it stays first. Until all
+    /// changes have arrived, the known configuration is outdated and may name an actor that was removed
+    /// later.
     pub fn links_and_former(&self) -> Vec<Arc<Link>> {
         let links = self.links();
         let is_former = |given: &&Arc<Link>| links.iter().all(|link| link.peer != given.peer);
@@ -122,8 +124,8 @@ fn peers_in(config: &NetworkConfig, prefer: &[String], given: &[&str]) -> Vec<Pe
     peers
 }
 
-/// The links whose addresses can be used. One actor's wrong address must not keep a client from the other
-/// peers.
+/// Returns the links whose addresses are valid, and logs the rest. One actor's invalid address must not stop
+/// a client from using the other peers.
 ///
 /// # Errors
 /// No address can be used, or the list is empty.

@@ -5,15 +5,16 @@ use std::sync::Weak;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// So many bytes must arrive within each period of [`Wait::WhileBytesArrive`], or the peer counts as silent.
+/// The minimum number of bytes that must arrive in one timeout period for the timeout to be extended.
 const LEAST_PROGRESS: u64 = 64 << 10;
-/// Most periods of [`Wait::WhileBytesArrive`] for a call that is alone. With the usual timeout that is enough
-/// for 128 MiB at 10 Mbit/s.
+/// The most timeout periods that [`Wait::WhileBytesArrive`] allows if no other call shares the connection.
+/// With the default timeout, that is enough for 128 MiB at 10 Mbit/s.
 const MOST_PERIODS: u32 = 12;
-/// Most calls that count as sharing a connection. This bounds how long a malicious peer can stall a reader.
+/// If N calls share a connection, each may wait N times as long. This caps N, which bounds how long a
+/// malicious peer can stall a reader.
 const MOST_SHARERS: usize = 8;
-/// Most periods of [`Wait::ForProof`]. The limit is low, because the client asks no other peer while it
-/// waits.
+/// The most timeout periods that [`Wait::ForProof`] allows. The limit is low, because the client asks no
+/// other peer while it waits.
 const PROOF_PERIODS: u32 = 3;
 
 /// The timeout for one peer's answer.
@@ -22,8 +23,8 @@ pub(crate) enum Wait {
     /// A fixed timeout.
     Fixed(Duration),
     /// A timeout that is renewed while bytes arrive, up to [`MOST_PERIODS`] times. This is for blocks and log
-    /// pages, whose size another actor chooses. If N such calls share the connection, a period counts as 1/N
-    /// for each.
+    /// pages, which another actor can make large. If N such calls share the connection, each may wait N times
+    /// as long.
     WhileBytesArrive(Duration),
     /// Waits for this period, and extends the wait while bytes arrive, up to [`PROOF_PERIODS`] periods.
     /// This is for answers with a proof of finality, which a leader can inflate to a few hundred KB.

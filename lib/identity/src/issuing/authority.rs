@@ -1,5 +1,5 @@
-//! An actor's certificate authorities. The main one stays offline. The enrolment authority is kept by the
-//! actor's peer, and the ledger accepts only collectors' certificates from it.
+//! An actor's two certificate authorities. The main authority stays offline. The actor's peer keeps the
+//! enrolment authority, which can issue only collectors' certificates: the ledger refuses any others.
 
 use crate::error::IdentityError;
 use crate::keys::{read_certificate, read_key, replace_file, write_public, write_secret};
@@ -13,7 +13,7 @@ use std::net::IpAddr;
 use std::path::Path;
 use zeroize::Zeroizing;
 
-/// How long before its issue a certificate becomes valid, to allow for clock skew between members.
+/// How far a new certificate's validity is backdated, to allow for clock skew between members.
 const BACKDATE: SignedDuration = SignedDuration::from_mins(10);
 
 /// A certificate's validity period.
@@ -180,8 +180,9 @@ impl Authority {
         &self.certificate_der
     }
 
-    /// Issues a certificate and a new key for a member of this actor. The certificate has one SPIFFE id, the
-    /// member's name as CommonName, and `addresses` (IP or DNS), which third-party tools expect of a server.
+    /// Issues a certificate and a new key for a member of this actor. The certificate has one SPIFFE id, and
+    /// the member's name as CommonName. It also lists `addresses` (IP or DNS), because third-party tools
+    /// expect them in a server's certificate.
     ///
     /// # Errors
     /// The member belongs to another actor, or a name or an address is invalid.

@@ -1,5 +1,5 @@
-//! Founding a network. Each actor generates its keys, the public keys and the agreed [`Terms`] form the
-//! genesis, and each actor installs that genesis.
+//! Founding a network. First each actor generates its keys. The public keys and the agreed [`Terms`] then
+//! form the genesis, which each actor installs.
 
 use super::authority::{Authority, Validity};
 use crate::error::IdentityError;
@@ -21,9 +21,9 @@ pub const ENROLMENT_KEY_FILE: &str = "enrolment.key";
 const AUTHORITY_DAYS: i64 = 3650;
 /// Maximum lifetime of a member's first certificate, in days.
 const MEMBER_DAYS: i64 = 825;
-/// Number of staggered expiry slots. Further actors reuse them.
+/// Number of time slots over which the actors' first certificates expire. With more actors, slots are shared.
 const ROUND: usize = 8;
-/// Days between two actors' expiry slots. One actor's certificates expire within its slot.
+/// Length of such a slot, in days. All first certificates of one actor expire within one slot.
 const APART: usize = 7;
 /// Name of an actor's first peer.
 const PEER: &str = "peer";
@@ -177,7 +177,8 @@ pub fn prepare_actor(
     actor: &ActorPlan,
     now: Timestamp,
 ) -> Result<NewActor, IdentityError> {
-    // The other actors are unknown here, so the expiry slot is derived from this actor's name.
+    // Certificates' expiry dates are staggered by the actor's index. The other actors are unknown here, so
+    // derive an index from the name.
     let place = actor.name.bytes().map(usize::from).sum();
     make_whole(directory, |directory| {
         create_keys(directory, network, now, (place, actor))

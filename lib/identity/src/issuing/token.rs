@@ -5,9 +5,9 @@
 //!   e2l1.NETWORK.ACTOR.PIN.SECRET@HOST:PORT
 //! ```
 //!
-//! The secret is the seed of an Ed25519 key, which the collector proves in the TLS handshake. So the secret
-//! is never sent, and the peer stores only the public key's digest. The pin commits to the genesis and to the
-//! enrolment authority.
+//! `SECRET` is the seed of an Ed25519 key. The collector proves in the TLS handshake that it holds this key,
+//! so the secret is never sent, and the peer stores only the public key's digest. `PIN` is a hash of the
+//! genesis and the enrolment authority, against which the collector checks the peer's answer.
 
 use super::authority::{Authority, Validity};
 use crate::error::IdentityError;
@@ -31,7 +31,8 @@ pub struct Token {
     pub actor: String,
     /// `host:port` of that actor's peer.
     pub address: String,
-    /// See [`Token::pin_of`].
+    /// The hash by which the collector recognises the right network and enrolment authority. See
+    /// [`Token::pin_of`].
     pub pin: Digest,
     /// The random seed of the token's Ed25519 key.
     pub secret: Zeroizing<[u8; 32]>,

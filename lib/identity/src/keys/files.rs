@@ -67,7 +67,8 @@ fn beside(path: &Path, content: &[u8], mode: u32) -> io::Result<PathBuf> {
         .ok_or(io::ErrorKind::InvalidInput)?
         .to_string_lossy();
     let temporary = parent(path).join(format!(".{name}.{}.new", std::process::id()));
-    // A crash can leave a temporary file behind, and in a container the next process has the same id.
+    // Remove a temporary file that a crash has left. In a container, process ids repeat, so its name can be
+    // the same.
     let _ = std::fs::remove_file(&temporary);
     let mut file = OpenOptions::new()
         .write(true)

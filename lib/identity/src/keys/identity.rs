@@ -81,7 +81,7 @@ impl Identity {
     /// Combines a certificate with its private key, given as PKCS #8 DER.
     ///
     /// # Errors
-    /// The key has another algorithm than the certificate, or does not match its public key.
+    /// The private key does not match the certificate's algorithm or public key.
     pub fn new(certificate: Certificate, pkcs8: &[u8]) -> Result<Self, IdentityError> {
         let member = || certificate.member().to_string();
         let (key, public) = parse_key(certificate.algorithm(), pkcs8)

@@ -26,7 +26,8 @@ pub enum RotationError {
     NotTrusted(#[from] CertificateError),
 }
 
-/// A new identity that has passed [`CurrentIdentity::judge`], and may be published.
+/// A new identity that has passed [`CurrentIdentity::judge`], and may be activated with
+/// [`CurrentIdentity::publish`].
 #[derive(Debug)]
 pub struct ValidatedIdentity(Arc<Identity>);
 
@@ -79,7 +80,7 @@ impl CurrentIdentity {
         self.current.borrow().clone()
     }
 
-    /// Returns the last [judged](Self::judge) identity, if it belongs to this member but the known
+    /// Returns the candidate that [`judge`](Self::judge) last saw, if it was refused only because the known
     /// configuration does not trust it. A newer configuration may trust it.
     pub fn waiting(&self) -> Option<Arc<Identity>> {
         self.waiting.borrow().clone()
@@ -117,7 +118,8 @@ impl CurrentIdentity {
         } else {
             (None, Ok(Some(ValidatedIdentity(Arc::clone(&candidate)))))
         };
-        // Write only once. Otherwise a search for peers could miss a candidate that is still waiting.
+        // Set `waiting` in one write. If it were cleared first, a concurrent search for peers could miss a
+        // candidate that is still waiting.
         self.waiting.send_replace(waiting);
         verdict
     }

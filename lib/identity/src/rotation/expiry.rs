@@ -8,8 +8,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Seconds in a day.
 const DAY: i64 = 86_400;
-/// How long before expiry renewal is due, in seconds. For a short-lived certificate it is due when a third of
-/// the lifetime is left, by which time automatic renewal has normally happened.
+/// How long before expiry renewal is due, in seconds. A short-lived certificate is due later, when a third of
+/// its lifetime is left. Automatic renewal has normally happened by then.
 const NOTICE: i64 = 60 * DAY;
 /// Shortest interval between two expiry checks, in seconds.
 const SHORTEST_LOOK: i64 = 60;
@@ -42,8 +42,8 @@ impl Expiry {
         now >= self.due
     }
 
-    /// Whether renewal is urgent: only the last eighth of the renewal period is left, about a week of 60
-    /// days.
+    /// Whether renewal is urgent: at most an eighth of the time from `due` to `ends` is left. That is usually
+    /// about a week.
     pub fn is_urgent(self, now: i64) -> bool {
         now >= self.ends.saturating_sub(self.ends.saturating_sub(self.due) / 8)
     }

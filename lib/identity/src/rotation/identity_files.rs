@@ -52,7 +52,7 @@ impl IdentityFiles {
     ///
     /// The two files are replaced one after the other, so an error about a mismatched pair may be transient.
     pub fn candidate(&mut self) -> Option<Result<Identity, IdentityError>> {
-        // Take the stamps before reading, so that a concurrent write is noticed by the next call.
+        // Read the metadata before the content, so that the next call notices a concurrent write.
         let now = [Stamp::of(&self.certificate), Stamp::of(&self.key)];
         if self.settled == Some(now) {
             return None;

@@ -9,8 +9,8 @@ use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::sleep;
 
-/// Polling interval for new identities. A refused one is retried too, since the configuration may trust it by
-/// then.
+/// Polling interval for new identities. A refused identity is also retried at this interval, since a newer
+/// configuration may trust it.
 const LOOK: Duration = Duration::from_secs(2);
 
 /// Where an identity comes from, as configured.
@@ -39,8 +39,8 @@ impl IdentityOrigin {
         }
     }
 
-    /// Loads the initial identity, and returns it with a source of later ones. With a SPIFFE agent, waits
-    /// until the agent provides one.
+    /// Loads the initial identity, and returns it with a source of later identities. With a SPIFFE agent,
+    /// waits until the agent provides an identity.
     ///
     /// # Errors
     /// The files hold no valid identity, or the endpoint is not a Workload API.
@@ -149,8 +149,8 @@ impl IdentitySource {
     }
 }
 
-/// Logs each refusal once, at its second occurrence. The first may be transient, because certificate and key
-/// are replaced one after the other.
+/// Decides when to log why an identity was refused: once, when a reason occurs for the second time in a row.
+/// The first refusal may be transient, because certificate and key are replaced one after the other.
 #[derive(Debug, Default)]
 struct Refusals {
     last: String,

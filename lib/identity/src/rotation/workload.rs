@@ -1,5 +1,5 @@
-//! The SPIFFE Workload API: a local agent gives a process its certificate and key, and new ones before they
-//! expire.
+//! The SPIFFE Workload API: a local agent gives a process its certificate and key, and renews them before the
+//! certificate expires.
 
 use crate::error::IdentityError;
 use crate::keys::Identity;
@@ -37,7 +37,7 @@ pub struct Wanted {
 
 struct Picker {
     wanted: Wanted,
-    /// The SPIFFE id to use. It is configured, or pinned by the first identity.
+    /// The SPIFFE id to use. If none is configured, it is the id of the first identity received.
     id: Arc<OnceLock<String>>,
 }
 
@@ -94,7 +94,7 @@ impl WorkloadApi {
         Ok((identity, api))
     }
 
-    /// Returns the agent's newest identity, or `None` if that one is in use already.
+    /// Returns the agent's newest identity, or `None` if that identity is in use already.
     pub fn candidate(&mut self) -> Option<Result<Identity, IdentityError>> {
         self.seen = self.updates.last();
         if self.settled == Some(self.seen) {

@@ -25,8 +25,8 @@ use std::sync::Arc;
 /// HTTP/2, the only protocol spoken.
 const ALPN: &[u8] = b"h2";
 
-/// Builds a TLS server configuration that requires the client certificate of a network member, or the key of
-/// an enrolment token. Each handshake presents the identity then in use.
+/// Builds a TLS server configuration. Clients must present a member's certificate, or the key of an enrolment
+/// token. Each handshake presents the server's current identity.
 ///
 /// # Errors
 /// rustls refuses the identity.
@@ -49,7 +49,7 @@ pub fn server_config(
 }
 
 /// Builds a TLS client configuration that requires the server to be the `expected` peer of the network. Each
-/// handshake presents the identity then in use.
+/// handshake presents the client's current identity.
 ///
 /// # Errors
 /// rustls refuses the identity.
@@ -83,8 +83,8 @@ fn client_config_with(
 
 /// A TLS client configuration for asking a peer how the network's configuration has changed.
 ///
-/// It does not check that the peer is trusted, because configuration changes come with proofs. Use it for
-/// nothing else.
+/// The peer's certificate need not be trusted, because configuration changes come with their own proofs. Do
+/// not use such a connection for answers without proof.
 #[derive(Debug, Clone)]
 pub struct IntroductionConfig {
     tls: Arc<ClientConfig>,
@@ -97,8 +97,8 @@ impl IntroductionConfig {
         self.tls.clone()
     }
 
-    /// Returns a TLS configuration that presents the [waiting identity](crate::CurrentIdentity::waiting), if
-    /// there is one.
+    /// Returns a TLS configuration that presents a [new identity](crate::CurrentIdentity::waiting) which the
+    /// known configuration does not trust yet. Returns `None` if there is no such identity.
     pub fn waiting(&self) -> Option<Arc<ClientConfig>> {
         let waiting = self.identity.waiting()?;
         let mut tls = self.current();
@@ -136,9 +136,10 @@ enum Accepts {
     PeerToAsk { network: String },
 }
 
-/// Verifies the other side's certificate by the ledger's rules, and its handshake signature by those of TLS.
+/// Verifies the other side's certificate against the network's configuration, and its handshake signature as
+/// TLS requires.
 struct MemberVerifier {
-    /// `None` for an introduction, in which the other side need not be trusted.
+    /// `None` for an [`IntroductionConfig`], where the other side need not be trusted.
     trust: Option<Arc<dyn Trust>>,
     accepts: Accepts,
     algorithms: WebPkiSupportedAlgorithms,

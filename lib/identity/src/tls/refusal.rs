@@ -75,7 +75,7 @@ impl CertificateRefused {
         }
     }
 
-    /// Refuses a valid certificate of another member than the expected one.
+    /// Refuses a valid certificate that does not belong to the expected member.
     pub(crate) fn unexpected(certificate: &Certificate, expected: &str) -> Self {
         Self {
             kind: Kind::Unexpected,
@@ -119,8 +119,8 @@ impl CertificateRefused {
         }
     }
 
-    /// Returns a TLS error that carries the full text to the local caller. The other side learns only that it
-    /// is refused.
+    /// Returns a TLS error that carries the full text to the local caller. The other side learns only that
+    /// its certificate is refused.
     pub(crate) fn in_full(self) -> TlsCertificateError {
         TlsCertificateError::Other(OtherError(Arc::new(self)))
     }

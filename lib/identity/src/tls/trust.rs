@@ -16,7 +16,7 @@ pub trait Trust: Send + Sync {
     }
 }
 
-/// Trusts the newest configuration that the anchor has verified.
+/// Trusts the newest configuration that the [`Anchor`] has verified, starting from the genesis.
 impl Trust for Anchor {
     fn config(&self) -> Arc<InForce> {
         self.newest()

@@ -30,8 +30,8 @@ pub struct Header {
     pub next_config_root: Digest,
     /// Block time, nanoseconds since the Unix epoch.
     pub time_nano: i64,
-    /// Index of the Raft log entry that held the block proposal; 0 for the genesis. From this signed index, a
-    /// peer that has caught up by fetching blocks knows where its Raft log continues.
+    /// Index of the Raft log entry that held the block proposal; 0 for the genesis. If a peer catches up by
+    /// fetching blocks, this signed index tells it where its Raft log continues.
     pub raft_index: u64,
 }
 
@@ -45,8 +45,8 @@ impl Header {
         self.digest_as(Domain::Header)
     }
 
-    /// Whether this header is the child of `below`: it links to it, has the next height, uses the
-    /// configuration that `below` announces, and is not dated earlier.
+    /// Whether this header is the child of `below`. A child names its parent's digest, has the next height,
+    /// uses its parent's `next_config_root`, and is not dated earlier.
     pub fn follows(&self, below: &Self) -> bool {
         self.network == below.network
             && self.previous == below.digest()
@@ -64,8 +64,8 @@ impl Header {
     }
 }
 
-/// The result of one transaction. An envelope that is refused as a whole has a single result, under the
-/// envelope's digest, and none of its calls is executed.
+/// The result of one transaction. If an envelope is refused as a whole, none of its calls is executed, and it
+/// gets a single result whose id is the envelope's digest.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct TransactionResult {
     /// Id of the transaction, or digest of the refused envelope.
@@ -138,7 +138,8 @@ pub struct EnvelopeOutcome<'a> {
     pub envelope: &'a Envelope,
     /// Index of the envelope's first result in the block.
     pub first: usize,
-    /// One result for each call, or a single one if the envelope was refused. Empty if the block lacks them.
+    /// One result for each call, or a single one if the envelope was refused. Empty if the block has too few
+    /// results.
     pub results: &'a [TransactionResult],
     /// Whether the envelope was refused as a whole.
     pub refused: bool,
@@ -190,8 +191,8 @@ impl Block {
     /// Whether all calls, envelopes, certificates and results are present, and match the header's
     /// commitments.
     ///
-    /// Does not check the signatures of leader and senders, which no root covers, or the calls of refused
-    /// envelopes, which may not match their own header.
+    /// The signatures of leader and senders are not verified. The calls of a refused envelope are not checked
+    /// either, since they need not match the envelope's header.
     pub fn is_complete(&self) -> bool {
         self.is_consistent()
             && self.proposal.has_true_roots()

@@ -1,4 +1,4 @@
-//! Block proposals in the compressed form of the Raft log, and their inspection.
+//! Block proposals in the compressed ("packed") form in which the Raft log holds them.
 
 use super::proposal::{ProposalHeader, SignedProposal};
 use crate::config::{BLOCK_MAX_BYTES, Limits};
@@ -8,7 +8,8 @@ use crate::pki::Signature;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::sync::Arc;
 
-/// A block proposal with the [`Inspection`] of each of its envelopes.
+/// A block proposal with each envelope's [`Inspection`]: the cached result of hashing and compressing its
+/// calls.
 #[derive(Debug, Clone)]
 pub struct InspectedProposal {
     /// The block proposal.
@@ -18,7 +19,7 @@ pub struct InspectedProposal {
 }
 
 impl InspectedProposal {
-    /// Inspects every envelope.
+    /// Computes the [`Inspection`] of every envelope.
     pub fn of(proposal: SignedProposal) -> Self {
         let inspections = proposal.envelopes.iter();
         let inspections = inspections.map(|envelope| Arc::new(Inspection::of(envelope)));
@@ -29,7 +30,7 @@ impl InspectedProposal {
     }
 }
 
-/// Why bytes are not a valid packed block proposal.
+/// Why bytes are not a valid [`PackedProposal`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PackedProposalError {
     /// The bytes cannot be decoded.
@@ -48,7 +49,7 @@ pub enum PackedProposalError {
     Envelopes(PackError),
 }
 
-/// A block proposal with packed envelopes: the content of a Raft log entry.
+/// A block proposal with compressed envelopes: the content of a Raft log entry.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PackedProposal {
     /// The signed header.
@@ -72,7 +73,7 @@ impl Canonical for PackedProposal {
 }
 
 impl PackedProposal {
-    /// Packs a block proposal.
+    /// Compresses a block proposal.
     pub fn pack(proposal: &SignedProposal) -> Self {
         let envelopes = proposal.envelopes.iter();
         Self::of(
@@ -81,7 +82,7 @@ impl PackedProposal {
         )
     }
 
-    /// Like [`pack`](Self::pack), but reuses the packed calls from the inspections.
+    /// Like [`pack`](Self::pack), but reuses the compressed calls that each [`Inspection`] holds.
     pub fn packed_already(inspected: &InspectedProposal) -> Self {
         let InspectedProposal {
             proposal,
@@ -112,8 +113,8 @@ impl PackedProposal {
         }
     }
 
-    /// Checks the declared sizes against the same limits as [`SignedProposal::check`]. It runs before
-    /// anything is unpacked, and also covers cached envelopes, so that all peers reach the same result.
+    /// Checks the declared sizes against the limits of [`SignedProposal::check`], before anything is
+    /// unpacked. Cached envelopes are checked too, so that the result does not depend on a peer's cache.
     fn check_claims(&self, limits: &Limits) -> Result<(), PackedProposalError> {
         for (number, envelope) in self.envelopes.iter().enumerate() {
             let checked = envelope.check_claims();
@@ -134,8 +135,8 @@ impl PackedProposal {
             .map_err(PackedProposalError::Envelopes)
     }
 
-    /// Decodes, unpacks and inspects a packed block proposal. `known` is a cache: it returns an already
-    /// inspected envelope whose packed bytes are identical.
+    /// Decodes and unpacks a block proposal, and computes each envelope's [`Inspection`]. `known` is a cache
+    /// lookup: if an envelope with identical packed bytes was inspected before, it returns that result.
     ///
     /// # Errors
     /// The bytes cannot be decoded, exceed the limits, or contain an envelope that cannot be unpacked.

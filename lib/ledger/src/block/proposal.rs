@@ -71,7 +71,7 @@ pub struct SignedProposal {
     pub header: ProposalHeader,
     /// The DER certificates that the envelopes or the leader need, and that are not on the ledger yet.
     pub certificates: Vec<Vec<u8>>,
-    /// The envelopes, in execution order. They are shared with the pool that admitted them.
+    /// The envelopes, in execution order. They are shared with the peer's pool of pending envelopes.
     pub envelopes: Vec<Arc<Envelope>>,
     /// The leader's signature on the header's digest.
     pub signature: Signature,
@@ -135,13 +135,13 @@ impl SignedProposal {
         )
     }
 
-    /// Whether this claims to be the block proposal of a [`Resume`](crate::governance::Resume), which names
-    /// an administrator as its leader.
+    /// Whether this claims to be the block proposal of a [`Resume`](crate::governance::Resume). Such a
+    /// proposal has an administrator, not a peer, as its `leader`.
     pub fn is_resume(&self) -> bool {
         self.header.leader.role == Role::Admin
     }
 
-    /// Whether the header's roots are those of the content.
+    /// Whether the header's Merkle roots and envelope count match the content.
     pub fn has_true_roots(&self) -> bool {
         self.header.certificates_root == Self::certificates_root(&self.certificates)
             && usize::try_from(self.header.envelopes) == Ok(self.envelopes.len())
@@ -168,7 +168,7 @@ impl SignedProposal {
     }
 
     /// Checks the network, the Merkle roots and the size limits. The caller must check the signatures, the
-    /// link to the previous block proposal, and whether an empty one is allowed.
+    /// link to the previous block proposal, and whether a block without envelopes is allowed.
     ///
     /// # Errors
     /// See [`ProposalError`].
@@ -186,7 +186,8 @@ impl SignedProposal {
                 limit,
             })
         };
-        // A single envelope always fits, so that block limits can be set independently of envelope limits.
+        // A block with a single envelope is exempt, so that every valid envelope fits into a block whatever
+        // the block limits are.
         if self.envelopes.len() > 1 {
             over("transactions", self.transactions(), limits.block_max_transactions)?;
             let size = self.envelopes.iter().map(|envelope| envelope.size()).sum();
@@ -204,8 +205,8 @@ impl SignedProposal {
             self.certificates.iter().map(Vec::len).sum(),
             BLOCK_MAX_BYTES + MAX_CERTIFICATE_BYTES as u64,
         )?;
-        // Certificates and senders' names do not count towards a block's size, so they need their own bounds:
-        // a block that is too large for a message could never be read.
+        // Certificates and senders' names do not count towards a block's size, so they need their own bounds.
+        // Otherwise a block could outgrow the message size limit, and nobody could fetch it.
         for der in &self.certificates {
             over(
                 "bytes in one certificate",

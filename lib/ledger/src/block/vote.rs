@@ -5,8 +5,8 @@ use crate::encoding::{Canonical, Digest, Domain};
 use crate::pki::{PublicKey, SigningKey};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// The message that a peer signs to endorse a block: it has executed the ledger up to this height, and got
-/// this header.
+/// The message that a peer signs to endorse a block. It states that the peer has executed the ledger up to
+/// `height`, and computed `header`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Vote {
     /// Hash of the genesis.

@@ -4,7 +4,8 @@ use super::contracts::COLLECTOR;
 use super::network::{NetworkConfig, ReplacedCollector};
 use crate::encoding::Digest;
 
-/// Maximum number of replaced components in their grace period. The oldest are dropped first.
+/// Maximum number of replaced collector components whose batches are still accepted. The oldest are dropped
+/// first.
 const MAX_REPLACED: usize = 16;
 
 impl NetworkConfig {
@@ -29,8 +30,9 @@ impl NetworkConfig {
         self.executables.is_empty() || self.executables.contains(executable)
     }
 
-    /// Starts a grace period for the collector component of `before`, if this configuration replaces it.
-    /// `time_nano` is the time of the block that makes the change.
+    /// If this configuration replaces the collector component of `before`, starts a grace period in which the
+    /// old component's batches are still accepted. `time_nano` is the time of the block that makes the
+    /// change.
     pub fn note_replaced_collector(&mut self, before: &Self, time_nano: i64) {
         let component = before.collector_component();
         if component == self.collector_component() {

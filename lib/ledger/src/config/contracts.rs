@@ -19,13 +19,14 @@ pub mod function {
     pub const APPROVE: &str = "approve";
     /// Rejects a governance proposal. The argument is a [`Decision`](crate::governance::Decision).
     pub const REJECT: &str = "reject";
-    /// Reports that the peer of a future voter has caught up. That peer signs the call, and the argument is
-    /// the current config root. The actor votes from the next height on.
+    /// Reports that a future voter's peer has caught up with the ledger. That peer signs the call, and the
+    /// argument is the current configuration's digest. The peer's actor votes from the next height on.
     pub const READY: &str = "ready";
-    /// Declares the engine profiles of other releases that are installed beside a voter's peer. That peer
-    /// signs the call, and the argument is [`Engines`](crate::governance::Engines).
+    /// Declares the engine profiles to which a voter's peer could switch, because other releases are
+    /// installed on its host. That peer signs the call, and the argument is
+    /// [`Engines`](crate::governance::Engines).
     pub const CAN_EXECUTE: &str = "can_execute";
-    /// Approves a [`Resume`](crate::governance::Resume), which is the argument. It counts only in the block
-    /// of that resume.
+    /// Approves a [`Resume`](crate::governance::Resume), which is the argument. The call is valid only in
+    /// that resume's own block.
     pub const RESUME: &str = "resume";
 }

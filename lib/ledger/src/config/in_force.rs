@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-/// A persistent set of revoked keys, each with its position in the order of revocation. Cheap to clone,
-/// because successive versions share their runs.
+/// A set of revoked keys, each with its position in the order of revocation. Cheap to clone, because clones
+/// share the sorted chunks that hold the keys.
 #[derive(Debug, Clone, Default)]
 struct RevokedKeys {
-    /// Runs of consecutively revoked keys, each sorted by key. Each run is at least twice as long as the
-    /// next, so their number is logarithmic.
+    /// Chunks of consecutively revoked keys, each sorted by key. Each chunk is at least twice as long as the
+    /// next, so the number of chunks is logarithmic.
     runs: Vec<Arc<[(Digest, u64)]>>,
 }
 
@@ -101,7 +101,7 @@ impl InForce {
         self.revoked.contains(key)
     }
 
-    /// Revokes keys, by digest and in ascending order. Keys that are revoked already are skipped.
+    /// Revokes the keys with these digests, in ascending order. Keys that are revoked already are skipped.
     pub fn revoke(&mut self, keys: &BTreeSet<Digest>) {
         for key in keys {
             if !self.revoked.contains(key) {

@@ -1,15 +1,16 @@
 //! The limits that every peer enforces alike (docs/spec/README.md, "Configuration and genesis").
 //!
-//! The actors agree on the [`Limits`]. The constants are part of the format, so that a signed batch stays
-//! acceptable for ever. The limits on a contract's memory, output and writes belong to the engine profile.
+//! The actors can change the [`Limits`], but not the constants in this module. Those are fixed so that a
+//! batch, once signed, never becomes too large. The limits on a contract's memory, output and writes belong
+//! to the engine profile.
 
 use super::contracts::GOVERNANCE;
 use super::error::ConfigError;
 use borsh::{BorshDeserialize, BorshSerialize};
 use serde::{Deserialize, Serialize};
 
-/// Maximum total size of a block's envelopes, in bytes. Certificates and results can make a block 18 times as
-/// large, and it must fit into a message of 64 MiB.
+/// Maximum total size of a block's envelopes, in bytes. With certificates and results, a block can be 18
+/// times as large, and must still fit into a message of 64 MiB.
 pub const BLOCK_MAX_BYTES: u64 = 2 << 20;
 /// Maximum number of transactions in a batch.
 pub const BATCH_MAX_TRANSACTIONS: u64 = 500;
@@ -29,8 +30,8 @@ pub const REQUEST_LIFETIME_BLOCKS: u64 = 100_000;
 /// review the proposal and a busy network makes many blocks a day.
 pub const PROPOSAL_LIFETIME_BLOCKS: u64 = 1_000_000;
 
-/// Returns the `expires_at` for a request that is signed at `height`. It is only half the maximum lifetime
-/// ahead, because the peer that checks the request may lag behind.
+/// Returns the `expires_at` for a request that is signed at `height`. It uses only half of the maximum
+/// lifetime, because a peer that lags behind would otherwise refuse the expiry as too far ahead.
 pub fn request_expiry(height: u64) -> u64 {
     height.saturating_add(REQUEST_LIFETIME_BLOCKS / 2)
 }
@@ -75,8 +76,8 @@ macro_rules! limits {
 limits! {
     /// Maximum number of transactions in a block that has more than one envelope.
     block_max_transactions: 4000, 1..=100_000;
-    /// Maximum time that a transaction waits for its block to fill, in milliseconds. With 0, a block is cut
-    /// as soon as the earlier ones are final.
+    /// Maximum time that a transaction waits for its block to fill, in milliseconds. With 0, the leader
+    /// proposes a block as soon as the earlier blocks are final.
     block_timeout_ms: 500, 0..=60_000;
     /// How far a block's time may be ahead of a follower's clock, milliseconds.
     clock_drift_ms: 5000, 1000..=3_600_000;
@@ -84,21 +85,22 @@ limits! {
     collection_window_ms: 60_000, 1000..=86_400_000;
     /// Fuel limit of one contract call.
     fuel_per_call: 50_000_000, 1_000_000..=10_000_000_000;
-    /// Maximum number of writes by one block's migrations, and by a whole preparation. Their other limits are
-    /// derived from it.
+    /// Maximum number of writes by the contract migrations in one block, and also by a whole preparation. The
+    /// other limits on migrations and preparations are derived from this one.
     migration_writes: 1_000_000, 1..=16_000_000;
     /// How long batches of a replaced collector component are still accepted, in milliseconds of block time.
     collector_grace_ms: 3_600_000, 0..=2_592_000_000;
     /// Maximum time between two inventories of one collector, in milliseconds.
     inventory_interval_ms: 3_600_000, 1000..=31_536_000_000;
-    /// The daily quota of one actor's collectors, in bytes. Its administrators and its peer each have a quota
-    /// of the same size. Each transaction, and each entry that it writes, counts 256 bytes extra. The quota
-    /// refills evenly.
+    /// The daily quota of one actor's collectors, in bytes. The actor's administrators and its peer have
+    /// separate quotas of the same size. Each transaction, and each entry that it writes, counts 256 bytes
+    /// extra. The quota refills at a constant rate.
     actor_daily_bytes: 8_589_934_592, 67_108_864..=1_125_899_906_842_624;
 }
 
 impl Limits {
-    /// Maximum bytes written by one block's migrations, and by a whole preparation.
+    /// Maximum number of bytes written by the contract migrations in one block, and also by a whole
+    /// preparation.
     pub fn migration_write_bytes(&self) -> u64 {
         self.migration_writes.saturating_mul(256)
     }
@@ -110,7 +112,7 @@ impl Limits {
             .max(self.fuel_per_call)
     }
 
-    /// Fuel limit of one step of a preparation. Each block runs one step.
+    /// Fuel limit of one step of a new contract version's preparation. Each block runs one step.
     pub fn preparation_fuel(&self) -> u64 {
         self.fuel_per_call / 5 * 2
     }

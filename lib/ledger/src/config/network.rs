@@ -46,7 +46,8 @@ pub struct PeerConfig {
     pub signing_key: PublicKey,
 }
 
-/// A new peer: a [`PeerConfig`] without the Raft id, which is assigned on admission.
+/// A new peer: a [`PeerConfig`] without the Raft id, which is assigned when the peer is added to the
+/// configuration.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NewPeer {
@@ -136,13 +137,13 @@ pub struct NetworkConfig {
     pub chaincodes: Vec<ChaincodeDefinition>,
     /// The engine profile with which peers execute contracts.
     pub engine: EngineProfile,
-    /// Raft id of the next admitted peer. Ids are never reused, because a peer with an empty disk has
-    /// forgotten the votes that were cast under its old id.
+    /// The Raft id for the next new peer. Ids are never reused: a replacement peer has an empty disk, and
+    /// would not remember the Raft votes cast under the old id.
     pub next_raft_id: u64,
     /// BLAKE3 hashes of the allowed collector executables. An empty set allows any.
     #[serde(default)]
     pub executables: Shared<BTreeSet<Digest>>,
-    /// Replaced collector components with their grace periods, the newest last.
+    /// Former collector components whose batches are accepted until a grace period ends, the newest last.
     #[serde(default)]
     pub replaced_collectors: Vec<ReplacedCollector>,
     /// The labels that collectors record and tariffs can select by: keys, or prefixes followed by `*`.
@@ -243,9 +244,9 @@ impl NetworkConfig {
         }
     }
 
-    /// Changes the lifecycle policy to [`Policy::All`] if it requires more voters than are left after a
-    /// removal. A lower fixed number would, once the network grows again, allow decisions by fewer actors
-    /// than were ever agreed.
+    /// After an actor's removal, the lifecycle policy may require more voters than are left. If so, changes
+    /// it to [`Policy::All`]. Lowering the number instead would let fewer actors decide than was ever agreed,
+    /// once the network grows again.
     pub(crate) fn lower_lifecycle(&mut self) {
         let voters = self.voters().count();
         if !self.lifecycle.is_met(voters, voters) {
@@ -344,11 +345,12 @@ impl NetworkConfig {
     }
 }
 
-/// Maximum number of an actor's authorities. Refusing a forged certificate costs a signature check for each.
+/// Maximum number of an actor's authorities. Refusing a forged certificate costs one signature check per
+/// authority.
 const MAX_AUTHORITIES: usize = 8;
 
-/// Checks that an actor has 1 to [`MAX_AUTHORITIES`] authorities, each in the strict form on which all
-/// verifiers agree.
+/// Checks that an actor has 1 to [`MAX_AUTHORITIES`] authorities, and that their certificates follow the
+/// ledger's strict X.509 profile.
 fn check_authorities(actor: &ActorConfig) -> Result<(), ConfigError> {
     if actor.authorities.is_empty() {
         return Err(ConfigError::Missing(format!(
@@ -398,8 +400,7 @@ pub enum Suffrage {
     Nonvoter,
     /// A voter.
     Voter,
-    /// An actor that is admitted as a voter. It votes from the height after the one at which its peer reports
-    /// that it is ready.
+    /// A future voter. Once its peer reports that it has caught up, the actor votes from the next height on.
     Staging,
 }
 

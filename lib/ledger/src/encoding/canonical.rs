@@ -135,8 +135,8 @@ impl Read for Fields<'_> {
     }
 }
 
-/// Encodes into a sink that cannot fail (memory, a hasher). Borsh itself fails only on a length over
-/// `u32::MAX`, which the limits on every list and string exclude long before.
+/// Encodes into a sink that cannot fail, such as memory or a hasher. Borsh itself fails only on a length
+/// above `u32::MAX`, and the size limits keep all lists and strings far shorter.
 fn write_infallible<T: BorshSerialize>(object: &T, mut sink: impl borsh::io::Write) {
     let written = object.serialize(&mut sink);
     debug_assert!(written.is_ok(), "memory and hashers accept every byte");

@@ -141,8 +141,8 @@ domains! {
 /// Longest encoding that [`Domain::hash_encoded`] hashes in one piece, bytes.
 const SMALL: usize = 256;
 
-/// The precomputed context key of each domain. Creating a hasher from a key is cheaper than cloning one,
-/// which takes 2 KB.
+/// The precomputed context key of each domain. Creating a hasher from a key is cheaper than cloning a hasher,
+/// which copies 2 KB.
 static KEYS: LazyLock<Vec<ContextKey>> = LazyLock::new(|| {
     Domain::ALL
         .iter()

@@ -23,7 +23,7 @@ fn split(count: usize) -> usize {
     1 << (usize::BITS - 1 - (count - 1).leading_zeros())
 }
 
-/// Proof that a digest is leaf `index` of `count` under a root (RFC 6962 section 2.1.1).
+/// Proof that a digest is the leaf at `index` in a Merkle tree with `count` leaves (RFC 6962 section 2.1.1).
 #[derive(
     Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize, serde::Serialize, serde::Deserialize,
 )]

@@ -1,4 +1,4 @@
-//! Encoding and hashing, on which every other room builds.
+//! Encoding and hashing, on which the other modules build.
 //!
 //! A [`Canonical`] object has exactly one encoding. Hashing it in its [`Domain`] gives a [`Digest`].
 //! [`merkle_root`] commits to a list of digests, and an [`InclusionProof`] proves one of them.

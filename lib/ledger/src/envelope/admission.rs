@@ -13,7 +13,8 @@ use crate::encoding::{Canonical, Digest};
 use crate::pki::{Certificate, CertificateError, Role};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Maximum jump from a sender's last incarnation to its next. It keeps a sender from exhausting the numbers.
+/// Maximum increase from one of a collector's incarnation numbers to the next. Without it, a collector could
+/// use up all numbers in one jump.
 const MAX_LATER: u64 = 1024;
 
 /// Checks an envelope's network, epoch, form, limits, certificate, sender and role at `time_nano`
@@ -128,7 +129,8 @@ impl Canonical for SenderHead {
 }
 
 impl SenderHead {
-    /// Returns the head after a batch, with `failed` set to 0. For callers that have not executed the batch.
+    /// Returns the head after accepting this batch, with `failed` set to 0. Use it if the batch's results are
+    /// unknown.
     pub fn after(header: &BatchHeader) -> Self {
         Self {
             incarnation: header.incarnation,
@@ -146,16 +148,17 @@ impl SenderHead {
         }
     }
 
-    /// Whether a batch with these numbers is at or below the head.
+    /// Whether a batch's incarnation and sequence number are at most those of the last accepted batch.
     pub fn covers(&self, header: &BatchHeader) -> bool {
         (header.incarnation, header.sequence) <= (self.incarnation, self.sequence)
     }
 
-    /// Checks that a batch follows this head. It must be the next batch of the same incarnation or the first
-    /// of a later one, and must name the last batch's digest.
+    /// Checks that a batch follows the last accepted one. It must be the next batch of the same incarnation
+    /// or the first of a later incarnation, and must name the last accepted batch's digest.
     ///
     /// # Errors
-    /// `DUPLICATE_TXID` for a batch at or below the head, else `SEQUENCE_GAP` with what is expected.
+    /// `DUPLICATE_TXID` if this head [covers](Self::covers) the batch, otherwise `SEQUENCE_GAP` with what is
+    /// expected.
     pub fn check_next(&self, header: &BatchHeader) -> Result<(), Refused> {
         if self.covers(header) {
             return Err(Refused::new(

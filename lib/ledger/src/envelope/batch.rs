@@ -51,7 +51,8 @@ pub struct BatchHeader {
     pub incarnation: u64,
     /// Number of the batch in its incarnation, counted from 1.
     pub sequence: u64,
-    /// Header digest of the sender's previous batch, even across incarnations. Zero for its very first batch.
+    /// Header digest of the sender's previous batch, even across incarnations. Zero for the sender's very
+    /// first batch.
     pub previous: Digest,
     /// The collector's clock when it signed the batch, nanoseconds since the Unix epoch.
     pub created_nano: i64,

@@ -1,9 +1,9 @@
 //! Envelopes: the signed calls that members submit, and the rules that admit them.
 //!
 //! An [`Envelope`] is a collector's [`SignedBatch`] or a single [`SignedRequest`]. It travels compressed, as
-//! a [`PackedEnvelope`]. A peer hashes its calls once ([`Inspection`]), then checks its sender
-//! ([`check_envelope`]), its position ([`SenderHead`]) and its quota ([`QuotaUse`]). Each refusal has a
-//! [`ValidationCode`].
+//! a [`PackedEnvelope`]. A peer hashes the calls once ([`Inspection`]), then checks the sender
+//! ([`check_envelope`]), a batch's sequence number ([`SenderHead`]) and the quota ([`QuotaUse`]). Each
+//! refusal has a [`ValidationCode`].
 
 mod admission;
 mod batch;

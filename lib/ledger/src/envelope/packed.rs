@@ -1,10 +1,12 @@
-//! The compressed form in which envelopes are sent and stored (docs/spec/README.md, "Packed envelopes").
+//! The compressed ("packed") form in which envelopes are sent and stored (docs/spec/README.md, "Packed
+//! envelopes").
 //!
 //! The sender compresses its calls once, in groups that can be unpacked independently. That saves work in
-//! TLS, the Raft log and the store. Hashes and signatures cover only the calls, never their compression.
+//! TLS, the Raft log and the store. Hashes and signatures cover only the uncompressed calls.
 //!
-//! The grouping depends only on the calls' sizes, because the groups become the store's records. LZ4 unpacks
-//! in a third of zstd's time, and `lz4_flex` compiles for browsers.
+//! Each group becomes one record in a peer's store, so the sender may not choose the grouping: it follows
+//! from the calls' sizes. LZ4 is used because it unpacks in a third of zstd's time, and `lz4_flex` compiles
+//! for browsers.
 
 use super::batch::{Call, SignedBatch};
 use super::kinds::{Envelope, EnvelopeSource, SignedHeader};
@@ -15,15 +17,15 @@ use crate::pki::Signature;
 use borsh::{BorshDeserialize, BorshSerialize};
 use std::sync::Arc;
 
-/// Uncompressed size, in bytes, at which a group of calls is full. Reading one call requires unpacking its
-/// whole group.
+/// Calls are compressed in groups, and a group is full at this uncompressed size, in bytes. Reading one call
+/// requires unpacking its whole group.
 pub const GROUP_BYTES: usize = 12 << 10;
 /// Bytes by which an unpacked envelope may exceed its size limit before unpacking is refused.
 const SLACK: u64 = 4096;
-/// Maximum uncompressed size of a group, in bytes. No valid envelope is larger.
+/// Maximum uncompressed size of a group of calls, in bytes. No valid envelope is larger.
 const MAX_GROUP: usize = (16 << 20) + SLACK as usize;
-/// LZ4's maximum compression ratio. Incompressible data also grows by at most one byte in 255, plus
-/// [`OVERHEAD`]. Sizes outside these bounds are refused before decompression.
+/// LZ4's maximum compression ratio. It also bounds the growth of incompressible data: one byte in 255, plus
+/// [`OVERHEAD`]. Declared sizes outside these bounds are refused before decompression.
 const MAX_RATIO: usize = 255;
 /// Constant overhead of an LZ4 block of incompressible data, in bytes.
 const OVERHEAD: usize = 16;
@@ -39,7 +41,7 @@ pub enum PackError {
         /// The limit.
         limit: u64,
     },
-    /// A group is not valid LZ4, or does not match its declared length and count.
+    /// A compressed group of calls is not valid LZ4, or does not match its declared length and count.
     #[error("group {group} of its calls cannot be unpacked: {why}")]
     Corrupt {
         /// Number of the group, from 0.
@@ -116,7 +118,7 @@ impl PackedCalls {
     }
 }
 
-/// Splits calls into groups. Each group ends with the call that brings it to [`GROUP_BYTES`].
+/// Splits calls into groups for compression. A group ends as soon as its size reaches [`GROUP_BYTES`].
 fn groups(calls: &[Call]) -> impl Iterator<Item = &[Call]> {
     let mut rest = calls;
     std::iter::from_fn(move || {
@@ -137,7 +139,7 @@ pub fn request_fits(call: &Call) -> bool {
     call.size() as u64 <= REQUEST_MAX_BYTES.saturating_add(SLACK)
 }
 
-/// Packs the calls of an envelope.
+/// Compresses the calls of an envelope, in groups of about [`GROUP_BYTES`].
 pub fn pack_calls(calls: &[Call]) -> Vec<PackedCalls> {
     groups(calls).map(PackedCalls::pack).collect()
 }
@@ -176,7 +178,7 @@ fn unpack_calls(packed: &[PackedCalls]) -> Result<Vec<Call>, PackError> {
     Ok(calls)
 }
 
-/// An envelope with its calls packed.
+/// An envelope with its calls compressed.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct PackedEnvelope {
     /// The signed header.
@@ -196,12 +198,12 @@ impl Canonical for PackedEnvelope {
 }
 
 impl PackedEnvelope {
-    /// Packs an envelope.
+    /// Compresses an envelope's calls.
     pub fn pack(envelope: &Envelope) -> Self {
         Self::with_groups(envelope, pack_calls(envelope.calls()).into())
     }
 
-    /// Like [`pack`](Self::pack), but reuses `groups`, which must be the envelope's packed calls.
+    /// Like [`pack`](Self::pack), but reuses `groups`, which must be the envelope's compressed calls.
     pub fn with_groups(envelope: &Envelope, groups: Arc<Vec<PackedCalls>>) -> Self {
         Self {
             statement: SignedHeader::of(envelope),
@@ -244,7 +246,7 @@ impl PackedEnvelope {
         self.statement.source()
     }
 
-    /// Whether this is exactly `envelope`, packed as `groups`.
+    /// Whether this has the header and signature of `envelope`, and exactly these compressed calls.
     pub fn is_of(&self, envelope: &Envelope, groups: &[PackedCalls]) -> bool {
         self.signature == *envelope.signature()
             && *self.groups == groups

@@ -16,7 +16,7 @@ const FUEL_OF_BYTE: u64 = 1000;
 /// Time in which a whole quota refills, in nanoseconds of block time.
 const DAY_NANO: u64 = 24 * 3600 * 1_000_000_000;
 
-/// A leaky bucket that tracks how much of their quota an actor's members of one role have used.
+/// A leaky bucket that tracks how much of a quota is used. An actor's members of the same role share one.
 ///
 /// All methods take the quota, [`Limits::actor_daily_bytes`](crate::Limits), in bytes, and a time in
 /// nanoseconds since the Unix epoch.
@@ -35,14 +35,15 @@ impl Canonical for QuotaUse {
 }
 
 impl QuotaUse {
-    /// Returns the bytes in use at a time. Usage drains evenly, at one whole quota per day. If the quota was
-    /// lowered, usage is scaled down with it, so that nobody is locked out for writes that were allowed.
+    /// Returns how many bytes of the quota are used at `time_nano`. The amount falls at a constant rate, by
+    /// one whole quota per day. If the quota was lowered, the amount is scaled down too, so that earlier,
+    /// allowed writes lock nobody out.
     pub fn at(&self, quota: u64, time_nano: i64) -> u64 {
         let used = match quota < self.quota {
             true => part(self.used, quota, self.quota),
             false => self.used,
         };
-        // Block times never decrease, but a peer's own clock may be behind them.
+        // `time_nano` can be earlier than the last update if it comes from a peer's clock instead of a block.
         let elapsed = u64::try_from(time_nano.saturating_sub(self.time_nano)).unwrap_or(0);
         used.saturating_sub(part(quota, elapsed, DAY_NANO))
     }
@@ -52,19 +53,19 @@ impl QuotaUse {
         self.at(quota, time_nano) < quota.saturating_mul(1 + reserve(envelope))
     }
 
-    /// Whether the quota allows a block to execute this envelope. Execution allows one more quota than
-    /// admission, so that envelopes which were already admitted are not refused.
+    /// Whether the quota allows a block to execute this envelope. The limit is one whole quota higher than in
+    /// [`has_room`](Self::has_room), so that envelopes which a peer has already admitted are not refused.
     pub fn may_be_executed(&self, envelope: &Envelope, quota: u64, time_nano: i64) -> bool {
         self.at(quota, time_nano) < quota.saturating_mul(2 + reserve(envelope))
     }
 
-    /// Whether the quota allows adding a certificate to the ledger. It has the higher limit of governance
-    /// votes, because a vote may need a new certificate.
+    /// Whether the quota allows adding a certificate to the ledger. The limit is as high as for executing a
+    /// governance vote, because a vote may need a new certificate.
     pub fn may_bring_certificate(&self, quota: u64, time_nano: i64) -> bool {
         self.at(quota, time_nano) < quota.saturating_mul(3)
     }
 
-    /// Whether the quota allows a leader with this usage to propose a block.
+    /// Whether a leader that has used this much of its quota may propose a block.
     pub fn may_propose(&self, quota: u64, time_nano: i64) -> bool {
         self.at(quota, time_nano) < quota.saturating_mul(2)
     }
@@ -91,8 +92,8 @@ impl QuotaUse {
         self.after(bytes.saturating_add(EACH), quota, time_nano)
     }
 
-    /// Returns a leader's usage after `bytes` of its block were refused. The leader pays for them, since it
-    /// may have forged or replayed them.
+    /// Charges a leader for `bytes` of refused content in its block, and returns the new usage. The leader
+    /// pays, not the sender, since the leader may have forged or replayed that content.
     pub fn after_refused(&self, bytes: u64, quota: u64, time_nano: i64) -> Self {
         self.after(bytes, quota, time_nano)
     }
@@ -112,7 +113,8 @@ pub fn refused_envelope(envelope: &Envelope) -> u64 {
     (envelope.size() as u64).saturating_add(EACH)
 }
 
-/// Returns the bytes that are charged for a certificate which a block proposal includes in vain.
+/// Returns the bytes that are charged for a certificate which a block proposal includes, but the ledger does
+/// not add.
 pub fn refused_certificate(der: &[u8]) -> u64 {
     (der.len() as u64).saturating_add(EACH)
 }
@@ -123,8 +125,9 @@ fn part(amount: u64, over: u64, under: u64) -> u64 {
     u64::try_from(part).unwrap_or(u64::MAX)
 }
 
-/// Returns the number of extra quotas that an envelope may use: one for a governance vote. A thief who uses
-/// up the quota with an administrator's key must not block the vote to revoke that key.
+/// Returns the number of extra quotas that an envelope may use: one for a governance vote, otherwise none.
+/// Without it, the thief of an administrator's key could use up the quota, and so block the vote to revoke
+/// that key.
 fn reserve(envelope: &Envelope) -> u64 {
     let Envelope::Request(request) = envelope else {
         return 0;

@@ -10,8 +10,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 pub struct RequestHeader {
     /// Hash of the genesis.
     pub network: Digest,
-    /// The epoch in which the request may be executed. A request from an abandoned chain is void after a
-    /// resume.
+    /// The epoch in which the request may be executed. It prevents replaying a request from dropped blocks
+    /// after a resume.
     pub epoch: u64,
     /// The member that signs the request.
     pub sender: Member,

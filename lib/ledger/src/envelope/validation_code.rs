@@ -69,7 +69,8 @@ codes! {
     /// The contract misused a host function, for example by writing in a query or reading outside its
     /// argument.
     IllegalAccess = 108, "ILLEGAL_ACCESS", "a defect of the contract: report it to its authors";
-    /// Another collector has already reported the same event. The call counts as a witness, not a failure.
+    /// Another collector has already reported the same event. The call is kept as a confirmation of that
+    /// report, and is not a failure.
     Witness = 109, "WITNESS", "nothing to do: it stands beside the first report, which the output names";
     /// The sender's key is revoked.
     CreatorRevoked = 110, "CREATOR_REVOKED", "get a certificate with a new key from the actor's authority";

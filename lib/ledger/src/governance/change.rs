@@ -22,7 +22,8 @@ pub enum Change {
     Limits(Limits),
     /// Revokes public keys, by digest, with all their certificates. Earlier signatures stay valid.
     Revoke(BTreeSet<Digest>),
-    /// Replaces an actor's authorities. Certificates from its other authorities are no longer trusted.
+    /// Replaces an actor's authorities. Certificates from authorities that are not in the new list are no
+    /// longer trusted.
     Authorities {
         /// The actor.
         actor: String,
@@ -48,7 +49,7 @@ pub enum Change {
         /// The new `host:port`.
         address: String,
     },
-    /// Grants or withdraws an actor's vote. A granted vote takes effect once the actor's peer is ready.
+    /// Grants or withdraws an actor's vote. A granted vote takes effect once the actor's peer has caught up.
     Vote {
         /// The actor.
         actor: String,
@@ -81,7 +82,7 @@ pub struct NewActor {
     pub authorities: Vec<Vec<u8>>,
     /// The actor's peer, if it runs one.
     pub peer: Option<NewPeer>,
-    /// Whether the actor gets a vote once its peer is ready.
+    /// Whether the actor gets a vote once its peer has caught up.
     pub votes: bool,
 }
 
@@ -95,8 +96,9 @@ impl Change {
             }
             Self::Limits(_) => borsh::to_vec(&config.limits).ok(),
             Self::Revoke(_) => None,
-            // A removal depends only on the actor's authorities. Otherwise the actor could void its removal
-            // by a change that it can make alone, such as moving its peer.
+            // For a removal, hash only the actor's authorities. A proposal is void if this digest changes, so
+            // the actor could otherwise prevent its removal by a change that it can make alone, such as
+            // moving its peer.
             Self::Authorities { actor, .. } | Self::RemoveActor(actor) => {
                 return config
                     .actor(actor)
@@ -344,7 +346,7 @@ impl ProposedChange {
         self.change.replaced_in(config) != self.replaces
     }
 
-    /// Guards a change by the current value of the part of `config` that it replaces.
+    /// Pairs a change with the digest of the part of `config` that it replaces.
     pub fn of(config: &NetworkConfig, change: Change) -> Self {
         Self {
             replaces: change.replaced_in(config),

@@ -7,8 +7,8 @@ use borsh::{BorshDeserialize, BorshSerialize};
 /// Maximum number of engine profiles in a declaration.
 const MOST: usize = 8;
 
-/// A peer's declaration of the engine profiles of the other releases that are installed beside it, ready to
-/// take over. The argument of [`CAN_EXECUTE`](super::function::CAN_EXECUTE).
+/// A peer's declaration of the engine profiles to which it could switch, because other releases are installed
+/// on its host. The argument of [`CAN_EXECUTE`](super::function::CAN_EXECUTE).
 ///
 /// The default value stands for a peer that has declared nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]

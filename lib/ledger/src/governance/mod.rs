@@ -31,6 +31,6 @@ pub use record::{
 };
 pub use resume::{ApprovedResume, InvalidResume, Resume, ResumeSigner};
 
-/// Maximum number of calls by one actor's administrators in a block. Bytes are no sufficient limit, because a
-/// short call can cause the work of a large governance proposal or tariff.
+/// Maximum number of calls by one actor's administrators in a block. A limit on bytes is not enough, because
+/// even a short call can make peers process a large governance proposal or tariff.
 pub const CALLS_PER_BLOCK: usize = 8;

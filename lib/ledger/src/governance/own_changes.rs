@@ -3,7 +3,7 @@
 use crate::encoding::Canonical;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Maximum number of changes to its own peer that an actor may decide alone within [`PERIOD_NANO`].
+/// How often an actor may move or replace its own peer within [`PERIOD_NANO`] without others' approval.
 const MOST: usize = 8;
 /// 24 hours of block time, nanoseconds.
 const PERIOD_NANO: i64 = 24 * 3600 * 1_000_000_000;
@@ -23,7 +23,7 @@ impl Canonical for OwnChanges {
 }
 
 impl OwnChanges {
-    /// Whether the actor may decide another change alone, at block time `now_nano`.
+    /// Whether the actor may make another change without others' approval, at block time `now_nano`.
     pub fn may_decide(&self, now_nano: i64) -> bool {
         let oldest = self.times_nano.first();
         self.times_nano.len() < MOST

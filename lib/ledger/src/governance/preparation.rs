@@ -1,20 +1,22 @@
-//! The stored progress of contracts' preparations.
+//! The stored progress of preparations. In a preparation, a new contract version builds its state before it
+//! becomes active, one step per block.
 
 use crate::encoding::{Canonical, Digest};
 use crate::pki::Member;
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Maximum number of keys that one `Clear` or `Undo` step removes.
+/// Maximum number of keys that [`PreparationPhase::Clear`] or [`PreparationPhase::Undo`] removes in one
+/// block.
 pub const KEYS_PER_CLEARING: usize = 256;
 
-/// The work that a preparation's next step does.
+/// The kind of work that a preparation does in the next block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum PreparationPhase {
     /// Removes keys that are left from an earlier attempt or an earlier deployment of the same version.
     Clear,
     /// Calls the contract's `prepare`.
     Prepare,
-    /// Removes the keys that the steps have written, after the governance proposal has failed or was
+    /// Removes the keys that `prepare` has written, because the governance proposal has failed or was
     /// rejected.
     Undo,
 }
@@ -28,9 +30,9 @@ pub struct Preparation {
     pub approver: Member,
     /// Id of that approval's transaction.
     pub transaction: Digest,
-    /// Index, among the proposal's contracts that export `prepare`, of the next one to clear or undo.
+    /// The next contract to clear or undo, as an index into the proposal's contracts that export `prepare`.
     pub contract: u32,
-    /// The work of the next step.
+    /// The kind of work to do in the next block.
     pub phase: PreparationPhase,
     /// Number of calls of `prepare` so far, over all of the proposal's contracts.
     pub steps: u64,
@@ -47,7 +49,7 @@ impl Canonical for Preparations {
     const WHAT: &'static str = "preparations";
 }
 
-/// The amount of data that a preparation or a governance proposal's migrations have written.
+/// The amount of data written by a preparation, or by the migrations of one governance proposal.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Written {
     /// Number of keys written or removed, plus log entries appended.
@@ -91,7 +93,7 @@ pub fn check_prepared_version(version: &str) -> Result<(), String> {
     ))
 }
 
-/// Maximum length of the name of a version that is prepared, in bytes.
+/// Maximum length, in bytes, of the version name of a contract that exports `prepare`.
 const MAX_VERSION: usize = 64;
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 const MAX_CHANGES: usize = 64;
 /// Maximum number of contracts that one governance proposal deploys.
 const MAX_CONTRACTS: usize = 4;
-/// Maximum length of a governance proposal's note, in bytes.
+/// Maximum length of [`GovernanceProposal::note`], in bytes.
 pub const MAX_NOTE: usize = 1024;
 
 /// A list of configuration changes that take effect atomically.
@@ -36,7 +36,8 @@ impl Canonical for GovernanceProposal {
 /// Why a governance proposal's changes cannot be applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CannotApply {
-    /// The part of the configuration that the described change replaces has changed since it was proposed.
+    /// The change with this description is outdated: since it was proposed, something else has changed the
+    /// part of the configuration that it replaces.
     #[error(
         "it is superseded: {0}, but what that replaces has changed since it was proposed: propose it anew"
     )]
@@ -101,8 +102,8 @@ impl GovernanceProposal {
             if proposed.is_superseded_in(before) {
                 return Err(CannotApply::Superseded(change.to_string()));
             }
-            // Refused even if this proposal first removes the actor: the newcomer could then sign in its
-            // name.
+            // An existing name is refused even if this proposal first removes that actor. Otherwise the new
+            // actor could sign in the old actor's name.
             if let Change::AddActor(NewActor { name, .. }) = change
                 && before.actor(name).is_some()
             {
@@ -121,11 +122,11 @@ impl GovernanceProposal {
         Ok(changed)
     }
 
-    /// Returns the actors that the proposal removes, if it does nothing else. They cannot veto such a
-    /// proposal. For any other proposal the list is empty.
+    /// If the proposal only removes actors, returns those actors, who cannot veto it. Otherwise returns an
+    /// empty list.
     ///
-    /// The last change may also revoke keys, so that a stolen key cannot reject the removal. The same
-    /// approvals could revoke them one block later anyway.
+    /// A final change that revokes keys is allowed too, so that a stolen key cannot reject the removal. This
+    /// grants no extra power: the same approvers could revoke the keys one block later.
     pub fn removed_alone(&self) -> Vec<&str> {
         let removals = match self.changes.split_last() {
             Some((last, earlier)) if matches!(last.change, Change::Revoke(_)) => earlier,
@@ -171,8 +172,8 @@ impl GovernanceProposal {
         })
     }
 
-    /// Returns the actor that may decide the proposal alone, because it only replaces or moves that actor's
-    /// peer.
+    /// If the proposal only replaces or moves one actor's peer, returns that actor. It needs nobody else's
+    /// approval.
     pub fn owner(&self) -> Option<&str> {
         let mut owners = self.changes.iter().map(|proposed| match &proposed.change {
             Change::ReplacePeer { actor, .. } | Change::MovePeer { actor, .. } => Some(actor.as_str()),
@@ -190,7 +191,8 @@ impl GovernanceProposal {
             .map(|(_, component)| component)
     }
 
-    /// Whether the proposal changes the collector component, starting from the one in `config`.
+    /// Whether the proposal changes the collector component, and was made against the component that `config`
+    /// has.
     pub fn replaces_collector_of(&self, config: &NetworkConfig) -> bool {
         let first = self.collector_changes().next();
         first.is_some_and(|(proposed, _)| !proposed.is_superseded_in(config))
@@ -233,8 +235,8 @@ impl Canonical for Proposing {
     }
 }
 
-/// Returns the id of the governance proposal on which a call votes, and whether the call approves. `None` for
-/// a call that is not a vote.
+/// If a call votes on a governance proposal, returns the proposal's id and whether the call approves.
+/// Submitting a proposal counts as approving it.
 pub fn decided_by(call: &Call) -> Option<(Digest, bool)> {
     if call.chaincode != GOVERNANCE {
         return None;

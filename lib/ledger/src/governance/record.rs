@@ -97,8 +97,8 @@ impl ProposalRecord {
     /// Records an actor's vote, replacing its earlier one, and returns the new verdict. The caller must first
     /// remove votes whose certificates are no longer trusted. For `alone` see [`verdict`](Self::verdict).
     ///
-    /// A rejection may be repeated: its new height invalidates the approvals that were signed since the
-    /// first.
+    /// An actor may reject repeatedly. Each rejection invalidates the approvals that the actor has signed
+    /// before it, but not yet submitted.
     ///
     /// # Errors
     /// The proposal is closed or has expired, the actor may not vote on it, or the actor repeats its approval
@@ -128,11 +128,11 @@ impl ProposalRecord {
         }
         let earlier = self.votes.insert(actor.clone(), vote);
         let verdict = match self.verdict(config, alone) {
-            // A rejection by the proposer's actor withdraws the proposal. Otherwise proposals made with a
-            // stolen key could use up the actor's allowance.
+            // A rejection by the proposer's actor withdraws the proposal. Otherwise a thief with a stolen key
+            // could fill that actor's limit of open proposals.
             _ if undecided && !approves && actor == self.proposer.actor => Verdict::Rejected,
-            // The policy can be met now because voters have left, but a rejection must never activate a
-            // proposal.
+            // If voters have left, the earlier approvals may now meet the policy. Even so, a rejection must
+            // never activate a proposal.
             Verdict::Approved if !approves => Verdict::Undecided,
             verdict => verdict,
         };
@@ -151,12 +151,12 @@ impl ProposalRecord {
     /// Tallies the votes under the lifecycle policy. Only current voters count. There are three special
     /// cases:
     ///
-    /// - A proposal that only removes actors needs the policy to be met among the other voters. It also needs
-    ///   a majority of all voters, so that one half cannot expel the other.
-    /// - A voter decides alone to move or replace its own peer. If it has done so [too
+    /// - A proposal that only removes actors must meet the policy among the remaining voters. It also needs a
+    ///   majority of all voters, so that one half cannot expel the other.
+    /// - A voter needs nobody else's approval to move or replace its own peer. If it has done so [too
     ///   often](super::OwnChanges), the caller passes false for `alone`, and the policy decides.
-    /// - Replacing an actor's authorities needs that actor's approval, because their holder can sign in its
-    ///   name.
+    /// - Replacing an actor's authorities needs that actor's approval, because whoever holds the new
+    ///   authorities can sign in the actor's name.
     pub fn verdict(&self, config: &NetworkConfig, alone: bool) -> Verdict {
         let voters: Vec<&str> = config.voters().map(|(actor, _)| actor.name.as_str()).collect();
         if alone
@@ -209,8 +209,8 @@ impl ProposalRecord {
 
     /// Returns whether an actor has approved, or `None` if it has not voted.
     ///
-    /// An actor's rejection of its own new authorities counts as no vote. Otherwise the thief of an authority
-    /// could reject every replacement.
+    /// If the proposal only replaces this actor's authorities, the actor's rejection is ignored. Otherwise
+    /// the thief of an authority's key could reject every replacement.
     fn said(&self, actor: &str) -> Option<bool> {
         let approves = self.votes.get(actor)?.approves;
         (approves || !self.proposal.only_sets_authorities_of(actor)).then_some(approves)

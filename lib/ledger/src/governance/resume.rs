@@ -1,8 +1,9 @@
 //! Resumes: two thirds of the voters restart the ledger from an agreed base block, with new signing keys
 //! (docs/spec/governance.md, "Resumes").
 //!
-//! Each signer's administrator signs a request whose argument is the [`Resume`]. These requests form the
-//! block above the base. No leader proposes that block, and the new voters endorse it.
+//! An administrator of each of these voters signs a request whose argument is the [`Resume`]. These requests
+//! form the block that follows the base. No leader proposes that block, and the new configuration's voters
+//! endorse it.
 
 use super::change::Change;
 use crate::block::{Header, ProposalHeader, SignedProposal};
@@ -34,7 +35,7 @@ impl Canonical for Resume {
     const WHAT: &'static str = "resume";
 }
 
-/// One signer's part in a resume.
+/// The entry of one signing actor in a [`Resume`].
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ResumeSigner {
     /// Height and header digest of the newest block on the signer's peer. `None` if the peer has no block, or
@@ -49,8 +50,8 @@ pub struct ResumeSigner {
 pub struct ApprovedResume {
     /// The block proposal of the resume's block.
     pub proposal: SignedProposal,
-    /// The headers up to the base, in ascending order, including all that have no quorum certificate. Empty
-    /// if the base is the genesis.
+    /// The last headers up to the base, in ascending order. They include every header that has no quorum
+    /// certificate. Empty if the base is the genesis.
     pub headers: Vec<Header>,
 }
 
@@ -143,7 +144,7 @@ impl Resume {
         let header = ProposalHeader {
             network: self.base.network,
             leader: first.header.sender.clone(),
-            // Term 0 is that of a network which has never had a leader.
+            // Not term 0, which would mean that the network has never had a leader.
             term: 1,
             raft_index: self.base.raft_index.saturating_add(1),
             height: self.height(),
@@ -223,8 +224,8 @@ impl Resume {
         .map_err(|refused| refused.reason)
     }
 
-    /// Checks that two thirds of the voters in another configuration have approved the resume, with
-    /// certificates that are valid in that configuration. `proposal` must be this resume's, and already
+    /// Checks that the resume also has the approval of two thirds of the voters of `config`, with
+    /// certificates that `config` trusts. `proposal` must be this resume's block proposal, and already
     /// [verified](Self::verify).
     pub(crate) fn check_approved_under(
         &self,

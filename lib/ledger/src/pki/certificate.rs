@@ -87,8 +87,8 @@ struct Parsed {
     key: Vec<u8>,
     not_before: i64,
     not_after: i64,
-    /// Digest of the issuing authority, once it is known. It saves a lookup in the shared cache, which an
-    /// attacker can flush.
+    /// Digest of the issuing authority, once it is known. It saves a lookup in [`VERDICTS`], from which an
+    /// attacker can evict entries.
     issuer: OnceLock<Digest>,
 }
 
@@ -211,8 +211,8 @@ pub(crate) fn check_authority(der: &[u8]) -> Result<(), &'static str> {
     X509::parse(der)?.check_authority()
 }
 
-/// Whether this authority (DER) can issue only collectors' certificates. Its subject says so: `OU=collectors
-/// only`.
+/// Whether this authority (DER) can issue only collectors' certificates. Such an authority has `OU=collectors
+/// only` in its subject.
 pub fn is_enrolment_authority(der: &[u8]) -> bool {
     X509::parse(der).is_ok_and(|authority| authority.is_enrolment_authority())
 }
@@ -229,8 +229,8 @@ thread_local! {
 /// Capacity of the [`VERDICTS`] cache, which then takes about 1 MB.
 const MAX_VERDICTS: usize = 16_384;
 
-/// Cache of whether an authority has issued a certificate, keyed by the hash of both digests. All threads
-/// share it, because a peer checks a new certificate on several of them. Eviction only costs time.
+/// Cache of whether an authority has issued a certificate, keyed by the hash of both digests. It is global,
+/// because a peer checks a new certificate on several threads. Eviction only costs time.
 static VERDICTS: LazyLock<Mutex<HashMap<Digest, bool>>> = LazyLock::new(Mutex::default);
 
 /// Whether one of the authorities has issued a certificate.

@@ -1,7 +1,7 @@
 //! Members, certificates and signatures.
 //!
 //! A [`Certificate`] binds a key to a [`Member`], who makes [`Signature`]s with it. Peers endorse headers
-//! with a separate [`SigningKey`], which has no certificate. This room only parses and verifies: whether a
+//! with a separate [`SigningKey`], which has no certificate. This module only parses and verifies: whether a
 //! certificate is trusted depends on the configuration.
 
 mod algorithm;

@@ -19,7 +19,7 @@ pub struct Signature {
 /// Why a signature is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SignatureError {
-    /// The signature names another certificate than the given one.
+    /// The signature names a different certificate from the one it was checked against.
     #[error("the signature names certificate {named}, not {given}")]
     OtherCertificate {
         /// Digest of the certificate that the signature names.

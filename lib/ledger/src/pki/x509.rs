@@ -392,8 +392,8 @@ fn holds_ed25519(key: &[u8], message: &[u8], signature: &[u8]) -> bool {
         .is_some_and(|(key, signature)| key.verify_strict(message, &signature).is_ok())
 }
 
-/// Verifies an ECDSA signature on a certificate. High `s` is accepted too, since nothing is identified by
-/// this signature.
+/// Verifies an ECDSA signature on a certificate. Unlike for envelopes, a high `s` is accepted: nothing is
+/// identified by this signature, so its malleability is harmless.
 fn holds_p256(key: &[u8], message: &[u8], signature: &[u8]) -> bool {
     let key = p256::ecdsa::VerifyingKey::from_sec1_bytes(key).ok();
     let signature = p256::ecdsa::DerSignature::try_from(signature).ok();

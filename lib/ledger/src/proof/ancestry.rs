@@ -7,7 +7,8 @@ use crate::encoding::{Canonical, Digest, Domain};
 use crate::state::{LogHead, MapProof, StateKey, verify_range};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// The digests of consecutive headers, with a range proof in the log of headers.
+/// The digests of consecutive block headers, with a Merkle proof that they are in the state's log of all
+/// headers.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct HeaderRange {
     /// Height of the first header.
@@ -18,11 +19,11 @@ pub struct HeaderRange {
     pub beside: Vec<Digest>,
 }
 
-/// Proof that headers are ancestors of a final block. It uses the log of all earlier headers that each
-/// block's state holds (docs/spec/proofs.md, "Ancestry").
+/// Proof that headers are ancestors of a final block (docs/spec/proofs.md, "Ancestry"). Each block's state
+/// commits to a log of all earlier headers, and this proves entries of that log.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct AncestryProof {
-    /// Head of the log of headers in the final block's state.
+    /// The commitment to the log of all earlier headers, from the final block's state.
     pub head: LogHead,
     /// Proof that the state holds `head`.
     pub head_proof: MapProof,

@@ -28,7 +28,7 @@ pub struct Anchor {
 struct Verified {
     proof: FinalHeaderProof,
     block: FinalHeader,
-    /// [`Anchor::count`] at that time. A further configuration invalidates the cache.
+    /// [`Anchor::count`] at the time of the check. Learning another configuration invalidates the cache.
     versions: usize,
 }
 
@@ -87,10 +87,11 @@ impl Anchor {
         self.read(<[ConfigVersion]>::to_vec)
     }
 
-    /// Returns the genesis version and every version with new authorities or revocations, oldest first.
+    /// Returns the genesis configuration and each later one that changes authorities or revokes keys, oldest
+    /// first.
     ///
-    /// Use these to check a certificate against the network's history. One actor alone can add thousands of
-    /// other versions.
+    /// Use these to check a certificate against the network's history. The full list can be much longer: a
+    /// single actor can add thousands of configurations by moving its peer.
     pub fn trust_versions(&self) -> Vec<ConfigVersion> {
         self.read(|versions| {
             versions
@@ -122,7 +123,7 @@ impl Anchor {
         self.version_at(height).config
     }
 
-    /// Whether the block at `height` is a resume, as far as the anchor knows.
+    /// Whether the block at `height` is a resume's block, as far as the anchor knows.
     pub fn resumes_at(&self, height: u64) -> bool {
         self.config_at(height).epoch < self.config_at(height.saturating_add(1)).epoch
     }
@@ -148,7 +149,8 @@ impl Anchor {
         self.check_network(header)?;
         let (height, found) = (header.height, header.config_root);
         let version = self.version_at(height);
-        // At the height of a known resume, any other block belongs to an abandoned chain.
+        // If a resume is known at this height, the header must announce that resume's configuration.
+        // Otherwise the header belongs to an abandoned chain.
         let next = self.version_at(height.saturating_add(1));
         let (found, version) = match version.root == found {
             true if next.config.epoch == version.config.epoch || next.root == header.next_config_root => {
@@ -165,8 +167,8 @@ impl Anchor {
         })
     }
 
-    /// Like [`config_of`](Self::config_of), but also accepts an earlier configuration, which an abandoned
-    /// chain has replaced.
+    /// Like [`config_of`](Self::config_of), but also accepts a header that names an earlier configuration.
+    /// That happens if the anchor has learned later configurations from a chain that was then abandoned.
     pub(super) fn config_named_by(&self, header: &Header) -> Result<Arc<InForce>, ProofError> {
         self.check_network(header)?;
         let is_named = |version: &&ConfigVersion| version.root == header.config_root;
@@ -184,7 +186,8 @@ impl Anchor {
         })
     }
 
-    /// Copies the configurations of another anchor with the same genesis, up to the first contradiction.
+    /// Copies the configurations of another anchor with the same genesis. Stops at the first one that
+    /// contradicts this anchor.
     pub fn learn_all(&self, other: &Self) {
         if self.network() == other.network() {
             let versions = other.versions();
@@ -193,16 +196,17 @@ impl Anchor {
         }
     }
 
-    /// Adds the configuration that begins at height `from` without a proof. The caller must have executed the
-    /// final block that introduced it. Does nothing if a known configuration of the same or a later epoch
-    /// begins at or above `from`.
+    /// Adds a configuration that begins at height `from`, without requiring a proof. The caller must have
+    /// executed the final block that introduced it. Does nothing if a known configuration of the same or a
+    /// later epoch begins at or above `from`.
     pub fn know(&self, from: u64, in_force: InForce) {
         let before = self.version_at(from.saturating_sub(1)).root;
         self.append(&before, ConfigVersion::new(from, in_force, None));
     }
 
-    /// Appends a version if the newest one has the root `before`. A version of a higher epoch first drops the
-    /// versions above its base. Returns whether the version is known afterwards.
+    /// Appends `version` if the newest known configuration has the digest `before`. If `version` begins a new
+    /// epoch, the configurations above the resume's base are dropped first. Returns whether `version` is
+    /// known afterwards.
     pub(super) fn append(&self, before: &Digest, mut version: ConfigVersion) -> bool {
         let mut versions = self.versions.write().unwrap_or_else(PoisonError::into_inner);
         if versions
@@ -226,7 +230,8 @@ impl Anchor {
         let Some(newest) = versions.last().filter(|newest| newest.root == *before) else {
             return false;
         };
-        // A version that comes from another anchor shares its whole configuration already.
+        // `get_mut` fails if the version comes from another anchor. Its whole configuration is then shared
+        // already.
         if let Some(config) = Arc::get_mut(&mut version.config) {
             config.share_with(&newest.config);
         }

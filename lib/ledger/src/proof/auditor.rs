@@ -224,7 +224,7 @@ impl<'a> Auditor<'a> {
         })
     }
 
-    /// Adds a batch's failed calls to its sender's head.
+    /// Adds a batch's failed calls to the count in its collector's [`SenderHead`].
     fn note_failures(&mut self, outcome: &EnvelopeOutcome<'_>) {
         if let Envelope::Batch(batch) = outcome.envelope
             && let Some(head) = self.heads.get_mut(&batch.header.sender)

@@ -14,7 +14,8 @@ use crate::state::StateKey;
 use borsh::{BorshDeserialize, BorshSerialize};
 
 /// Proof that the actors have approved the active collector component: the governance proposal, and each
-/// approval with its administrator's signature. The peers' endorsements of the change do not show that.
+/// approval with its administrator's signature. The peers' endorsements of the block do not prove the
+/// administrators' approval.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct CollectorApproval {
     /// The governance proposal's record, proven at a final block.
@@ -31,8 +32,8 @@ impl Canonical for CollectorApproval {
     }
 }
 
-/// Returns the configurations before and after the last change of the collector component. `None` if it is
-/// unchanged since the genesis, which every actor has signed.
+/// Returns the configurations before and after the last change of the collector component. `None` if the
+/// component is still that of the genesis, which every actor has signed.
 pub fn last_collector_change(versions: &[ConfigVersion]) -> Option<(&ConfigVersion, &ConfigVersion)> {
     let pairs = versions.windows(2).rev();
     let mut changes =
@@ -41,11 +42,12 @@ pub fn last_collector_change(versions: &[ConfigVersion]) -> Option<(&ConfigVersi
 }
 
 impl CollectorApproval {
-    /// Verifies that the last known change of the collector component, which may be its removal, was
-    /// approved.
+    /// Verifies that the actors have approved the last known change of the collector component. A removal
+    /// counts as a change.
     ///
-    /// The approvals must meet the policy of the preceding configuration, the proposal must replace that
-    /// configuration's component, and the last approval must be in the block that made the change.
+    /// The approvals must meet the lifecycle policy of the configuration before the change, and the
+    /// governance proposal must replace that configuration's component. The last approval must be in the
+    /// block that made the change.
     ///
     /// # Errors
     /// The first check that fails.
@@ -73,8 +75,8 @@ impl CollectorApproval {
         self.check_approvals(anchor, record, &id, (&before.config, from_height))
     }
 
-    /// Tallies the approvals. One counts only if its receipt is included, and its certificate was still
-    /// trusted at the time of the last approval.
+    /// Tallies the approvals. An approval counts only if this proof has its receipt, and its certificate was
+    /// still trusted at the time of the last approval.
     fn check_approvals(
         &self,
         anchor: &Anchor,
@@ -101,7 +103,8 @@ impl CollectorApproval {
         if record.verdict(config, false) != Verdict::Approved {
             return inconsistent("the approvals that it shows do not meet the policy");
         }
-        // Otherwise old approvals could be replayed to bring back an earlier component.
+        // The change must directly follow its last approval. Otherwise old approvals could be replayed to
+        // bring back an earlier component.
         if last.checked_add(1) != Some(from_height) {
             return inconsistent("it came into force later than its last approval");
         }

@@ -10,18 +10,19 @@ use crate::encoding::{Canonical, Digest, Shared};
 use crate::governance::{InvalidResume, Resume};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Proof that a block has changed the configuration: its header commits to the next configuration, and a
-/// quorum of the previous one has endorsed it. A verifier [learns](Anchor::learn) the changes in order, and
-/// skips none.
+/// Proof that a block has changed the configuration: the block's header commits to the new configuration, and
+/// a quorum of the old configuration's voters has endorsed that header. A verifier [learns](Anchor::learn)
+/// the changes in order, and skips none.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct ConfigChange {
     /// The configuration from the next height on.
     pub config: NetworkConfig,
     /// The keys that the block has revoked, in order.
     pub revoked: Vec<Digest>,
-    /// The block's own quorum certificate. The base of a resume may lack one, and then uses the resume's.
+    /// The block's own quorum certificate. If the block is the base of a resume, it may have none, and the
+    /// certificate of the resume's block is used.
     pub finality: FinalHeaderProof,
-    /// The resume's block proposal, if the block that `finality` certifies is a resume.
+    /// If `finality` is the quorum certificate of a resume's block, that block's proposal.
     pub resume: Option<SignedProposal>,
 }
 
@@ -80,8 +81,9 @@ impl ConfigChange {
         Ok(next)
     }
 
-    /// Checks that the certified block is the resume in `proposal`, and that the changing block is that
-    /// resume or its base. `before` is the configuration after the base.
+    /// Checks that the quorum certificate is for the block of the resume in `proposal`. The block that
+    /// changes the configuration must be either that block or the resume's base. `before` is the
+    /// configuration after the base.
     fn check_resume(
         &self,
         anchor: &Anchor,
@@ -96,8 +98,9 @@ impl ConfigChange {
         if !is_its_block || !(above == 0 || above == 1 && finality.header == resume.base) {
             return Err(InvalidResume::Form.into());
         }
-        // The newest known voters must have approved too. Otherwise former actors or revoked keys could roll
-        // a verifier back, or a forged base could introduce the voters that approve it.
+        // The voters of the newest known configuration must have approved too. Otherwise former actors or
+        // revoked keys could roll a verifier back to an old base, or an attacker could forge a base with
+        // voters of its own.
         let newest = anchor.newest();
         if newest.epoch < resume.epoch {
             resume.check_approved_under(proposal, &newest)?;
@@ -111,7 +114,8 @@ impl ConfigChange {
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct KnownChange {
     from: u64,
-    /// An empty list of authorities means that they have not changed. No valid configuration has such a list.
+    /// The new configuration. To save space, an actor's list of authorities is empty if it has not changed.
+    /// In a valid configuration the list is never empty.
     config: NetworkConfig,
     /// The keys that were revoked since the previous change, in order.
     revoked: Vec<Digest>,
@@ -175,7 +179,7 @@ impl Anchor {
     /// Returns, in order, the changes that a verifier with only the genesis must learn to check headers up to
     /// `height`. The list ends early at a change that this anchor knows without its proof.
     pub fn changes_up_to(&self, height: u64) -> Vec<ConfigChange> {
-        // A proof for this height may end with a resume.
+        // The finality proof for this height may end with a resume's block, so include that resume's change.
         let resume = (height..=height.saturating_add(WINDOW)).find(|above| self.resumes_at(*above));
         let height = resume.map_or(height, |resume| resume + 1);
         self.read(|versions| {

@@ -7,20 +7,19 @@ use crate::encoding::{Digest, Domain};
 use crate::governance::authorities_digest;
 use std::sync::Arc;
 
-/// A quorum certificate, and the block proposal of the resume that it relies on.
+/// A quorum certificate. If it certifies a resume's block, that block's proposal comes with it.
 type Certification = (FinalHeaderProof, Option<SignedProposal>);
 
-/// One entry in an anchor's history of configurations. A single actor can add eight a day, so entries
-/// share their large parts.
+/// One entry in an [`Anchor`](super::Anchor)'s history of configurations. Entries share the memory of their
+/// large fields, because a single actor can add eight entries a day.
 #[derive(Debug, Clone)]
 pub struct ConfigVersion {
     /// First height at which the configuration applies.
     pub from: u64,
     /// The configuration, and the keys that are revoked.
     pub config: Arc<InForce>,
-    /// The quorum certificate of the block that introduced the configuration, and the resume that the
-    /// certificate relies on, if any. `None` for the genesis, and for a version that was added without a
-    /// proof.
+    /// The proof of the block that introduced the configuration. `None` for the genesis, and for a version
+    /// that was added without a proof.
     pub(super) certificate: Option<Arc<Certification>>,
     /// Commitment to the configuration.
     pub(super) root: Digest,

@@ -30,7 +30,8 @@ pub enum ProofError {
         /// Whether a change that the verifier has not learned yet could explain the mismatch.
         changed_later: bool,
     },
-    /// A header does not follow the previous one under the same configuration, or lies outside the window.
+    /// A header does not follow the previous one under the same configuration, or the chain of headers is
+    /// longer than [`WINDOW`](super::WINDOW) allows.
     #[error(
         "header {height} does not follow the header below it under the same configuration, within the window"
     )]
@@ -107,7 +108,8 @@ impl ProofError {
         )
     }
 
-    /// Whether the proof may be true and only lacks something needed to decide, as opposed to being false.
+    /// Whether the proof is merely inconclusive, not shown to be false: endorsements are missing, or its
+    /// configuration is unknown.
     pub fn is_undecided(&self) -> bool {
         matches!(self, Self::TooFewEndorsements { .. } | Self::Configuration { .. })
     }

@@ -1,4 +1,4 @@
-//! Evidence of equivocation.
+//! Evidence of equivocation: one member has signed two contradictory messages.
 
 use super::anchor::Anchor;
 use super::error::ProofError;
@@ -53,7 +53,7 @@ impl Signed<BatchHeader> {
     }
 }
 
-/// Proof of equivocation: two conflicting messages that one member has signed for the same position
+/// Proof that one member has signed two conflicting messages for the same block height or batch number
 /// (docs/spec/proofs.md, "Evidence").
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub enum Evidence {
@@ -63,7 +63,8 @@ pub enum Evidence {
         lower: SignedVote,
         /// The endorsement on the second chain, at the same or a greater height.
         upper: SignedVote,
-        /// The second chain's headers above the height of `lower`, up to that of `upper`. At most [`WINDOW`].
+        /// The headers that link `upper` down to the height of `lower`: those of the second chain above that
+        /// height, in ascending order. At most [`WINDOW`].
         headers: Vec<Header>,
     },
     /// A leader has signed two block proposals for the same term, height and parent.
@@ -117,11 +118,11 @@ impl Evidence {
         certificates.into_iter().filter_map(issued).max().unwrap_or(0)
     }
 
-    /// Extracts evidence from a fork: two valid finality proofs for different headers at one height. `config`
-    /// is that height's configuration.
+    /// Extracts evidence from a fork, that is, from two valid finality proofs for different headers at one
+    /// height. `config` is that height's configuration.
     ///
-    /// Returns one piece for each key that has signed both. With `n` voters and a quorum of `q`, there are at
-    /// least `2q − n`.
+    /// Returns one piece of evidence for each key that has signed both proofs. With `n` voters and a quorum
+    /// of `q`, there are at least `2q − n` such keys.
     pub fn of_conflict(
         one: &FinalHeaderProof,
         other: &FinalHeaderProof,

@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 /// number of headers in a finality proof.
 pub const WINDOW: u64 = 64;
 
-/// Proof that a header is final: a quorum certificate for it, or for a descendant under the same
-/// configuration.
+/// Proof that a header is final: a quorum certificate for that header, or for a later header of the same
+/// chain and configuration.
 ///
 /// A block that changes the configuration always has a quorum certificate of its own, unless it is the base
 /// of a resume.
@@ -20,10 +20,10 @@ pub const WINDOW: u64 = 64;
 pub struct FinalHeaderProof {
     /// The header that is proven final.
     pub header: Header,
-    /// The following headers, up to the certified one. Fewer than [`WINDOW`], not counting a resume. Empty if
-    /// `header` itself is certified.
+    /// The headers after `header`, up to the one that `signatures` are for. Fewer than [`WINDOW`], not
+    /// counting a resume's block. Empty if the signatures are for `header` itself.
     pub descendants: Vec<Header>,
-    /// The voters' signatures on the [vote](Vote) for the certified header, by actor.
+    /// The voters' signatures on the [`Vote`] for the last header, by actor.
     pub signatures: BTreeMap<String, [u8; 64]>,
 }
 
@@ -50,8 +50,8 @@ impl FinalHeader {
 }
 
 impl FinalHeaderProof {
-    /// Assembles a proof from those `votes` that are for the last header and by voters of `config`. It
-    /// verifies no signature.
+    /// Assembles a proof. Of `votes`, it keeps those that voters of `config` have cast for the last header.
+    /// No signature is verified.
     pub fn new(
         header: Header,
         descendants: Vec<Header>,
@@ -91,8 +91,9 @@ impl FinalHeaderProof {
         signed.collect()
     }
 
-    /// Checks that the headers form a chain within the window and under one configuration. A resume at the
-    /// end does not count towards the window, and its base may change the configuration.
+    /// Checks that the headers form a chain of at most [`WINDOW`] blocks under one configuration. If the last
+    /// block is a resume's, it does not count towards that limit, and the block before it may change the
+    /// configuration.
     pub(super) fn check_chain(&self, ends_with_resume: bool) -> Result<(), ProofError> {
         let top = self.certified_header().height;
         for (depth, (below, header)) in (1..).zip(self.headers().zip(&self.descendants)) {

@@ -32,7 +32,7 @@ pub struct LogPageProof {
     pub chaincode: String,
     /// Name of the log.
     pub log: Vec<u8>,
-    /// The log's head: its length and Merkle peaks.
+    /// The commitment to the whole log, including its length.
     pub head: LogHead,
     /// Proof that the state holds `head`, or holds no head if the log is empty.
     pub head_proof: MapProof,
@@ -40,7 +40,7 @@ pub struct LogPageProof {
     pub from: u64,
     /// The entries.
     pub entries: Vec<PageEntry>,
-    /// The sibling hashes of the range proof.
+    /// The sibling hashes that link `entries` to `head`.
     pub beside: Vec<Digest>,
     /// Proof that the block is final.
     pub finality: FinalHeaderProof,

@@ -19,11 +19,12 @@ pub struct OutcomeProof {
     pub signature: Signature,
     /// The results of the batch's calls, in order.
     pub results: Vec<TransactionResult>,
-    /// The block's transaction leaves as a log head, whose root is the header's `transactions_root`.
+    /// The commitment to all of the block's transactions, as a [`LogHead`] so that a range of them can be
+    /// proven. Its root is the header's `transactions_root`.
     pub transactions: LogHead,
     /// Index of the first of these results in the block.
     pub first: u32,
-    /// The sibling hashes of the range proof.
+    /// The sibling hashes that link `results` to `transactions`.
     pub beside: Vec<Digest>,
     /// Proof that the block is final.
     pub finality: FinalHeaderProof,

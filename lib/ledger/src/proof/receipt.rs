@@ -178,8 +178,8 @@ impl Receipt {
                 "the result is not that of an envelope refused as a whole".to_owned(),
             ));
         }
-        // The block commits to the signature, which names its certificate. Any other certificate would
-        // mislead.
+        // The block commits to the signature, and the signature names a certificate. If the receipt includes
+        // a certificate, it must be that one, or the receipt would mislead.
         let named = Domain::Certificate.hash(&self.certificate) == self.signature.certificate;
         if self.certificate.is_empty() || named {
             return Ok(());

@@ -10,8 +10,8 @@ use crate::encoding::{Canonical, Digest};
 use crate::pki::{Member, PublicKey};
 use borsh::{BorshDeserialize, BorshSerialize};
 
-/// Maximum number of headers in a [`Report`]. It spans several [windows](super::WINDOW), so that the reports
-/// of peers that were in step overlap.
+/// Maximum number of headers in a [`Report`]. It is several times [`WINDOW`](super::WINDOW), so that the
+/// reports of peers that were up to date overlap.
 pub const REPORTED_HEADERS: usize = 256;
 
 /// A summary of a stopped peer's ledger, for choosing the base of a resume. A lost or damaged ledger is
@@ -44,12 +44,13 @@ impl Canonical for Report {
 }
 
 impl Report {
-    /// Verifies the report against the genesis of an anchor. Returns a new anchor that knows the
-    /// configurations of all reported headers, and the one after them.
+    /// Verifies the report against the anchor's genesis. Returns a new anchor that knows the configurations
+    /// of all reported blocks, and of the next block.
     ///
     /// # Errors
-    /// A proof is invalid, the headers are not a chain through the certified header, or they extend beyond
-    /// the window or beyond a configuration change that is not final.
+    /// A proof is invalid, or the headers are not a chain that contains the newest final header. Also if the
+    /// chain goes more than [`WINDOW`](super::WINDOW) blocks beyond that header, or beyond a configuration
+    /// change that is not final.
     pub fn verify(&self, genesis: &Anchor) -> Result<Anchor, ProofError> {
         let (anchor, inconsistent) = (genesis.afresh(), |why: &str| {
             ProofError::Inconsistent(why.to_owned())

@@ -11,7 +11,7 @@ pub enum KeyPrefix {
     System = 0,
     /// A contract's key-value pairs.
     Value = 1,
-    /// The heads of a contract's logs.
+    /// The [`LogHead`](crate::LogHead)s of a contract's append-only logs.
     Log = 2,
 }
 
@@ -97,13 +97,13 @@ impl StateKey {
         Self::scoped(KeyPrefix::System, "sendes", &[])
     }
 
-    /// Key of the head of the log that lists all earlier block headers.
+    /// Key of the [`LogHead`](crate::LogHead) that commits to all earlier block headers.
     pub fn headers() -> Self {
         Self::scoped(KeyPrefix::System, "headers", &[])
     }
 
-    /// Key that marks a public key as revoked, by its digest. The value is its position in the order of
-    /// revocation.
+    /// State key that marks the public key with this digest as revoked. The value is the public key's
+    /// position in the order of revocation.
     pub fn revoked(key: &Digest) -> Self {
         Self::scoped(KeyPrefix::System, "revoked", key.as_bytes())
     }
@@ -118,7 +118,8 @@ impl StateKey {
         Self::scoped(KeyPrefix::System, "revokee", &[])
     }
 
-    /// Key that marks an actor which has left the network. The value identifies the authorities that it had.
+    /// Key that marks an actor which has left the network. The value identifies that actor's last
+    /// authorities.
     pub fn former_actor(actor: &str) -> Self {
         Self::scoped(KeyPrefix::System, "former", actor.as_bytes())
     }
@@ -139,8 +140,8 @@ impl StateKey {
         Self::scoped(KeyPrefix::System, "moved", actor.as_bytes())
     }
 
-    /// Key of the [`QuotaUse`](crate::QuotaUse) that `sender` shares with its actor's members of the same
-    /// role.
+    /// Key of the [`QuotaUse`](crate::QuotaUse) of `sender`. All members with the same actor and role share
+    /// it.
     pub fn quota(sender: &Member) -> Self {
         Self::quota_of(&sender.actor, sender.role)
     }
@@ -161,9 +162,9 @@ impl StateKey {
         Self::scoped(KeyPrefix::System, "certificate", digest.as_bytes())
     }
 
-    /// Key of the certificate that an actor has issued for a public key, by the public key's digest. It shows
-    /// whose key a revocation affects. The actor is part of the state key, so that no actor can overwrite
-    /// another's entry.
+    /// State key of the certificate that an actor has issued for the public key with this digest. The entry
+    /// shows whose key a revocation affects. The actor is part of the state key, so that no actor can
+    /// overwrite another's entry.
     pub fn holder(key: &Digest, actor: &str) -> Self {
         Self::scoped(
             KeyPrefix::System,

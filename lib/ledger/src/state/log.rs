@@ -1,5 +1,6 @@
-//! Append-only logs: a head commits to the number of entries and to all of them in order, as the peaks of a
-//! Merkle mountain range (the same hashes as an RFC 6962 tree over the entries).
+//! Commitments to append-only logs. A [`LogHead`] commits to a log's length, and to all its entries in order.
+//! It holds the peaks of a Merkle mountain range, whose hashes are those of an RFC 6962 tree over the
+//! entries.
 
 use crate::encoding::{Canonical, Digest, Domain};
 use crate::pki::Member;
@@ -52,7 +53,7 @@ impl LogHead {
     }
 }
 
-/// The origin of a log entry. The host records it, so no contract can forge it.
+/// The origin of a log entry. The peer records it, so no contract can forge it.
 #[derive(Debug, Clone, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Provenance {
     /// Id of the transaction that appended the entry.

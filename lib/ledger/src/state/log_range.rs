@@ -1,5 +1,5 @@
-//! Range proofs: that consecutive entries belong to a log with a given head (docs/spec/proofs.md, "Range
-//! proof").
+//! Range proofs: Merkle proofs that consecutive entries belong to the log with a given [`LogHead`]
+//! (docs/spec/proofs.md, "Range proof").
 
 use super::log::LogHead;
 use crate::encoding::{Digest, Domain};
@@ -28,7 +28,7 @@ impl Subtree {
     }
 }
 
-/// Returns the perfect subtrees under the peaks of a log of this length, from left to right.
+/// Splits a log of this length into perfect subtrees, from left to right. Their roots are the head's `peaks`.
 fn peaks(length: u64) -> impl Iterator<Item = Subtree> {
     let mut start = 0;
     (0..u64::BITS).rev().filter_map(move |power| {
@@ -41,8 +41,8 @@ fn peaks(length: u64) -> impl Iterator<Item = Subtree> {
     })
 }
 
-/// Returns the sibling hashes, from left to right, that prove `range` of a log whose entries have these
-/// digests. Empty for the whole log.
+/// Returns the sibling hashes, from left to right, that prove the entries in `range`. `entries` holds the
+/// digests of the whole log. The result is empty if `range` covers the whole log.
 pub fn prove_range(entries: &[Digest], range: Range<u64>) -> Vec<Digest> {
     // The casts are safe: positions are below `entries.len()`.
     let root = |of: Range<u64>| {

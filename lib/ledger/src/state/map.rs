@@ -1,6 +1,6 @@
-//! The state commitment: a compact sparse Merkle tree over hashed keys. A subtree with one leaf is that leaf
-//! and an empty one is zero, as in a Jellyfish Merkle tree (Gao, Hu and Wu, 2021), so the root depends on the
-//! contents alone.
+//! The state commitment: a compact sparse Merkle tree over hashed keys. As in a Jellyfish Merkle tree (Gao,
+//! Hu and Wu, 2021), a subtree with one leaf has that leaf's hash, and an empty subtree has the hash zero. So
+//! the root depends on the contents alone.
 //!
 //! The tree is binary, and is stored in pages of four levels:
 //!
@@ -24,14 +24,14 @@ use std::sync::Arc;
 /// A hashed key, and the digest of its new value. `None` removes the key.
 pub type MapChange = (Digest, Option<Digest>);
 
-/// The nibbles with which all keys in a page begin, one per byte. Empty for the root page, and at most 63
-/// long.
+/// The position of a [`MapPage`] in the tree: the prefix that all its keys share, one nibble per byte. Empty
+/// for the root page, and at most 63 nibbles long.
 pub type PagePath = Vec<u8>;
 
-/// A page with its hash.
+/// A [`MapPage`] with its hash.
 pub type HashedPage = (Digest, Arc<MapPage>);
 
-/// The result of applying changes to a [`MerkleMap`]: the new root, and the pages to store.
+/// The result of applying changes to a [`MerkleMap`]: the new root, and the [`MapPage`]s to store.
 #[derive(Debug, Clone, Default)]
 pub struct MapUpdate {
     /// The new root.
@@ -40,8 +40,8 @@ pub struct MapUpdate {
     pub pages: Vec<(PagePath, Option<HashedPage>)>,
 }
 
-/// A sparse Merkle tree whose pages the implementor stores. The provided methods fail only if
-/// [`page`](Self::page) does.
+/// A sparse Merkle tree, stored by the implementor in pages of four levels ([`MapPage`]). The provided
+/// methods fail only if [`page`](Self::page) does.
 pub trait MerkleMap {
     /// Why a page cannot be read.
     type Error;
@@ -105,8 +105,8 @@ pub trait MerkleMap {
     }
 }
 
-/// Follows a key down to a leaf or to an empty subtree. `step` leads through one page, given the key's nibble
-/// there.
+/// Follows a key down to a leaf or to an empty subtree. For each page on the way, `step` gets the key's
+/// nibble at that depth, and returns the next node.
 fn descend<M: MerkleMap + ?Sized>(
     map: &M,
     key: &Digest,
@@ -168,7 +168,7 @@ impl<M: MerkleMap + ?Sized> Updater<'_, M> {
     }
 }
 
-/// A map with all its pages in memory.
+/// A [`MerkleMap`] that is kept entirely in memory.
 #[derive(Debug, Clone, Default)]
 pub struct StateMap {
     root: Digest,

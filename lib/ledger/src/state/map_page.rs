@@ -37,8 +37,8 @@ impl Node {
     }
 }
 
-/// A page of the state's Merkle tree: the 16 subtrees below a [path](crate::PagePath). It takes 1,040 bytes
-/// of memory.
+/// A page: four levels of the state's Merkle tree, which are stored together. It has one slot for each of the
+/// 16 subtrees below a [path](crate::PagePath), and takes 1,040 bytes of memory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MapPage {
     pub(super) slots: [Node; 16],

@@ -44,11 +44,12 @@ pub struct Life {
 }
 
 impl Life {
-    /// Derives the interval from a container's events in ledger order, each as action, container engine's
-    /// time and block time. Where the two times differ, the shorter interval is used.
+    /// Derives the interval from a container's events in ledger order. Each event is given as its action, the
+    /// container engine's time and the block time. If the two times differ, the one that gives the shorter
+    /// interval is used.
     ///
-    /// `create` is ignored, because a manager learns a task's container only when it starts. Returns `None`
-    /// if there is no other event.
+    /// `create` is ignored, because a Swarm manager learns of a task's container only when the container
+    /// starts. Returns `None` if there is no other event.
     pub fn of<'a>(events: impl IntoIterator<Item = (&'a str, i64, i64)>) -> Option<Self> {
         let mut life: Option<Self> = None;
         for (action, time_nano, block_time_nano) in

@@ -5,8 +5,8 @@ use super::task::{SwarmTask, TaskList};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Margin for clock skew, in nanoseconds. A complete task list must name every task whose container existed
-/// this long before and after the list.
+/// Margin for clock skew, in nanoseconds. If a container is missing from a complete task list, that counts
+/// only if the container existed at least this long before and after the list.
 const MARGIN: i64 = 30_000_000_000;
 
 /// Whether a Swarm's managers confirm a container's claim to be a task.
@@ -46,8 +46,8 @@ pub struct Judgement {
     pub why: String,
 }
 
-/// The tasks that one actor's managers have reported for one service. They are indexed, so the cost of
-/// checking a claim hardly grows with the number of reports.
+/// The tasks that one actor's Swarm managers have reported for one service. The tasks are indexed, so the
+/// cost of checking a claim hardly grows with the number of reports.
 #[derive(Debug, Default)]
 pub struct ServiceTasks {
     /// Each reported task with the collector that reported it, in ledger order. Reports that cannot change a
@@ -61,10 +61,10 @@ pub struct ServiceTasks {
     has_statements: bool,
 }
 
-/// A complete task list, all of whose parts are on the ledger.
+/// A list of all of a service's tasks. A list can span several events (its parts), and all are on the ledger.
 #[derive(Debug)]
 struct Whole {
-    /// Block times of the list's first and last part, nanoseconds since the Unix epoch.
+    /// Block times of the list's first and last event, nanoseconds since the Unix epoch.
     blocks_nano: (i64, i64),
     by: String,
 }
@@ -88,8 +88,8 @@ impl ServiceTasks {
         tasks
     }
 
-    /// Indexes a task. Two different values of a field are enough to contradict any claim, so further values
-    /// are not kept.
+    /// Indexes a task. If reports disagree about a field, two different values already contradict any claim,
+    /// so further values are not kept.
     fn add(&mut self, by: &str, task: SwarmTask) {
         let (named, place) = (&self.named, self.named.len());
         let is_news = |known: &[usize], field: fn(&SwarmTask) -> &String| {
@@ -120,8 +120,8 @@ impl ServiceTasks {
         self.by_container.keys()
     }
 
-    /// Checks a claim against the task lists. `life` matters only if no list names the task: it shows whether
-    /// a complete list should have.
+    /// Checks a claim against the task lists. `life` says when the container existed. It matters only if no
+    /// list names the task: a complete list from that time then contradicts the claim.
     pub fn judge(&self, claim: &SwarmClaim, life: Option<Life>) -> Judgement {
         let found = |verdict, why| Judgement { verdict, why };
         let places = [
@@ -172,8 +172,8 @@ fn denial(claim: &SwarmClaim, task: &SwarmTask) -> Option<String> {
     elsewhere.then(|| format!("task {} is on node {}", task.id, task.node))
 }
 
-/// Finds the complete task lists that have all their parts. Late parts are skipped, because their block time
-/// is not the time that they describe.
+/// Finds the complete task lists whose events are all on the ledger. An event that reached the ledger late is
+/// skipped, because its block time does not show when the list was true.
 fn whole_ones(statements: &[TaskList]) -> Vec<Whole> {
     let is_punctual = |said: &TaskList| said.block_time_nano.abs_diff(said.time_nano) < MARGIN.unsigned_abs();
     let mut begun: BTreeMap<(&str, i64), (i64, u64)> = BTreeMap::new();

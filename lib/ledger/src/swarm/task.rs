@@ -55,15 +55,15 @@ impl SwarmTask {
     }
 }
 
-/// Maximum length of an id, in bytes. Docker's ids have 25 or 64. The bound matters because a verdict quotes
-/// ids for each event.
+/// Maximum length of an id, in bytes. Docker's ids have 25 or 64. The bound matters because every event's
+/// verdict may quote ids in its reason.
 const MAX_ID: usize = 128;
 
 fn is_id(text: &str) -> bool {
     (1..=MAX_ID).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric())
 }
 
-/// One part of a manager's list of a service's tasks, read from one event.
+/// One event's part of a Swarm manager's list of a service's tasks. A long list is split over several events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TaskList {
     /// The actor of the reporting collector.
@@ -74,8 +74,8 @@ pub struct TaskList {
     pub time_nano: i64,
     /// Time of the event's block, nanoseconds since the Unix epoch.
     pub block_time_nano: i64,
-    /// Whether the list is complete: its parts together name every task that the manager knows of the
-    /// service.
+    /// Whether the list is complete: its parts together name all of the service's tasks that the manager
+    /// knows.
     pub is_whole: bool,
     /// Total number of the list's parts.
     pub parts: u64,

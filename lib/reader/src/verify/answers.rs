@@ -9,10 +9,11 @@ use e2l_ledger::{Canonical, Digest, Member, StateKey};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-/// Identifies a log page by contract, log and first position.
+/// Identifies a page (a range of a log's entries) by contract, log and first position.
 type PageName = (String, Vec<u8>, u64);
 
-/// Recorded log pages and configuration changes, with their proofs. As a [`Source`] it replays exactly these.
+/// Recorded answers of a peer: ranges of log entries and configuration changes, with their proofs. As a
+/// [`Source`] it replays exactly these answers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 pub struct Answers {
     pages: BTreeMap<PageName, Vec<u8>>,
@@ -53,7 +54,8 @@ impl Source for Answers {
     }
 }
 
-/// A [`Source`] that forwards to another source and records the log pages. Each page is fetched only once.
+/// A [`Source`] that forwards requests to another source, and records the answers to [`Source::log_page`].
+/// Each page is fetched only once.
 pub struct RecordingSource<S> {
     source: S,
     kept: Mutex<Answers>,
@@ -78,8 +80,8 @@ impl<S> RecordingSource<S> {
         self.change(|kept| kept.pages.clear());
     }
 
-    /// Returns the recorded pages, and the configuration changes that `anchor` has verified. The source's own
-    /// lists of changes are not used, because they could contain unverified padding.
+    /// Returns the recorded pages, and the configuration changes that `anchor` has verified. The changes that
+    /// the source sent are not used directly, because the source could have added unverified ones.
     pub fn answers(&self, anchor: &Anchor) -> Answers {
         let changes = Vec::from_iter(anchor.changes_up_to(u64::MAX).iter().map(Canonical::encode));
         Answers {

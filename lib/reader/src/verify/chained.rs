@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 const AT_ONCE: usize = 8;
 
 impl<S: Source + Clone> Verifier<S> {
-    /// Streams the final blocks at consecutive `heights`, ascending or descending. Each block must link to
-    /// those that `chained` has seen.
+    /// Streams the final blocks at consecutive `heights`, ascending or descending. `chained` checks that each
+    /// block is hash-linked to the previous one.
     pub fn blocks(
         self,
         heights: impl Iterator<Item = u64>,
@@ -48,11 +48,11 @@ struct BlockRange {
 pub struct Chained(Mutex<Option<BlockRange>>);
 
 impl Chained {
-    /// Checks that a block links to its neighbour among the blocks seen so far. A block without a neighbour
-    /// starts a new range.
+    /// Checks that a block is hash-linked to the adjacent block that was seen before. If no adjacent block
+    /// was seen, checking starts anew from this block.
     ///
     /// # Errors
-    /// [`Unproven::Unlinked`]: the block and its neighbour do not link.
+    /// [`Unproven::Unlinked`]: the two blocks are not linked.
     pub fn check(&self, header: &Header) -> Result<(), Unproven> {
         let (height, digest) = (header.height, header.digest());
         let mut range = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -8,7 +8,8 @@ use e2l_ledger::{Canonical, Digest, Header};
 use futures::lock::Mutex;
 use std::collections::BTreeMap;
 
-/// The number of header digests per request. A stream of blocks will need the following ones too.
+/// The number of header digests to fetch per request. Readers often stream blocks, and then need the
+/// following digests too.
 const AHEAD: u32 = 1024;
 /// Maximum number of cached header digests, which take 40 bytes each.
 const KEPT: usize = 1 << 20;

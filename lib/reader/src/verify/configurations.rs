@@ -63,8 +63,8 @@ fn learn_answer(anchor: &Anchor, answer: Vec<Bytes>) -> Result<(), Unproven> {
     for bytes in answer {
         let change = ConfigChange::decode(&bytes)?;
         let newest = anchor.version_at(u64::MAX);
-        // Skip known changes: a malicious peer could repeat one thousands of times. A resume may lie below
-        // the newest known change, but has a higher epoch.
+        // Skip known changes: a malicious peer could repeat one thousands of times. A resume can be new even
+        // if its height is below the newest known change, so also compare epochs.
         if change.finality.header.height >= newest.from || change.config.epoch > newest.config.epoch {
             anchor.learn(&change)?;
         }

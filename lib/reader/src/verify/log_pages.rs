@@ -1,4 +1,4 @@
-//! Reads a whole log, page by page.
+//! Reads a whole log in pages. A page is a range of consecutive entries, with its proof.
 
 use super::source::Source;
 use super::verifier::{LogRead, Verifier};
@@ -9,13 +9,13 @@ use e2l_ledger::{Digest, LogHead};
 /// Maximum attempts to fetch a page that is at least as new as the previous page.
 const TRIES: u32 = 5;
 
-/// Reads a log from its first entry to its last. Each page has its own proof, and the last page's log head
-/// commits to all entries.
+/// Reads a log from its first entry to its last, one [`Page`] at a time. Each page has its own proof. The
+/// [`LogHead`] in the last page commits to all entries.
 pub struct LogPages<'a, S> {
     verifier: &'a Verifier<S>,
     chaincode: &'a str,
     log: &'a [u8],
-    /// The log head computed from the entries received so far.
+    /// The commitment to the entries received so far.
     found: LogHead,
     /// Height of the block that the latest page was proven against.
     newest: u64,
@@ -43,12 +43,13 @@ impl<'a, S: Source> LogPages<'a, S> {
         }
     }
 
-    /// Skips the entries that the caller already has. `head` is the log head of those entries.
+    /// Skips the log's first entries, which the caller already has. `head` is the commitment to those
+    /// entries.
     pub fn after(self, head: LogHead) -> Self {
         Self { found: head, ..self }
     }
 
-    /// Returns the log head of the entries received so far.
+    /// Returns the commitment to the entries received so far.
     pub fn head(&self) -> &LogHead {
         &self.found
     }
@@ -71,8 +72,8 @@ impl<'a, S: Source> LogPages<'a, S> {
         }
         append(&mut self.found, &page.digests);
         if self.found.length >= length {
-            // Each earlier page was proven against its own block. Only this head shows that they form one
-            // log.
+            // The pages may have been proven at different blocks. To show that they form one log, compare the
+            // commitment to all received entries with the proven one in the last page.
             if self.found != *head && !self.verifier.believes() {
                 let other = "pages that do not form one log".to_owned();
                 return Err(Unproven::OtherSubject(other).into());
@@ -100,7 +101,7 @@ impl<'a, S: Source> LogPages<'a, S> {
                 self.newest = shown;
                 return Ok((proof, page));
             }
-            // After a failover, another peer may answer that is still behind.
+            // The page is too old. After a failover, the new peer may still be catching up, so retry.
             if tries == TRIES {
                 let newest = self.newest;
                 return Err(Unproven::Older { shown, newest }.into());
@@ -111,8 +112,8 @@ impl<'a, S: Source> LogPages<'a, S> {
     }
 }
 
-/// Appends entry digests to a log head. It is not generic on purpose: generic functions are compiled in the
-/// calling crate, and `e2l-cli` is compiled without optimisation.
+/// Appends entry digests to a [`LogHead`]. This is a separate, non-generic function for speed: generic code
+/// is compiled in the calling crate, and `e2l-cli` is compiled without optimisation.
 fn append(head: &mut LogHead, entries: &[Digest]) {
     for entry in entries {
         head.append(*entry);

@@ -14,12 +14,12 @@ use std::ops::Range;
 /// Maximum memory of the decoded entries that `newest_of_log` returns, in bytes. That is about 8,000 typical
 /// events.
 const NEWEST_BYTES: u64 = 32 << 20;
-/// The number of entries per step when a log is read backwards. One step of the largest events takes about
-/// [`NEWEST_BYTES`].
+/// The number of entries to fetch at a time when a log is read backwards. That many events of the maximum
+/// size take about [`NEWEST_BYTES`].
 const STEP: u64 = 128;
 
 impl<S: Source> Verifier<S> {
-    /// Reads the first page of a log, with about `wanted` entries. The page also proves the log's length.
+    /// Reads the beginning of a log, about `wanted` entries. The result also proves the log's length.
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.
@@ -31,8 +31,8 @@ impl<S: Source> Verifier<S> {
         Ok(Page { proof, block })
     }
 
-    /// Reads the first entries of a range of positions: as many as one answer holds, and at least one. The
-    /// range must not be empty.
+    /// Reads entries from the start of `range`: as many as fit into one answer, and at least one. The range
+    /// must not be empty.
     ///
     /// # Errors
     /// The source does not answer, its proof is invalid, or it returns no entry.
@@ -113,9 +113,10 @@ const MAX_SHORT_LOG_BYTES: usize = 8 << 20;
 pub const SHORT_LOGS_AT_ONCE: usize = 64;
 
 impl<S: Source> Verifier<S> {
-    /// Reads those of `logs` that have at most 16 entries, with few requests. The result has `None` for a
-    /// longer log, for a log that the source has omitted, and for all logs after the first 8 MiB. Read those
-    /// one by one.
+    /// Reads many short logs with few requests. Returns one result for each of `logs`.
+    ///
+    /// A result is `None` if the log has more than 16 entries, if the source has omitted it, or if the
+    /// earlier answers have reached 8 MiB. The caller must read those logs one by one.
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.

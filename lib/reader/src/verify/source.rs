@@ -7,13 +7,12 @@ use e2l_ledger::{Digest, Member, StateKey};
 /// A supplier of proofs about the ledger, in their canonical encodings: a peer, a file, or an attacker. Its
 /// answers are never trusted.
 ///
-/// Only log pages and configuration changes are required. The other methods have defaults that provide
-/// nothing.
+/// Only `log_page` and `config_changes` must be implemented. By default, the other methods provide nothing.
 pub trait Source: Sync {
     /// The error of a failed request, or of a failed verification.
     type Error: From<Unproven> + Send;
 
-    /// How many small pages a reader should request concurrently.
+    /// How many [`log_page`](Self::log_page) requests for few entries a reader should run concurrently.
     const SMALL_PAGES_AT_ONCE: usize = 8;
 
     /// Fetches the final block at `height`, with its finality proof.
@@ -117,7 +116,8 @@ pub struct SentHead {
     pub is_new: bool,
     /// The encoded proof of the sender's last batch on the ledger.
     pub proof: Bytes,
-    /// The signed header of the sender's last batch that waits to be ordered; empty if none waits.
+    /// The signed header of the sender's last batch that the peer has accepted but not yet ordered. Empty if
+    /// there is none.
     pub waiting: Bytes,
 }
 

@@ -1,4 +1,5 @@
-//! Caches a summary of each log, so that a later read fetches only the appended entries.
+//! Caches a value that is computed from a log (a [`Summary`]), so that a later read fetches only the new
+//! entries.
 
 use super::source::Source;
 use super::verifier::{LogRead, Verifier};
@@ -8,7 +9,7 @@ use borsh::{BorshDeserialize, BorshSerialize};
 use e2l_ledger::proof::{FinalHeader, PageEntry};
 use e2l_ledger::{Domain, LogEntry, LogHead};
 
-/// A summary of at least this many bytes is cached, however few entries its log has.
+/// A [`Summary`] of at least this many bytes is cached, however few entries its log has.
 const LARGE: u64 = 128 << 10;
 
 /// A cache of verified data, by name. Its content is trusted without verification. It may drop any entry at
@@ -39,7 +40,7 @@ struct Partial<T> {
     summary: T,
     /// The summary's estimated memory, in bytes.
     size: u64,
-    /// The log head of the summarised entries.
+    /// The commitment to the summarised entries.
     head: LogHead,
 }
 
@@ -69,8 +70,9 @@ impl<S: Source> Verifier<S> {
         })
     }
 
-    /// Brings the cached summary of a log up to date. Returns it with the log's head, and the block that
-    /// proves that head. The last page also proves that the log still begins with the cached entries.
+    /// Brings the cached summary of a log up to date. Returns the summary, the log's [`LogHead`], and the
+    /// block that proves that head. The read also proves that the log still begins with the entries that were
+    /// summarised before.
     pub async fn summary<T: Summary>(
         &self,
         chaincode: &str,
@@ -80,8 +82,8 @@ impl<S: Source> Verifier<S> {
         let name = format!("{}-{}", T::NAME, Domain::Value.hash(log));
         let kept = shelf.and_then(|shelf| borsh::from_slice::<Partial<T>>(&shelf.get(&name)?).ok());
         let kept_head = kept.as_ref().map(|kept| kept.head.clone());
-        // A failure may only mean that the peer is behind the cache. Reading from the start tells that apart
-        // from a lie.
+        // If continuing from the cache fails, the peer may be lying, or merely be behind the cache. So read
+        // again from the start, which succeeds with an honest peer.
         let continued = match kept {
             Some(kept) => self.read_on(chaincode, log, kept).await.ok(),
             None => None,
@@ -128,7 +130,7 @@ struct Entries(Vec<PageEntry>);
 
 impl Summary for Entries {
     const NAME: &str = "entries-1";
-    // Caching a short log saves nothing: it fits into the one page that is always fetched.
+    // Caching a short log saves nothing: one request is always needed, and it returns the whole log.
     const SHORTEST: u64 = 64;
 
     fn push(&mut self, entry: PageEntry) -> Result<u64, Unproven> {

@@ -17,16 +17,16 @@ use e2l_ledger::{
 };
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Maximum number of log entries per request. Pages are aligned to multiples of it, where peers store the
-/// hashes for the proofs.
+/// Maximum number of log entries per request. Requests end at multiples of this number, because peers store
+/// the hashes that prove such aligned ranges.
 const PAGE: u32 = 1024;
 
-/// How far a sender's batches have come: on the ledger, and in the answering peer's pool.
+/// A collector's last batch on the ledger, and its last pending batch at the answering peer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SenderPlace {
-    /// The sender's head after its last batch on the ledger.
+    /// The collector's last batch on the ledger.
     pub head: SenderHead,
-    /// The sender's head after its last signed batch that waits at the peer; `None` if no batch waits.
+    /// The collector's last batch that the peer has accepted but not yet ordered, if there is one.
     pub waiting: Option<SenderHead>,
 }
 
@@ -35,9 +35,9 @@ pub struct SenderPlace {
 pub struct LogRead {
     /// The entries, in log order.
     pub entries: Vec<LogEntry>,
-    /// The final block as of which the log has no later entries.
+    /// The final block at which the log has no later entries.
     pub block: FinalHeader,
-    /// The proofs, one per page.
+    /// The proofs, each for a range of entries.
     pub proofs: Vec<LogPageProof>,
 }
 
@@ -93,8 +93,8 @@ impl<S: Source> Verifier<S> {
         }
     }
 
-    /// Turns off the verification of log pages, and the checkpoint. Logs that are read this way are not
-    /// proven.
+    /// Turns off the verification of log entries, and the checks against the checkpoint. Logs that are read
+    /// this way are not proven.
     pub fn believing(self) -> Self {
         Self {
             chain: None,
@@ -146,8 +146,8 @@ impl<S: Source> Verifier<S> {
         Verifier {
             source,
             anchor: Arc::clone(&self.anchor),
-            // The header cache is not shared, because its lock would make a read wait for another source's
-            // request.
+            // The new verifier gets its own cache of header digests. The cache is locked during a request, so
+            // sharing it would make one source's reads wait for the other source.
             chain: self
                 .chain
                 .as_ref()
@@ -158,7 +158,7 @@ impl<S: Source> Verifier<S> {
         }
     }
 
-    /// Returns the oldest block that any log page or state value was proven against. Results are complete
+    /// Returns the oldest block at which any log entries or state value were proven. Results are complete
     /// only up to this block, because a peer can mix old and new answers.
     pub fn oldest_answer(&self) -> Option<FinalHeaderProof> {
         self.oldest.lock().unwrap_or_else(PoisonError::into_inner).clone()
@@ -194,8 +194,8 @@ impl<S: Source> Verifier<S> {
         Ok((receipt, proven))
     }
 
-    /// Returns a sender's head after its last batch on the ledger. An empty head does not prove that the
-    /// sender has no batches: the peer may be behind, or have no block yet.
+    /// Returns the numbers and digest of a collector's last batch on the ledger. A default [`SenderHead`]
+    /// does not prove that the collector has no batches: the peer may be behind, or have no block yet.
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.
@@ -203,8 +203,8 @@ impl<S: Source> Verifier<S> {
         Ok(self.sender_head_at(sender).await?.0)
     }
 
-    /// Like [`sender_head`](Self::sender_head), but also returns the block that proves the answer. That is
-    /// `None` if the peer has no block yet.
+    /// Like [`sender_head`](Self::sender_head), but also returns the block that proves the answer, or `None`
+    /// if the peer has no block yet.
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.
@@ -216,7 +216,7 @@ impl<S: Source> Verifier<S> {
         Ok((place.head, block))
     }
 
-    /// Returns a sender's head on the ledger, and its last signed batch that waits at the peer.
+    /// Returns a collector's last batch on the ledger, and its last pending batch at the peer.
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.
@@ -224,7 +224,7 @@ impl<S: Source> Verifier<S> {
         Ok(self.sender_place_at(sender).await?.0)
     }
 
-    /// Like [`sender_place`](Self::sender_place), but also returns the block that proves the answer. That is
+    /// Like [`sender_place`](Self::sender_place), but also returns the block that proves the answer, or
     /// `None` if the peer has no block yet.
     ///
     /// # Errors
@@ -244,7 +244,8 @@ impl<S: Source> Verifier<S> {
         if proof.sender != *sender {
             return Err(Unproven::OtherSubject(format!("the last batch of {}", proof.sender)).into());
         }
-        // The keys of former peers can still prove anything about old heights, so refuse those.
+        // Refuse a proof from before the last known configuration change. Former voters still hold their old
+        // keys, and could forge any proof for such a height.
         let (shown, known) = (block.header.height, self.anchor.newest_from().saturating_sub(1));
         if shown < known {
             return Err(Unproven::Outdated { shown, known }.into());
@@ -253,8 +254,8 @@ impl<S: Source> Verifier<S> {
         Ok((SenderPlace { head, waiting }, Some(block)))
     }
 
-    /// Returns the sender's head after a waiting batch. `None` unless the sender has signed the batch with a
-    /// key that is still trusted.
+    /// Decodes the header of a pending batch, and returns the [`SenderHead`] after that batch. Returns `None`
+    /// unless `sender` has signed the batch with a key that is still trusted.
     fn waiting_batch(&self, sender: &Member, bytes: &[u8]) -> Option<SenderHead> {
         let signed = Signed::<BatchHeader>::decode(bytes).ok()?;
         signed.verify(&self.anchor).ok()?;
@@ -288,11 +289,11 @@ impl<S: Source> Verifier<S> {
         Ok(Some(sent.component.to_vec()))
     }
 
-    /// Fetches and verifies the evidence that the peer has found. Returns each piece with the member that it
-    /// convicts.
+    /// Fetches and verifies the evidence that the peer has found. Returns each piece with the member that has
+    /// signed both contradictory messages.
     ///
     /// # Errors
-    /// The source does not answer, or a piece convicts nobody: a peer must not accuse the innocent.
+    /// The source does not answer, or a piece of evidence is invalid: a peer must not make false accusations.
     pub async fn evidence(&self) -> Result<Vec<(Evidence, Equivocation)>, S::Error> {
         let sent = self.source.evidence().await?;
         // The signer may belong to an actor or an authority that was added after the genesis.

@@ -1,4 +1,5 @@
-//! Limits on established connections: in total, for each member, and for each group of an actor's members.
+//! Limits on established connections: in total, for each member, and for each [`Group`] (one actor's peers,
+//! collectors or readers).
 
 use crate::accept::limits::IncomingLimits;
 use crate::grpc::quota::{CallerQuotas, Group, Kind, Quota};
@@ -7,10 +8,12 @@ use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-/// One in this many connection slots is reserved, in equal parts for each group.
+/// One in this many connection slots is reserved. The reserved slots are divided equally among all
+/// [`Group`]s.
 const KEPT: usize = 4;
 
-/// The connection count and quota of one member or group. It is kept while their calls still use the quota.
+/// The connection count and quota of one member or [`Group`]. The entry outlives the last connection while
+/// any call still uses the quota.
 #[derive(Debug)]
 struct Usage {
     connections: usize,
@@ -26,8 +29,8 @@ struct Counts {
 
 /// Counts and limits established connections.
 ///
-/// A member that opens too many locks out only itself. An actor that issues itself many certificates cannot
-/// take the slots reserved for the other actors' peers, collectors and readers.
+/// A member that opens too many connections locks out only itself. An actor that issues itself many
+/// certificates cannot take the slots reserved for the other actors' peers, collectors and readers.
 #[derive(Debug, Clone)]
 pub(crate) struct Admission {
     limits: IncomingLimits,
@@ -67,8 +70,8 @@ impl Admission {
         self.counts().all
     }
 
-    /// Admits a connection, or returns why there is no slot for it. Slots are reserved for each of the
-    /// configuration's `actors`.
+    /// Admits a connection, or returns why there is no slot for it. `actors` are the network's actors, each
+    /// of which has reserved slots.
     pub(crate) fn admit<'a>(
         &self,
         member: Option<Member>,
@@ -96,8 +99,8 @@ impl Admission {
         })
     }
 
-    /// Checks that a slot is free for `group`. A quarter of all slots is reserved for groups with few
-    /// connections.
+    /// Checks that a connection slot is free for `group`. A quarter of all slots is reserved, in equal shares
+    /// for every [`Group`]. Beyond its share, a group can take only unreserved slots.
     fn find_place<'a>(
         &self,
         counts: &Counts,
@@ -135,8 +138,8 @@ fn connections<K: Hash + Eq>(usage: &HashMap<K, Usage>, who: &K) -> usize {
     usage.get(who).map_or(0, |usage| usage.connections)
 }
 
-/// Counts a connection, and returns its quota. A caller that reconnects gets the quota that its earlier calls
-/// still use.
+/// Counts a new connection of `who`, and returns the quota for its calls. If calls from an earlier connection
+/// are still running, the new connection shares their quota.
 fn count_one<K: Hash + Eq + Clone>(
     usage: &mut HashMap<K, Usage>,
     who: &K,

@@ -23,8 +23,8 @@ use tower::ServiceExt;
 
 /// A stream with a buffer above this many KiB is ended when buffer memory is scarce.
 const LARGE_KIB: usize = 64;
-/// Shortest lifetime of a stream with a large buffer, so that its caller makes progress. Also the interval at
-/// which the stream is checked.
+/// How long a stream with a large buffer may run before it can be ended for lack of memory, so that its
+/// caller makes progress. Also the interval between later checks.
 const TURN: Duration = Duration::from_secs(10);
 
 /// Returns the size limit of a call's request messages, in bytes. A request stays in memory until it is
@@ -109,7 +109,7 @@ struct RequestBody {
     /// Most bytes of one message.
     longest: usize,
     framing: Framing,
-    /// Ticks from the time at which the buffer became large.
+    /// Timer for the periodic check in `must_make_room`. It starts when the call's buffer becomes large.
     turns: Option<Interval>,
 }
 
@@ -125,9 +125,10 @@ impl RequestBody {
         self.place.make_room(bytes.max(piece.len()))
     }
 
-    /// Returns whether to stop reading messages, so that the call ends and frees its buffer. Otherwise
-    /// streams that once had a long message could hold all buffer memory for ever. Messages already read are
-    /// answered, and the caller opens a new stream.
+    /// Returns whether to stop reading messages, so that the call ends and frees its buffer. That happens if
+    /// the buffer is large and buffer memory is scarce. Otherwise streams that once had a long message could
+    /// hold all buffer memory for ever. Messages already read are answered, and the caller opens a new
+    /// stream.
     fn must_make_room(&mut self, cx: &mut Context<'_>) -> bool {
         if self.place.buffer_kib() <= LARGE_KIB || !self.framing.is_between_messages() {
             return false;

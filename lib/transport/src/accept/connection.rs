@@ -24,12 +24,12 @@ pub struct TlsConnection {
     inner: TlsStream<TcpStream>,
     caller: Caller,
     _admitted: Admitted,
-    /// Whether the server is stopping. Set once the server serves this connection.
+    /// Whether the server is stopping. `None` until the server starts serving this connection.
     stopping: Option<watch::Receiver<bool>>,
     read_timeout: ReadTimeout,
     write_timeout: WriteTimeout,
     rules: FrameRules,
-    /// Ends when the caller is no longer trusted.
+    /// Completes when the caller's certificate is no longer trusted.
     distrust: BoxFuture<'static, ()>,
 }
 
@@ -63,7 +63,8 @@ impl TlsConnection {
         std::mem::replace(&mut self.distrust, Box::pin(std::future::pending()))
     }
 
-    /// Lets the system deliver the last answers if the connection is closed while `stopping` is true.
+    /// Makes the kernel deliver unsent responses if the connection is closed while `stopping` is true.
+    /// Otherwise closing discards them.
     pub(crate) fn linger_when(&mut self, stopping: watch::Receiver<bool>) {
         self.stopping = Some(stopping);
     }
@@ -85,8 +86,8 @@ impl TlsConnection {
 }
 
 impl Drop for TlsConnection {
-    /// Discards unsent bytes. The system would keep them for as long as the caller does not read, and they
-    /// would count against nothing.
+    /// Discards unsent bytes, unless the server is stopping. The kernel would keep them for as long as the
+    /// caller does not read, and no quota would limit that memory.
     fn drop(&mut self) {
         if !self.stopping.as_ref().is_some_and(|stopping| *stopping.borrow()) {
             // It fails only if the socket is gone already.

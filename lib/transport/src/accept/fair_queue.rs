@@ -1,8 +1,8 @@
 //! Shares processor time fairly between the source addresses of TLS handshakes.
 //!
-//! A replayed ClientHello costs its sender nothing, and costs the server a key exchange and a signature. A
-//! flood would put a thousand such steps in front of every other task. So only one step runs at a time, and
-//! each source queues behind its own handshakes.
+//! A replayed ClientHello costs its sender nothing, but costs the server a key exchange and a signature. A
+//! flood would put a thousand such computations in front of every other task. So only one handshake computes
+//! at a time, and each source address waits behind its own earlier handshakes.
 
 use crate::accept::handshakes::Source;
 use std::collections::HashMap;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use tokio::sync::Mutex;
 
-/// The queues of one listener. Tokio's mutex serves its waiters in order.
+/// The handshake queues of one listener. Each queue is a Tokio mutex, which serves its waiters in order.
 #[derive(Default)]
 pub(crate) struct FairQueues {
     shared: Arc<Mutex<()>>,
@@ -21,7 +21,8 @@ pub(crate) struct FairQueues {
 
 type Queues = HashMap<Source, Arc<Mutex<()>>>;
 
-/// The queues that one source's handshakes pass in turn: the source's, its site's and the shared one.
+/// The three queues that a TLS handshake passes in order: one for its source address, one for that address's
+/// [site](Source::site), and one that all handshakes share.
 pub(crate) struct Queue {
     own: Arc<Mutex<()>>,
     site: Arc<Mutex<()>>,
@@ -44,7 +45,8 @@ impl FairQueues {
 }
 
 impl Queue {
-    /// Runs `work`, and takes a turn for each poll. No turn is held while `work` waits for the network.
+    /// Runs `work`, and waits in all three queues before each poll. The queues are released while `work`
+    /// waits for the network.
     pub(crate) async fn run<T>(self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
@@ -53,13 +55,13 @@ impl Queue {
                 self.site.lock().await,
                 self.shared.lock().await,
             );
-            // Other tasks run first, and other handshakes get into their queues.
+            // Yield, so that other tasks run first and other handshakes can join their queues.
             tokio::task::yield_now().await;
             if let Poll::Ready(done) = futures::poll!(&mut work) {
                 return done;
             }
             drop(turn);
-            // `work` has this task's waker.
+            // Sleep until `work` can make progress. The poll above has registered this task's waker.
             futures::pending!();
         }
     }

@@ -23,8 +23,8 @@ impl From<IpAddr> for Source {
 }
 
 impl Source {
-    /// The /48 of an IPv6 source. One customer usually gets a whole /48, which has 65,536 sources. An IPv4
-    /// source is its own site.
+    /// Returns the source's site: the /48 prefix for IPv6, or the address itself for IPv4. One customer of an
+    /// ISP usually gets a whole /48, which contains 65,536 /64 sources.
     pub(crate) fn site(self) -> Self {
         match self.0 {
             IpAddr::V6(address) => Self(Ipv6Addr::from(address.to_bits() & (u128::MAX << 80)).into()),
@@ -43,11 +43,11 @@ fn most_frequent(mut sources: impl Iterator<Item = Source> + Clone) -> Option<So
     sources.find(|source| counts.get(source) == most)
 }
 
-/// The handshakes in progress, bounded in total and for each source.
+/// The TLS handshakes in progress, bounded in total and for each [`Source`].
 ///
-/// At a limit, the busiest source's oldest handshake is aborted. An honest handshake is short, so the oldest
-/// is probably held open on purpose. A flooding source thus aborts its own handshakes, not those of slow
-/// clients.
+/// At a limit, the oldest handshake of the source with the most handshakes is aborted. An honest handshake is
+/// short, so the oldest is probably held open on purpose. A flooding source thus aborts its own handshakes,
+/// not those of slow clients.
 #[derive(Debug)]
 pub(crate) struct Handshakes {
     tasks: JoinSet<()>,
@@ -66,10 +66,11 @@ impl Handshakes {
         }
     }
 
-    /// Waits until few dropped handshakes still hold their descriptors. An aborted task closes its socket
-    /// only when it next runs.
+    /// Waits until only a few aborted handshakes still hold their file descriptors. An aborted task closes
+    /// its socket only when it next runs.
     pub(crate) async fn room(&mut self) {
-        // Waiting for each single task would slow down accepting during a flood.
+        // Allow an eighth above the limit: waiting for every aborted task would slow down accepting during a
+        // flood.
         while self.tasks.len() > self.most + self.most / 8 {
             self.tasks.join_next().await;
         }
@@ -94,7 +95,8 @@ impl Handshakes {
         true
     }
 
-    /// Ends the oldest handshake of the busiest source in the busiest site, and frees its descriptor.
+    /// Aborts one handshake to free its file descriptor. Picks the [site](Source::site) with the most
+    /// handshakes, then that site's busiest source, then that source's oldest handshake.
     pub(crate) fn drop_of_busiest(&mut self) {
         self.forget_finished();
         let sources = self.by_age.iter().map(|(source, _)| *source);

@@ -83,7 +83,7 @@ impl TlsIncoming {
     }
 
     /// Like [`new`](Self::new), but closes a connection when its caller's certificate is no longer trusted.
-    /// `config` reports each change of the configuration of `trust`.
+    /// `config` must report each change of the network configuration that `trust` uses.
     ///
     /// # Errors
     /// As [`TlsIncoming::new`].
@@ -246,8 +246,8 @@ impl Handshaker {
             .await
             .map_err(|error| Refused::new(tls_kind(&error), tls_reason(&error)))?;
         // Wait for application data before counting the connection. A malicious peer can relay a member's
-        // handshake here, and the member then hangs up. Counting it would let that peer use up the member's
-        // slots.
+        // handshake to this server. The member then hangs up without sending data. If such connections
+        // counted, that peer could use up the member's connection slots.
         match tls.fill_buf().await {
             Ok([_, ..]) => {}
             Ok([]) | Err(_) => return Err(Refused::new("connection", "it hung up after the handshake")),
@@ -264,7 +264,8 @@ impl Handshaker {
             .admit(member)
             .map_err(|why| Refused::new("connections", why))?;
         let distrust = match (&certificate, &self.followed) {
-            // A token is only for enrolment, which is one short call.
+            // A caller with an enrolment token needs only one short call, so its connection is closed after a
+            // timeout.
             (Some(certificate), Some(followed)) if followed.trust.is_token(certificate) => {
                 sleep(self.handshake_timeout).boxed()
             }

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 /// File descriptors that are reserved for everything except incoming connections.
 const RESERVED: usize = 2048;
-/// The limit is not raised beyond this.
+/// The process's limit of open files is not raised beyond this value.
 const ENOUGH: u64 = 1 << 20;
 
 /// A server's limits on handshakes and connections.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IncomingLimits {
-    /// Most concurrent handshakes. Beyond that, the busiest source's oldest handshake is dropped.
+    /// Most concurrent TLS handshakes. Beyond that, the address with the most handshakes loses its oldest
+    /// one.
     pub handshakes: usize,
     /// Most concurrent handshakes from one IPv4 address or IPv6 /64. Beyond that, its oldest handshake is
     /// dropped.
@@ -38,8 +39,8 @@ impl Default for IncomingLimits {
     }
 }
 
-/// Raises this process's limit of open files as far as it may, and returns the limit. `None` if the system
-/// does not tell it.
+/// Raises this process's limit of open files as far as permitted, and returns the new limit. Returns `None`
+/// if the limit cannot be read.
 pub fn raise_open_file_limit() -> Option<usize> {
     let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).ok()?;
     let wanted = hard.min(ENOUGH).max(soft);
@@ -48,8 +49,8 @@ pub fn raise_open_file_limit() -> Option<usize> {
 }
 
 impl IncomingLimits {
-    /// Lowers these limits if a process that may open only `files` descriptors could run out of them. Logs a
-    /// warning if it does.
+    /// Lowers these limits if they would need more than the process's `files` file descriptors, and logs a
+    /// warning in that case.
     pub fn within_open_files(mut self, files: usize) -> Self {
         let needed = self
             .handshakes

@@ -26,7 +26,8 @@ use tonic::service::Routes;
 
 /// Largest request header list, in bytes. It stays in memory while a call waits. Normal calls need about 200.
 const MAX_HEAD: u32 = 4 << 10;
-/// Bytes that a collector or a reader may send on a stream before they are read.
+/// The HTTP/2 stream window for callers other than peers: the bytes that they may send before the server
+/// reads any.
 const SMALL_WINDOW: u32 = 512 << 10;
 
 /// Wraps a `Ledger` implementation as a server, with messages limited to [`MAX_MESSAGE_BYTES`].
@@ -44,10 +45,10 @@ pub fn peering_server<S: Peering>(service: S) -> PeeringServer<S> {
 }
 
 /// Serves calls, each within its caller's quota, until `stop` completes. Then closes the port and gives
-/// running calls `grace` to finish. Endless streams, such as followed events, are cut off.
+/// running calls `grace` to finish. Endless streams, such as event subscriptions, are cut off.
 ///
 /// Each actor's connections have their own threads, so that one actor's load cannot delay the other actors'
-/// calls. A peer that answered late would be considered absent.
+/// calls. If this peer answered late, the other peers would consider it absent.
 ///
 /// # Errors
 /// Threads cannot be started. Accepting itself never fails.
@@ -79,11 +80,12 @@ pub async fn serve(
     Ok(())
 }
 
-/// Serves one actor's connections on threads of their own. Dropping it closes them.
+/// Serves one actor's connections on dedicated threads. Dropping this value closes the connections.
 struct ActorServer {
     threads: Threads,
     routes: Routes,
-    /// Each open connection has a receiver.
+    /// Tells the connections to shut down. Each open connection holds a receiver, so the channel closes when
+    /// the last connection ends.
     stopping: watch::Sender<bool>,
 }
 
@@ -132,10 +134,11 @@ async fn serve_connection(
     };
     let handshake = h2::server::Builder::new()
         .initial_window_size(window)
-        // Calls that wait must not take the window of those that are served. The caller's quota bounds what
-        // they hold.
+        // Make the connection's window cover all streams, so that waiting calls cannot block the calls being
+        // served. The caller's quota bounds the memory of waiting calls.
         .initial_connection_window_size(window * MAX_STREAMS)
-        // By default this grows with the window. It bounds how many tiny frames `h2` queues at once.
+        // This budget bounds how many tiny frames `h2` queues at once. By default it would grow with the
+        // window.
         .data_frame_budget(SMALL_WINDOW as usize)
         .max_concurrent_streams(MAX_STREAMS)
         .max_header_list_size(MAX_HEAD)
@@ -159,9 +162,10 @@ async fn serve_connection(
     }
 }
 
-/// Starts every call that has arrived. Ready when the connection has ended.
+/// Starts every call that has arrived. Returns `Ready` when the connection has ended.
 ///
-/// It must not yield while calls wait. Their frames would stay in `h2`, where they count against nothing.
+/// This must not yield while calls wait to be accepted. Their frames would stay in `h2`'s buffers, which no
+/// quota limits.
 fn poll_calls(
     connection: &mut h2::server::Connection<impl AsyncRead + AsyncWrite + Unpin, Bytes>,
     cx: &mut Context<'_>,

@@ -30,11 +30,11 @@ const CONNECTION_WINDOW: u32 = 2 * LARGE_WINDOW;
 /// The error message for a call whose runtime has shut down.
 const STOPPING: &str = "this process is stopping";
 
-/// Connects at once. The channel connects again by itself when the connection is lost.
+/// Opens a channel and connects immediately. The channel reconnects by itself when the connection is lost.
 ///
 /// # Errors
-/// [`ClientError::Unreachable`] with the reason, TLS refusals included. With TLS 1.3 a peer's refusal of the
-/// *caller's* certificate shows at the first call.
+/// [`ClientError::Unreachable`] with the reason, which may be a failed TLS handshake. If the peer refuses the
+/// *caller's* certificate, TLS 1.3 reveals that only at the first call.
 pub async fn connect(target: &Target) -> Result<Channel, ClientError> {
     let channel = connect_lazy(target);
     let connected = channel.0.connection().await;
@@ -55,8 +55,8 @@ pub fn connect_lazy(target: &Target) -> Channel {
     }))
 }
 
-/// A gRPC channel to one peer. Clones share one connection. A call that is dropped leaves nothing behind,
-/// whatever the peer does.
+/// A gRPC channel to one peer. Clones share one connection. Dropping a call frees its memory, even if the
+/// peer misbehaves.
 #[derive(Clone)]
 pub struct Channel(Arc<Dialer>);
 
@@ -92,8 +92,9 @@ struct Dialer {
 }
 
 impl Dialer {
-    /// Returns the working connection or the attempt in progress, or else starts a new attempt. An attempt
-    /// continues after its callers time out, because on a slow line it can take longer than they wait.
+    /// Returns the working connection or the connection attempt in progress, or else starts a new attempt. An
+    /// attempt continues after its callers time out, because on a slow network it can take longer than their
+    /// timeout.
     fn connection(&self) -> Attempt {
         let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
         let is_of_use = |attempt: &&Attempt| match (*attempt).clone().now_or_never() {
@@ -200,18 +201,19 @@ impl Connection {
     }
 }
 
-/// The sending half of a call. Dropping it discards what is unsent: a peer may answer early, and never read
-/// the rest.
+/// The sending half of a call. Dropping it discards unsent data, because a peer may answer early and never
+/// read the rest of the request.
 struct RequestStream {
     stream: SendStream<Bytes>,
-    /// The call's permit, which queued bytes share. It is never `None`, because nothing closes the semaphore.
+    /// The call's permit. Each chunk queued in `h2` holds a clone. It is never `None`, because nothing closes
+    /// the semaphore.
     place: Arc<Option<OwnedSemaphorePermit>>,
 }
 
 impl Drop for RequestStream {
     fn drop(&mut self) {
-        // `h2` cancels a dropped stream by itself, unless the response has ended and the whole request is
-        // queued.
+        // Other owners of the permit are chunks still queued in `h2`, so reset the stream to discard them.
+        // `h2` would not do so by itself if the response has ended and the whole request is queued.
         if Arc::strong_count(&self.place) > 1 {
             self.stream.send_reset(Reason::CANCEL);
         }

@@ -29,8 +29,8 @@ use tonic::Status;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a peer may stay silent after a ping before its connection is closed.
 const FROZEN: Duration = Duration::from_secs(5);
-/// Replaces [`FROZEN`] on connections for large messages. On a slow line the ping waits behind those
-/// messages.
+/// Replaces [`FROZEN`] on connections for large messages, where a ping may wait behind those messages on a
+/// slow network.
 const FROZEN_OR_BUSY: Duration = Duration::from_secs(60);
 
 /// A peer's address with the TLS configuration for connecting to it. Clones share the record of the last
@@ -45,7 +45,7 @@ pub struct Target {
     trust: Option<Arc<dyn Trust>>,
     diagnosis: Diagnosis,
     received: Arc<AtomicU64>,
-    /// See [`Target::share_line`].
+    /// Its weak count is the number of calls that wait for a large response. See [`Target::share_line`].
     sharers: Arc<()>,
     /// A connection that is silent for this long is closed.
     silence: Duration,
@@ -94,7 +94,8 @@ impl Target {
         self
     }
 
-    /// Closes connections soon after the peer's certificate has lost its trust, as when it is revoked.
+    /// Makes connections close soon after `trust` stops trusting the peer's certificate, for example after a
+    /// revocation.
     pub fn following(mut self, trust: Arc<dyn Trust>) -> Self {
         self.trust = Some(trust);
         self
@@ -143,7 +144,7 @@ impl Target {
         }
     }
 
-    /// Returns whether the peer's certificate was refused in the last handshake.
+    /// Returns whether this side rejected the peer's certificate in the last handshake.
     pub fn is_untrusted(&self) -> bool {
         self.diagnosis.is_untrusted()
     }
@@ -219,7 +220,8 @@ impl Target {
                 if tls_kind(&error) == "certificate" {
                     self.diagnosis.set_untrusted();
                 }
-                // This side has not shown its certificate yet, and anybody can send such an alert.
+                // We have not sent our certificate yet, so an alert that refuses it cannot be genuine.
+                // Anybody could have sent the alert.
                 match certificate_refusal(&error) {
                     Some(_) => "it ended TLS without showing who it is: check that the port is a peer's".to_owned(),
                     None => tls_reason(&error),
@@ -235,8 +237,8 @@ impl Target {
 
     async fn handshake(&self) -> Result<WatchedStream, String> {
         let (tls, certificate) = self.connect_tls().await?;
-        // Otherwise the system would keep unsent bytes after the connection is closed, for as long as the
-        // peer does not read them.
+        // Reset the connection when it is closed. Otherwise the kernel would keep unsent bytes for as long as
+        // the peer does not read them.
         let reset_on_close = tls.get_ref().0.set_zero_linger();
         reset_on_close.map_err(|error| tcp_reason(&error))?;
         let distrust = match (certificate, &self.trust) {
@@ -260,8 +262,8 @@ impl Target {
         if certificate.member() == expected || self.is_successor(certificate.member(), expected) {
             return Ok(());
         }
-        // It may be a replacement peer that is not known yet. Marking it untrusted makes the client fetch
-        // configuration changes.
+        // A certificate of the expected actor may belong to a replacement peer that this client does not know
+        // yet. Marking the peer untrusted makes the client fetch configuration changes.
         if certificate.member().actor == expected.actor {
             self.diagnosis.set_untrusted();
         }

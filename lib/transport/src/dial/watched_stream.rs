@@ -36,12 +36,12 @@ impl Diagnosis {
         self.findings().why = Some(why);
     }
 
-    /// Records that the peer's certificate was refused.
+    /// Records that this side rejected the peer's certificate.
     pub(crate) fn set_untrusted(&self) {
         self.findings().untrusted = true;
     }
 
-    /// Returns whether the peer's certificate was refused in the last handshake.
+    /// Returns whether this side rejected the peer's certificate in the last handshake.
     pub(crate) fn is_untrusted(&self) -> bool {
         self.findings().untrusted
     }
@@ -60,8 +60,8 @@ impl Diagnosis {
         self.findings().refusal
     }
 
-    /// Notes a successful handshake. A refusal stays until data arrives, because TLS 1.3 sends refusals after
-    /// the handshake.
+    /// Records a successful handshake. If the peer refused our certificate earlier, that record is kept until
+    /// data arrives, because TLS 1.3 sends such a refusal only after the handshake.
     pub(crate) fn clear(&self) {
         let mut findings = self.findings();
         *findings = Findings {
@@ -85,7 +85,7 @@ pub(crate) struct WatchedStream {
     read_timeout: ReadTimeout,
     write_timeout: WriteTimeout,
     rules: FrameRules,
-    /// Ends when the peer is no longer trusted.
+    /// Completes when the peer's certificate is no longer trusted.
     distrust: BoxFuture<'static, ()>,
     lost_trust: bool,
     /// Whether data has arrived, which shows that the peer accepts this side's certificate.

@@ -1,5 +1,5 @@
-//! Protobuf with a bound on the number of fields. An empty element of a list takes two bytes on the wire and
-//! up to some hundred in memory, so a limit on a message's length does not bound what decoding it costs.
+//! A Protobuf codec that bounds the number of fields in a message. Bounding the length is not enough: an
+//! empty list element takes two bytes on the wire, but up to several hundred in memory.
 
 use crate::grpc::quota::make_room;
 use bytes::{Buf, Bytes};
@@ -9,9 +9,10 @@ use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder};
 use tonic_prost::ProstEncoder;
 
-/// Most reads of one message. A field takes two or three: its tag, its length and its content.
+/// Most buffer reads that decoding one message may take. Each field takes two or three: for its tag, its
+/// length and its content.
 const MAX_READS: usize = 1 << 21;
-/// Estimated memory that one read adds to the decoded message, apart from its content, in bytes.
+/// Estimated bytes that each buffer read adds to the decoded message in memory, besides the bytes read.
 const BYTES_PER_READ: usize = 64;
 /// Bytes that are not a valid Protobuf tag.
 const NO_TAG: [u8; 16] = [0xff; 16];
@@ -49,8 +50,8 @@ impl<T, U: Message + Default> Decoder for BoundedCodec<T, U> {
     }
 }
 
-/// Decodes a message, and counts its estimated memory against the current caller's quota. The message may
-/// have to wait for its handler.
+/// Decodes a message, and counts its estimated memory against the current caller's quota, because the message
+/// stays in memory while it waits for its handler.
 fn decode<U: Message + Default>(bytes: impl Buf) -> Result<U, Status> {
     let length = bytes.remaining();
     let mut counted = Counted { bytes, reads: 0 };

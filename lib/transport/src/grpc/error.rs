@@ -4,7 +4,7 @@ use crate::wire::refusal::Reason;
 use std::io;
 use std::time::Duration;
 
-/// Longest pause that a peer can ask for. An honest one asks for no more.
+/// The cap on a retry delay that a peer asks for. An honest peer never asks for more.
 const LONGEST_RETRY: Duration = Duration::from_secs(10);
 
 /// Why a call to a peer failed. It can be cloned, so that one failure can be passed to many waiters.
@@ -29,16 +29,16 @@ pub enum ClientError {
     /// None of several peers answered.
     #[error("none of {tried} peers answered: {attempts}")]
     NoPeer {
-        /// How many were tried.
+        /// The number of peers that were tried.
         tried: usize,
         /// The last failure of each peer.
         attempts: String,
     },
-    /// No peer answered, and most refuse the caller's certificate for the same reason. An earlier attempt may
-    /// have been accepted.
+    /// No peer answered, and most peers refuse the caller's certificate for the same reason. An earlier
+    /// attempt of the call may still have succeeded.
     #[error("the peers of {actors} refuse this certificate: {why}")]
     CertificateRefused {
-        /// Their actors, separated by commas.
+        /// The actors of the refusing peers, separated by commas.
         actors: String,
         /// The reason that the peers give, with advice.
         why: &'static str,
@@ -63,9 +63,9 @@ pub enum ClientError {
         reason: Reason,
         /// The peer's message.
         message: String,
-        /// When to send the same bytes again, if that helps.
+        /// The delay after which to resend the envelope, or `None` if the peer suggests none.
         retry_after: Option<Duration>,
-        /// For `SEQUENCE_GAP`: the number that the peer expects, else 0.
+        /// For `SEQUENCE_GAP`, the batch number that the peer expects next. Otherwise 0.
         expected_sequence: u64,
     },
     /// The caller is not authenticated, or its role is not allowed to make this call.
@@ -154,7 +154,7 @@ impl ClientError {
     }
 }
 
-/// Returns one sentence of advice for a reason of refusal.
+/// Returns one sentence of advice on what to do about a refusal with this reason.
 pub fn refusal_remedy(reason: Reason) -> &'static str {
     match reason {
         Reason::Unspecified => "see the peer's log",

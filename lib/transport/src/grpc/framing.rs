@@ -40,8 +40,8 @@ impl Framing {
         }
     }
 
-    /// Consumes the next piece of the body. Returns the length of the longest message that begins in it, or
-    /// 0.
+    /// Consumes the next chunk of the body. Returns the length of the longest message that begins in the
+    /// chunk, or 0 if none begins.
     ///
     /// # Errors
     /// A unary body has a second message. tonic would decode and drop further messages without limit.

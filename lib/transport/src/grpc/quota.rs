@@ -1,7 +1,8 @@
 //! Quotas on a server's calls, streams, threads and buffer memory.
 //!
-//! Each call counts against its member's quota and its group's. So no member can starve the others, and
-//! neither can an actor that issues itself more certificates.
+//! Each call counts against two quotas: that of the calling member, and that of the member's [`Group`] (its
+//! actor's peers, collectors or readers). So no member can starve the others, and neither can an actor that
+//! issues itself more certificates.
 
 use crate::grpc::status::{refusal, refusal_status};
 use crate::wire::Refusal;
@@ -12,7 +13,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 use tonic::Status;
 
-/// The class of a caller. Each class has separate quotas, so that one cannot lock out another.
+/// The class of a caller. Each class has separate quotas, so that, for example, an actor's readers cannot
+/// lock out its collectors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Kind {
     /// A peer.
@@ -51,15 +53,14 @@ impl Group {
 const FREE_KIB: usize = 16;
 /// Buffer memory is counted in steps of this many KiB.
 const STEP_KIB: usize = 16;
-/// A group's quota of buffer memory, in MiB.
+/// The buffer memory that one [`Group`] may use, in MiB.
 const GROUP_BUFFERS_MIB: usize = 256;
 /// How long a caller should wait when its buffers are full, in milliseconds.
 const RETRY_MS: u64 = 200;
-/// The limit on open calls is this multiple of the limit on served calls. An open call waits until it can be
-/// served.
+/// A caller may have this many open calls for each call that may be served at once. The excess calls wait.
 const OPEN_PER_SERVED: usize = 16;
 
-/// The resources that one member, or one group, may use at once.
+/// The resources that one member, or one [`Group`], may use at once.
 #[derive(Debug)]
 pub(crate) struct Quota {
     /// Unary calls, whether waiting or being served.
@@ -86,7 +87,7 @@ impl Quota {
     }
 
     pub(crate) fn of_member() -> Arc<Self> {
-        // The longest message fits beside a few others.
+        // 80 MiB of buffers hold one message of the maximum size and a few smaller ones.
         Self::new(16, 64, 2, 80)
     }
 
@@ -100,7 +101,8 @@ impl Quota {
     }
 }
 
-/// The two quotas that a connection's calls count against: the member's and the group's.
+/// The two quotas that a connection's calls count against: that of the calling member, and that of its
+/// [`Group`].
 #[derive(Debug, Clone)]
 pub(crate) struct CallerQuotas {
     member: Arc<Quota>,
@@ -118,8 +120,8 @@ impl CallerQuotas {
         Self { member, group }
     }
 
-    /// Waits for one permit from both quotas. The member's is taken first, so a greedy member mostly delays
-    /// itself.
+    /// Waits for one permit from each of the two quotas. The member's permit is taken first, so a greedy
+    /// member mostly delays itself and not the rest of its [`Group`].
     async fn take(&self, of: Resource) -> Permits {
         let (member, group) = (of(&self.member).clone(), of(&self.group).clone());
         // The semaphores are never closed, so acquiring cannot fail.
@@ -174,7 +176,7 @@ impl CallerQuotas {
 pub(crate) struct BufferReservation {
     share: CallerQuotas,
     kib: usize,
-    /// For each growth: the size before it in KiB, and the permits taken.
+    /// One entry for each time that the reservation grew: its previous size in KiB, and the permits taken.
     steps: Vec<(usize, Permits)>,
 }
 
@@ -187,8 +189,8 @@ impl BufferReservation {
     /// Grows the reservation to cover `bytes`, if it is smaller.
     ///
     /// # Errors
-    /// `BUSY` if the quota is exhausted. Waiting instead would fill the connection's window, and block the
-    /// calls that free memory.
+    /// `BUSY` if the quota is exhausted. Waiting for memory instead would fill the connection's flow-control
+    /// window, and so block the calls that would free memory.
     pub(crate) fn grow_to(&mut self, bytes: usize) -> Result<(), Status> {
         let kib = Self::counted_kib(bytes);
         if kib <= self.kib {
@@ -203,7 +205,7 @@ impl BufferReservation {
         Ok(())
     }
 
-    /// Releases the steps of the reservation that `bytes` does not need.
+    /// Shrinks the reservation by undoing its latest increases, as long as it still covers `bytes`.
     pub(crate) fn shrink_to(&mut self, bytes: usize) {
         let kib = Self::counted_kib(bytes);
         while let Some((before, _)) = self.steps.pop_if(|(before, _)| *before >= kib) {
@@ -226,7 +228,7 @@ pub(crate) struct CallSlot(Arc<Held>);
 struct Held {
     share: CallerQuotas,
     _taken: Permits,
-    /// The permits to be served, set when a unary call gets its turn.
+    /// The permits from `Quota::calls`. They are set when a unary call stops waiting and is served.
     turn: OnceLock<Permits>,
     /// The reservation for the call's longest message.
     buffer: Mutex<BufferReservation>,
@@ -265,13 +267,13 @@ impl CallSlot {
         self.buffer().grow_to(bytes)
     }
 
-    /// Returns whether the caller's group uses more than half of its buffer memory.
+    /// Returns whether the caller's [`Group`] uses more than half of its quota of buffer memory.
     pub(crate) fn are_buffers_scarce(&self) -> bool {
         self.0.share.group.buffers.available_permits() < (GROUP_BUFFERS_MIB << 10) / 2
     }
 
-    /// Returns the slot of the call that the current task serves, if any. Work that outlives its caller must
-    /// hold the slot, or cancelled calls could pile up.
+    /// Returns the slot of the call that the current task serves, if any. Work that continues after the call
+    /// is cancelled must hold the slot, or a caller could pile up work by cancelling calls.
     fn current() -> Option<Self> {
         CURRENT_CALL.try_with(Clone::clone).ok().flatten()
     }
@@ -345,8 +347,8 @@ pub fn spawn_for_call(work: impl Future<Output = ()> + Send + 'static) -> JoinHa
     tokio::spawn(CURRENT_CALL.scope(CallSlot::current(), work))
 }
 
-/// Runs `work` so that it does not count against the caller. Use it where a third peer's answers decide what
-/// the work costs.
+/// Runs `work` without counting it against the current caller's quota. Use it if the cost of `work` depends
+/// on another peer's answers, which the caller does not control.
 pub fn outside_call<F: Future>(work: F) -> impl Future<Output = F::Output> {
     CURRENT_CALL.scope(None, work)
 }

@@ -12,9 +12,9 @@ use tonic::{Code, Status};
 
 /// Trailer that carries a [`wire::Refusal`].
 const REFUSAL_KEY: &str = "e2l-refusal-bin";
-/// Trailers have a size limit of their own: longer messages are cut.
+/// Longer status messages are truncated, because HTTP/2 trailers have their own size limit.
 const MAX_MESSAGE_CHARS: usize = 1000;
-/// The retry delay for a `RESOURCE_EXHAUSTED` status that names none.
+/// The retry delay for a `RESOURCE_EXHAUSTED` status that specifies no delay.
 const BUSY_RETRY: Duration = Duration::from_millis(200);
 
 /// Creates a refusal with no retry delay and no expected sequence number.
@@ -27,8 +27,8 @@ pub fn refusal(reason: Reason, message: impl Into<String>) -> wire::Refusal {
     }
 }
 
-/// Cuts a refusal's message to 1000 characters. Do that with every refusal that arrives: its message is
-/// copied and logged.
+/// Truncates a refusal's message to 1000 characters. Apply it to every refusal received, because the message
+/// is later copied and logged.
 pub fn shortened(mut refusal: wire::Refusal) -> wire::Refusal {
     refusal.message = refusal.message.chars().take(MAX_MESSAGE_CHARS).collect();
     refusal
@@ -88,7 +88,7 @@ pub(crate) fn status_error(address: &str, status: &Status, last_failure: Option<
         return ClientError::refused(&refusal);
     }
     let address = address.to_owned();
-    // Only a status made on this side, from a broken connection, has a source.
+    // A status has an error source only if it was created locally, from a broken connection.
     if status.code() == Code::Unavailable || status.source().is_some() {
         let why = last_failure.unwrap_or_else(|| transport_reason(status));
         return ClientError::Unreachable { address, why };

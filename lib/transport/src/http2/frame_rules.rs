@@ -1,8 +1,9 @@
-//! Refuses frames that `h2` would accept, and that would cost far more memory or time than they have bytes.
+//! Rejects HTTP/2 frames that `h2` would accept, but that would cost memory or time out of all proportion to
+//! their size.
 //!
 //! Both sides must turn HPACK's dynamic table off, as our settings demand (RFC 7541, 4.2). An entry of that
-//! table keeps the whole buffer that it was read into, and one byte on the wire can stand for a long header.
-//! `h2` does not check that the other side turns it off.
+//! table keeps alive the whole buffer that the entry was read into, and one byte on the wire can stand for a
+//! long header. `h2` does not check that the other side turns the table off.
 //!
 //! A server must not send informational (1xx) responses either. gRPC never uses them, and `h2` would queue
 //! them without limit.
@@ -14,7 +15,8 @@ use super::frames::{
 use std::io;
 use tokio::io::ReadBuf;
 
-/// Most bytes before the other side acknowledges the settings. Until then a caller's window is 64 KiB.
+/// Most bytes that the other side may send before it acknowledges our HTTP/2 settings. Until then a client's
+/// flow-control window is only 64 KiB.
 const MAX_EARLY: usize = 256 << 10;
 /// HPACK's instruction to set the size of the table to 0.
 const SIZE_ZERO: u8 = 0x20;
@@ -35,9 +37,9 @@ pub(crate) struct FrameRules {
 /// The other side's progress in turning HPACK's dynamic table off.
 #[derive(Debug, PartialEq, Eq)]
 enum Table {
-    /// Bytes received before the SETTINGS acknowledgement.
+    /// Our settings are not acknowledged yet. Holds the number of bytes received so far.
     Early(usize),
-    /// The next headers must turn the table off.
+    /// Our settings are acknowledged, so the next HEADERS frame must turn the table off.
     Acknowledged,
     Off,
 }

@@ -2,10 +2,10 @@
 
 /// Length of the client's connection preface, in bytes.
 const PREFACE: usize = 24;
-/// Length of a frame's head, bytes.
+/// Length of a frame header, in bytes.
 pub(super) const HEAD: usize = 9;
-/// Bytes of a frame's payload that are looked at: a padding length, a priority, and the first byte of the
-/// headers.
+/// How many leading bytes of a frame's payload are inspected: enough for the pad length, the priority fields,
+/// and the first byte of the header block.
 const SHOWN: usize = 7;
 
 pub(super) const HEADERS: u8 = 0x1;
@@ -49,7 +49,7 @@ impl<'a> Frame<'a> {
     }
 }
 
-/// A stream's number has 31 bits. This drops the highest bit, which is a flag or reserved.
+/// Decodes a 31-bit stream id. Drops the highest bit, which is a flag or reserved.
 pub(super) fn stream_id(bytes: [u8; 4]) -> u32 {
     u32::from_be_bytes(bytes) << 1 >> 1
 }
@@ -73,7 +73,7 @@ impl Frames {
         }
     }
 
-    /// Reads the next bytes, and shows each frame that begins in them to `check`.
+    /// Consumes the connection's next bytes, and calls `check` for each frame that begins in them.
     ///
     /// # Errors
     /// The first error of `check`.

@@ -15,16 +15,16 @@ use tokio::runtime::Handle;
 use tokio::task::coop;
 use tonic::Status;
 
-/// Frames are joined until a piece has so many bytes.
+/// Small frames are joined into chunks of up to this many bytes.
 const PIECE: usize = 16 << 10;
 /// tonic 0.14 panics if the value of this header is not Base64. No part of event2ledger uses it.
 const STATUS_DETAILS: &str = "grpc-status-details-bin";
 
-/// A body that arrives on a stream.
+/// A request or response body that arrives on an HTTP/2 stream.
 ///
-/// A frame in `h2`'s queue keeps the whole buffer that it was read into, which can be hundreds of times its
-/// size. So a task copies each frame as soon as it arrives. The sender gets its window back only when the
-/// copy has been read.
+/// A frame in `h2`'s queue keeps alive the whole buffer that it was read into, which can be hundreds of times
+/// the frame's size. So a task copies each frame as soon as it arrives. The sender's flow-control window is
+/// replenished only when the copy has been read.
 #[derive(Debug)]
 pub(crate) struct Inbound {
     queue: Arc<Mutex<Queue>>,
@@ -34,14 +34,14 @@ pub(crate) struct Inbound {
 /// The data that has arrived but has not been read.
 #[derive(Debug)]
 struct Queue {
-    /// `None` after a failure. `h2` then discards what still comes.
+    /// `None` after a failure, which makes `h2` discard further data.
     stream: Option<RecvStream>,
     pieces: VecDeque<Vec<u8>>,
     /// Length of all pieces.
     bytes: usize,
     /// The quota that the pieces count against, if any.
     room: Option<BufferReservation>,
-    /// Trailers or an error. It follows the pieces.
+    /// The trailers or the error with which the body ended. The reader gets this after all `pieces`.
     last: Option<Result<HeaderMap, Status>>,
     has_ended: bool,
     reader: Option<Waker>,
@@ -78,7 +78,7 @@ fn lock(queue: &Mutex<Queue>) -> MutexGuard<'_, Queue> {
 }
 
 impl Queue {
-    /// Copies all that has arrived, and wakes the reader. Ready at the end of the body.
+    /// Copies all data that has arrived, and wakes the reader. Returns `Ready` at the end of the body.
     fn poll_fill(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         let end = self.poll_copy(cx).map(|end| {
             if end.is_err() {
@@ -145,8 +145,8 @@ impl Body for Inbound {
     type Error = Status;
 
     fn poll_frame(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        // Another thread can refill the queue without end. The reader must yield all the same, or its thread
-        // runs nothing else.
+        // If another thread keeps refilling the queue, the reader never has to wait. Charge Tokio's
+        // cooperative budget, so that the reader still yields to other tasks.
         let budget = ready!(coop::poll_proceed(cx));
         let mut queue = lock(&self.queue);
         if let Some(piece) = queue.pop() {

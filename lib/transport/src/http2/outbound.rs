@@ -12,9 +12,10 @@ use std::task::Poll;
 use tokio::sync::Semaphore;
 use tonic::body::Body;
 
-/// Bytes of short messages that a stream may have queued. A longer message is queued alone.
+/// The most bytes that one stream may have in `h2`'s send queue. A longer message is queued only when the
+/// queue is empty.
 const QUEUED: usize = 32 << 10;
-/// Bytes that `h2` needs to queue a piece, besides the piece itself.
+/// The memory that `h2` needs for each queued chunk besides the chunk's data, in bytes.
 const OVERHEAD: usize = 512;
 
 /// Bytes in `h2`'s send queue, with the permits that they hold. `h2` drops both once the bytes are written or
@@ -30,8 +31,9 @@ impl<P> AsRef<[u8]> for Queued<P> {
     }
 }
 
-/// Prepares headers or trailers that may carry a status. Cuts the status's message, because an error can
-/// quote megabytes of its request. The status holds `place` until it has left `h2`'s queue.
+/// Prepares headers or trailers that may carry a gRPC status. Truncates the status message, because an error
+/// can quote megabytes of its request. Attaches `place`, the call's slot in its quota, to the status, so that
+/// the slot stays occupied until the status has left `h2`'s queue.
 pub(crate) fn bound_status<P: Send + 'static>(headers: &mut HeaderMap, place: P) {
     shorten_message(headers);
     let Some(code) = headers.get_mut("grpc-status") else {
@@ -44,15 +46,16 @@ pub(crate) fn bound_status<P: Send + 'static>(headers: &mut HeaderMap, place: P)
     // The bytes come from a header, so they are valid.
     if let Ok(same) = HeaderValue::from_maybe_shared(Bytes::from_owner(queued)) {
         *code = same;
-        // Otherwise HPACK's table would keep the value, and the place with it.
+        // Otherwise HPACK's table would keep the header value, and the attached `place` would not be
+        // released.
         code.set_sensitive(true);
     }
 }
 
-/// Sends a body as fast as the other side takes it, until the body ends or the stream is reset.
+/// Sends a body as fast as the other side reads it, until the body ends or the stream is reset.
 ///
-/// The next message is made only when there is room for it. Queued bytes keep a clone of `place`, so a call
-/// counts against its limit for as long as any of them is in memory.
+/// The next message is produced only when the send queue has room. Each queued chunk holds a clone of
+/// `place`, the call's slot, so the call counts against its limit while any of its bytes are in memory.
 pub(crate) async fn send_body<P: Clone + Send + 'static>(
     body: Body,
     stream: &mut SendStream<Bytes>,
@@ -100,8 +103,8 @@ async fn send_all<P: Clone + Send + 'static>(
     }
 }
 
-/// Waits until the stream can send. `h2` keeps what was queued on a stream that is not open yet, even after a
-/// reset.
+/// Waits until the stream has flow-control capacity. Large data must not be queued earlier: if the stream is
+/// not open yet, `h2` keeps the data even after a reset.
 async fn wait_for_window(stream: &mut SendStream<Bytes>) -> Option<()> {
     stream.reserve_capacity(1);
     while stream.capacity() == 0 {

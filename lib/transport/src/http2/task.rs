@@ -20,8 +20,8 @@ impl<T: Send + 'static> Task<T> {
         }
     }
 
-    /// Runs `work` here until it has to wait, and the rest on `runtime`. Most short messages need no second
-    /// task that way.
+    /// Polls `work` once on the current thread, and spawns it on `runtime` only if it has not finished. That
+    /// saves a task for most short messages.
     pub(crate) fn begin(runtime: &Handle, work: impl Future<Output = T> + Send + 'static) -> Self {
         let mut work = Box::pin(work);
         match work.as_mut().now_or_never() {

@@ -51,7 +51,7 @@ fn io_reason(error: &io::Error) -> String {
     }
 }
 
-/// Why the other side refuses this side's certificate. `None` if the error says something else.
+/// Returns why the other side refused our certificate, or `None` if the error is not such a refusal.
 pub(crate) fn certificate_refusal(error: &io::Error) -> Option<&'static str> {
     match error.get_ref()?.downcast_ref()? {
         Error::AlertReceived(alert) => refusal_reason(*alert),
@@ -104,8 +104,8 @@ fn certificate_reason(why: &CertificateError) -> String {
             "its certificate is not valid yet: compare the clocks of both machines".to_owned()
         }
         CertificateError::Revoked => "its key is revoked: it needs a certificate with a new key".to_owned(),
-        // A bad signature: an authority of that name exists, with another key, as after a network was made
-        // anew.
+        // A bad signature means that an authority with the issuer's name exists, but has another key. That
+        // happens after a network was recreated.
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
             "no authority of this network issued its certificate: check that both sides are of the same network"
                 .to_owned()

@@ -1,4 +1,4 @@
-//! Detects that the certificate of an open connection's other side has lost its trust.
+//! Detects when the other side of an open connection has a certificate that is no longer trusted.
 
 use e2l_identity::Trust;
 use e2l_ledger::{Certificate, InForce};
@@ -7,7 +7,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-/// Interval at which a client polls its configuration, which sends no notifications.
+/// Interval at which a client checks for a new network configuration. It must poll, because [`Trust`] sends
+/// no notifications.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns whether a certificate is revoked, or no longer issued by one of its actor's authorities. Expiry is

@@ -1,9 +1,9 @@
-//! Finds the reports that a collector has dated by a clock that was ahead.
+//! Finds the reports that a collector dated too late, because its clock was ahead.
 //!
-//! A gap that ends in the future would make all pauses uncertain until then. A report counts as dated ahead
-//! only if two clocks say so: its block is dated earlier, and so is a later report of the same collector. The
-//! block alone is not enough, because a leader can backdate it. The later report alone is not enough, because
-//! its clock may be the wrong one.
+//! Such a report could end a gap in the future, which would make all pauses uncertain until then. We correct
+//! a report only if both its block and a later report of the same collector are dated before it. The block
+//! alone is not enough, because a leader can backdate blocks. The later report alone is not enough, because
+//! the clock may have been wrong only then.
 
 use e2l_ledger::event::Event;
 
@@ -16,7 +16,8 @@ pub enum Report {
     Gap(usize),
 }
 
-/// A report that is dated after its block. All times are nanoseconds since the Unix epoch.
+/// A report that is dated later than its block, so its collector's clock may have been ahead. All times are
+/// nanoseconds since the Unix epoch.
 #[derive(Debug, Clone)]
 struct Suspect {
     report: Report,
@@ -34,8 +35,8 @@ pub struct FastClock(Vec<Suspect>);
 impl FastClock {
     /// Adds the next event. `report` is set if the event is the collector's first report, or a gap.
     pub fn note(&mut self, event: &Event, report: Option<Report>, block_time_nano: i64) {
-        // A collector records these events after a clock step, and after each start. Readers may skip
-        // heartbeats, so those must not count.
+        // A collector records `clock` when its clock jumps, and `engine` after each start. Heartbeats must
+        // not serve as the later report, because readers may skip them.
         if let ("clock" | "engine", Some(last)) = (event.action.as_str(), self.0.last_mut()) {
             last.later_nano = last.later_nano.min(event.received_nano);
         }
@@ -48,7 +49,8 @@ impl FastClock {
         }));
     }
 
-    /// Returns the reports that were dated ahead, each with the latest time at which it can have been made.
+    /// Returns the reports that were dated by a fast clock, each with the latest time at which it can really
+    /// have been made.
     pub fn corrections(self) -> impl Iterator<Item = (Report, i64)> {
         let mut later_nano = i64::MAX;
         self.0.into_iter().rev().filter_map(move |suspect| {

@@ -4,8 +4,8 @@ use crate::interval::{Interval, merged};
 use e2l_ledger::event::report::GapKind;
 use std::collections::BTreeSet;
 
-/// Possibly overlapping intervals, sorted by start. Each end is raised to the running maximum, so that the
-/// ends can be searched too.
+/// Possibly overlapping intervals, sorted by start. Each end is replaced by the latest end so far, so that
+/// the ends ascend too and allow binary search.
 #[derive(Debug, Clone, Default)]
 struct Reach(Vec<Interval>);
 

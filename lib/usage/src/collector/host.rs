@@ -13,8 +13,8 @@ pub struct Capacity {
 }
 
 impl Capacity {
-    /// Builds the functions from host reports with ascending times. `clock` maps a time to the number of
-    /// counted nanoseconds before it.
+    /// Builds the CPU and memory functions from host reports with ascending times. `clock` maps a time to the
+    /// functions' time axis, which counts either all nanoseconds ([`elapsed`]) or only those within gaps.
     pub fn of(hosts: &[(i64, Host)], clock: impl Fn(i64) -> u64) -> Self {
         let steps = |amount: fn(&Host) -> u64| {
             StepFunction::of(hosts.iter().map(|(since, host)| (clock(*since), amount(host))))
@@ -26,7 +26,8 @@ impl Capacity {
     }
 }
 
-/// Maps a time to the nanoseconds since `i64::MIN`. This is the clock that counts all time.
+/// Maps a time to the nanoseconds since `i64::MIN`. This is the `clock` for [`Capacity::of`] that counts all
+/// time.
 pub fn elapsed(moment: i64) -> u64 {
     moment.abs_diff(i64::MIN)
 }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::OnceLock;
 
-/// The number of blocks of one level that form a block of the next level.
+/// How many blocks of steps at one [`Level`] form one block at the next level.
 const BRANCHES: usize = 16;
 
 /// An amount that changes in steps over time. Times are nanoseconds on a clock that begins at 0. No integral
@@ -12,8 +12,7 @@ const BRANCHES: usize = 16;
 pub struct StepFunction {
     /// The steps, sorted by time. The first step begins at 0.
     steps: Vec<Step>,
-    /// The steps grouped into ever larger blocks. They are built on first use, because only capped sums need
-    /// them.
+    /// The steps grouped into ever larger blocks, to speed up [`Self::capped_sum`]. Built on its first call.
     levels: OnceLock<Vec<Level>>,
 }
 
@@ -25,7 +24,7 @@ struct Step {
     before: u128,
 }
 
-/// The steps in blocks of one size. Each block is sorted by amount.
+/// All steps, cut into blocks of `size` consecutive steps. Each block is sorted by amount.
 #[derive(Debug, Clone)]
 struct Level {
     size: usize,
@@ -93,8 +92,8 @@ impl StepFunction {
         (place, self.steps.get(place).copied().unwrap_or_default())
     }
 
-    /// Returns the capped integral over the first `place` steps. Fewer than [`BRANCHES`] blocks of each level
-    /// cover these steps.
+    /// Integrates over the first `place` steps, counting an amount above `cap` as `cap`. It visits fewer than
+    /// [`BRANCHES`] blocks per level.
     fn capped_before(&self, place: usize, cap: u64) -> u128 {
         let (mut done, mut sum) = (0, 0);
         for level in self.levels.get_or_init(|| self.levels()).iter().rev() {

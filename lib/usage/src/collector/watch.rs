@@ -34,14 +34,15 @@ pub struct Watch {
     alive: BTreeMap<String, BTreeSet<i64>>,
     paused: BTreeMap<String, BTreeSet<i64>>,
     gaps: Vec<HostGap>,
-    /// The losses of the collector's spool, in ledger order.
+    /// Each time the collector lost its spool, in ledger order.
     losses: Vec<Loss>,
     fast_clock: FastClock,
-    /// Since when each container's run is unconfirmed, according to the last heartbeat or inventory.
+    /// The containers whose end the collector may have missed, each with the time when it was last known to
+    /// run. Taken from the last heartbeat or inventory.
     unconfirmed: BTreeMap<String, i64>,
     /// The time and the containers of the collector's first inventory.
     opening: Option<(i64, Vec<RunningContainer>)>,
-    /// The selector that last restricted which containers the collector records.
+    /// The most recently reported selector that restricts which containers the collector records.
     selector: Option<String>,
     /// Each reported host, keyed by the time from which it applies. The key's second part keeps the ledger
     /// order for equal times.
@@ -57,9 +58,9 @@ pub struct Watch {
 pub(crate) struct WatchIndex {
     hosts: Vec<(i64, Host)>,
     pub gaps: GapIndex,
-    /// The host's capacity, on the clock that counts all time.
+    /// The host's CPUs and memory, for sums over all time.
     pub always: Capacity,
-    /// The host's capacity, on the clock that runs only within gaps.
+    /// The host's CPUs and memory, for sums over only the time within gaps.
     pub in_gaps: Capacity,
 }
 
@@ -87,8 +88,8 @@ impl Watch {
         self.note_in_block(event, i64::MAX, wanted);
     }
 
-    /// Like [`note`](Self::note), but the report counts no further than `block_time_nano`, the time of its
-    /// block. That guards against a fast clock.
+    /// Like [`note`](Self::note), but caps the time of the collector's last report at `block_time_nano`, the
+    /// time of the event's block. That guards against a collector clock that is ahead.
     pub(crate) fn note_in_block(
         &mut self,
         event: &Event,
@@ -134,7 +135,8 @@ impl Watch {
         self.note_unconfirmed(inventory.unconfirmed, &wanted);
         let alive = inventory.containers.iter().map(|one| (&one.id, false));
         for (id, is_paused) in alive.chain(inventory.paused.iter().map(|id| (id, true))) {
-            // An inventory also lists unconfirmed runs, so that readers find them. That is no sign of life.
+            // An inventory also lists containers whose end the collector may have missed, so that readers
+            // find them. Such an entry does not show that the container is running.
             if wanted(id) && self.unconfirmed_since(id).is_none() {
                 let moments = if is_paused {
                     &mut self.paused
@@ -145,7 +147,7 @@ impl Watch {
                 self.size += 16;
             }
         }
-        // The parts of one inventory have the same time.
+        // An inventory can be split into several events, which all have the same time.
         let (opened_nano, opening) = self.opening.get_or_insert((time_nano, Vec::new()));
         if *opened_nano == time_nano {
             self.size += ENTRY_BYTES * inventory.containers.len() as u64;
@@ -188,7 +190,8 @@ impl Watch {
         self.index.take();
     }
 
-    /// Adds the next event if it reports the loss of the collector's spool. Returns whether it does.
+    /// Adds the next event if it reports that the collector has lost its spool. Returns whether the event was
+    /// added.
     pub(crate) fn note_loss(&mut self, event: &Event, place: LedgerPlace, block_time_nano: i64) -> bool {
         let Some(gap) = Gap::of(event) else { return false };
         let Some(loss) = Loss::of(&gap, event.time_nano, place, self.last) else {
@@ -200,8 +203,8 @@ impl Watch {
         true
     }
 
-    /// Returns since when a container's open run is unconfirmed, in nanoseconds since the Unix epoch; `None`
-    /// if it is confirmed.
+    /// If the collector may have missed the end of a container's run, returns when the container was last
+    /// known to run, in nanoseconds since the Unix epoch. Otherwise returns `None`.
     pub(crate) fn unconfirmed_since(&self, id: &str) -> Option<i64> {
         let since = self.unconfirmed.get(id);
         since
@@ -220,8 +223,8 @@ impl Watch {
         self.selector.as_deref()
     }
 
-    /// Moves the first report and the ends of gaps back, where the collector's clock was ahead. Call it after
-    /// the last event.
+    /// Corrects the times that the collector reported while its clock was ahead: the time of its first
+    /// report, and the ends of gaps. Call it after adding the last event.
     pub(crate) fn correct_fast_clock(&mut self) {
         self.index.take();
         for (report, latest) in std::mem::take(&mut self.fast_clock).corrections() {
@@ -258,8 +261,8 @@ impl Watch {
         self.index.get_or_init(|| WatchIndex::of(self))
     }
 
-    /// Returns the time of the collector's first report; `None` if it has never reported. It cannot know of
-    /// runs that ended earlier.
+    /// Returns the time of the collector's first report; `None` if it has never reported. The collector
+    /// cannot know of runs that ended before that time.
     pub fn first_report(&self) -> Option<i64> {
         self.first
     }
@@ -310,7 +313,7 @@ impl Watch {
         moments(self.paused.get(id), within)
     }
 
-    /// Returns the times of the inventories that list a container as having a process, ascending.
+    /// Returns the times of the inventories that list a container as running or paused, ascending.
     pub fn alive(&self, id: &str, within: RangeInclusive<i64>) -> impl Iterator<Item = i64> {
         moments(self.alive.get(id), within)
     }
@@ -322,8 +325,8 @@ fn moments(all: Option<&BTreeSet<i64>>, within: RangeInclusive<i64>) -> impl Ite
     all.map(|all| all.range(within)).into_iter().flatten().copied()
 }
 
-/// The loss of a collector's spool. The collector forgets which containers ran. It records the running ones
-/// again, but never the end of the others.
+/// The loss of a collector's spool, after which the collector no longer knows which containers were running.
+/// It records those that still run again, but never records the end of those that stopped meanwhile.
 #[derive(Debug, Clone, Copy)]
 pub struct Loss {
     /// The ledger position of the gap event that reports the loss.
@@ -336,8 +339,8 @@ impl Loss {
     /// Returns the loss that a gap event at `now_nano` reports; `None` for other kinds of gaps. `last_report`
     /// is the time of the collector's previous report.
     pub fn of(gap: &Gap, now_nano: i64, place: LedgerPlace, last_report: Option<i64>) -> Option<Self> {
-        // A spool restored from a backup dates the gap from the backup, but the ledger is complete up to the
-        // last report.
+        // If the spool was restored from a backup, the reported gap starts at the time of the backup. But the
+        // ledger is complete up to the collector's last report, so start no earlier than that.
         let time = Interval::new(gap.from.max(last_report).unwrap_or(now_nano), now_nano);
         (gap.kind() == GapKind::Reset).then_some(Self { place, time })
     }

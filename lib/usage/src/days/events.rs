@@ -1,4 +1,4 @@
-//! Compact storage for one day of a recording.
+//! Compact storage for one collector's events of one container on one day.
 
 use crate::collector::recorder::Recorder;
 use crate::recording::container::Container;
@@ -7,7 +7,8 @@ use e2l_ledger::attributes::{LABELS_FROM, REFUSED_AT, RESTART_COUNT};
 use e2l_ledger::event::labels::RELABEL_ACTION;
 use e2l_ledger::event::{Event, EventKind, Observation, is_probe};
 
-/// The attributes that are kept in a container's later events. All others repeat those of its first event.
+/// The attributes that can change, and so are stored for a container's later events too. All other attributes
+/// only repeat those of its first event.
 const CHANGING: [&str; 4] = ["name", "exitCode", REFUSED_AT, RESTART_COUNT];
 /// The actions that do not affect a container's runs.
 const IGNORED_ACTIONS: [&str; 2] = ["kill", "stop"];
@@ -27,14 +28,14 @@ pub struct DayEvents {
     is_described: bool,
     /// Whether the last event is a gap.
     is_after_gap: bool,
-    /// The series of probes at the end of `events`, if the last event is a probe.
+    /// The series of health check and `exec` events at the end of `events`, if there is one.
     probes: Option<Probes>,
-    /// How many probes were dropped.
+    /// How many health check and `exec` events were not stored.
     skipped: u64,
 }
 
-/// A series of consecutive probes (health checks and steps of an `exec`) whose times do not decrease. Only
-/// its first and last event are stored.
+/// A series of consecutive *probes* (events of health checks and `exec` commands) whose times do not
+/// decrease. Only the first and the last event of the series are stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorshSerialize, BorshDeserialize)]
 struct Probes {
     /// The offset in the encoded events at which the first probe ends.
@@ -85,7 +86,8 @@ impl DayEvents {
                 .attributes
                 .retain(|name, _| CHANGING.contains(&name.as_str()));
         }
-        // As in `Container::note`, probes do not describe the container.
+        // As in `Container::note`, health check and `exec` events do not supply the container's image and
+        // labels.
         self.is_described |= is_of_container && !is_probe && event.attributes.contains_key("image");
         // `die` says when the run ended: `kill` and `stop` add nothing to that.
         if before > 0 && !self.is_after_gap && IGNORED_ACTIONS.contains(&event.action.as_str()) {

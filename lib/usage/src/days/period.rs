@@ -11,8 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The containers found so far for a period, and the totals of those that were already added up.
 pub struct PeriodContainers {
-    /// The recordings by collector and id; `None` if only an index or an inventory names the container. They
-    /// are boxed because an inventory can name any number of invented ids.
+    /// Each container's events, by collector and id. `None` if so far only an index or an inventory has named
+    /// the container. The values are boxed to keep such entries small, because an inventory can name any
+    /// number of invented ids.
     containers: BTreeMap<(Recorder, String), Option<Box<Container>>>,
     /// Collectors that have recorded anything.
     pub recorders: BTreeSet<Recorder>,
@@ -20,9 +21,9 @@ pub struct PeriodContainers {
     pub sum: Usage,
     /// The first 64 bits of the id of each container in `sum`.
     folded: Vec<u64>,
-    /// How many of the containers in `sum` had several recordings.
+    /// How many of the containers in `sum` were recorded by several collectors.
     pub doubled: u64,
-    /// The collectors of which an inventory was read.
+    /// The collectors for which an inventory was read.
     pub inventoried: BTreeSet<Recorder>,
     /// Estimated memory of `containers`, in bytes.
     size: u64,
@@ -52,7 +53,8 @@ impl PeriodContainers {
             });
     }
 
-    /// Adds a container whose whole history must be read, and drops any events that the days had of it.
+    /// Marks a container as one whose whole history must be read. Drops any of its events that were collected
+    /// from daily logs.
     pub fn lacks_events(&mut self, recorder: Recorder, id: String) {
         self.containers.insert((recorder, id), None);
     }
@@ -95,8 +97,8 @@ impl PeriodContainers {
         self.size + self.sum.size() + size_of_val(self.folded.as_slice()) as u64
     }
 
-    /// Returns the 64-bit id prefixes of containers that are in one day's totals, although another day
-    /// mentions them too.
+    /// Finds the containers that were added to one day's totals, although another day mentions them too.
+    /// Returns the first 64 bits of their ids.
     pub fn spanning_days(&mut self) -> BTreeSet<u64> {
         self.folded.sort_unstable();
         let pairs = self.folded.windows(2);

@@ -19,7 +19,7 @@ pub struct DaySummary {
     pub heads: Vec<(String, LogHead)>,
     /// The collectors that have events on this day. Other fields refer to a collector by its index here.
     pub recorders: Vec<Recorder>,
-    /// The events of each recording, in the order of their first events.
+    /// The events of each pair of collector and container, in the order of their first events.
     pub recordings: Vec<DayEvents>,
     /// The containers that inventories and heartbeats list, as pairs of collector index and container id.
     pub present: BTreeSet<(u32, String)>,
@@ -32,7 +32,7 @@ pub struct DaySummary {
     #[borsh(skip)]
     numbers: HashMap<Recorder, usize>,
     /// Index of the last event's collector. It saves a lookup, because the next event is usually from the
-    /// same batch.
+    /// same batch, and so from the same collector.
     #[borsh(skip)]
     latest: usize,
 }
@@ -119,7 +119,7 @@ impl DaySummary {
 
     /// Returns the index of a collector in `recorders`, and adds the collector if it is new.
     fn place_of(&mut self, recorder: Recorder) -> usize {
-        // The lookup maps are not cached, so rebuild them after loading.
+        // The lookup maps are not serialised, so rebuild them after the summary is loaded from the cache.
         if self.numbers.is_empty() {
             self.numbers.extend(self.recorders.iter().cloned().zip(0..));
         }

@@ -1,7 +1,7 @@
 //! Adds up the containers of one day, so that a month needs little more memory than a few days.
 //!
-//! A container is added to the day's totals if its whole life lies within that day: later events cannot
-//! change it. All other containers keep their events, and are assembled from several days.
+//! If a container was created and removed within that day, later events cannot change its usage, so it is
+//! added to the day's totals. All other containers keep their events, and are assembled from several days.
 
 use super::events::DayEvents;
 use super::summary::DaySummary;
@@ -26,7 +26,7 @@ pub struct Grouping<'a> {
     pub by: &'a Key,
     /// The filter on containers; `None` selects all.
     pub of: Option<&'a Filter>,
-    /// The actor or collector whose recordings count; `None` counts all.
+    /// Use only the events that this actor or collector has recorded. `None` uses all events.
     pub recorded_by: Option<&'a str>,
 }
 
@@ -40,8 +40,9 @@ impl fmt::Display for Grouping<'_> {
 /// Hashes the parts of a collector's reports that a day's totals depend on. Cached totals are valid while
 /// this digest is unchanged.
 ///
-/// The cost must depend only on that day, because a collector can have many days, and many gaps that span
-/// them all. The gaps' reasons are left out: a container that a gap affects is not added up.
+/// Only data about that day is hashed: a collector can have many days, and many gaps that span them all, so
+/// hashing everything for each day would be too slow. The gaps' reasons are left out, because a container
+/// that a gap affects is never in the totals.
 fn basis(watch: &Watch, day: Interval) -> Digest {
     let (hosts, gaps) = (watch.hosts_within(day), watch.gaps_within(day));
     // The host's current name is included, because containers may be grouped by it.
@@ -65,7 +66,7 @@ pub struct DayTotals {
     pub usage: Usage,
     /// The first 64 bits of the id of each container that was added up, ascending.
     pub folded: Vec<u64>,
-    /// How many of the containers in `usage` had several recordings.
+    /// How many of the containers in `usage` were recorded by several collectors.
     pub doubled: u64,
     /// The events of the containers that were not added up.
     pub rest: DaySummary,
@@ -101,7 +102,7 @@ impl DayTotals {
         borsh::to_vec(self).unwrap_or_default()
     }
 
-    /// Adds up the usage within `period` of the containers whose whole life lies in `day`. `watches` has the
+    /// Adds up the usage within `period` of the containers that existed only within `day`. `watches` has the
     /// reports of each collector in `record`. Containers whose id prefix is in `apart` are never added up.
     pub fn of(
         mut record: DaySummary,
@@ -141,16 +142,16 @@ impl DayTotals {
             }
         }
         folded.folded.sort_unstable();
-        // Drop the inventory entries of recordings that were added up. Other collectors' entries for the same
-        // id stay.
+        // Drop the inventory entries of the containers that were added up. If another collector lists the
+        // same id without having events for it, that entry stays.
         folded.rest.present.retain(|named| !gone.contains(named));
         // Restore the ledger's order, which the hash map has lost.
         folded.rest.recordings.sort_by_key(|day_events| day_events.begun);
         folded
     }
 
-    /// Derives a recording's life. `None` unless all of it lies within `day` and nothing about it is
-    /// uncertain.
+    /// Derives a container's [`Life`] from one day's events. `None` unless the container existed only within
+    /// `day`, and nothing about its usage is uncertain.
     fn whole<'w>(
         &self,
         day_events: &DayEvents,
@@ -173,8 +174,8 @@ impl DayTotals {
         (is_within && is_known && life.runs_with_gaps.is_empty()).then_some((container, life, watch))
     }
 
-    /// Adds one container to the totals if all its recordings are complete and certain. Returns whether they
-    /// are.
+    /// Adds one container to the totals, if each collector's events of it are complete and leave nothing
+    /// uncertain. Returns whether that is the case.
     fn fold(
         &mut self,
         recordings: &[DayEvents],

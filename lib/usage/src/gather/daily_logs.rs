@@ -18,7 +18,8 @@ use std::sync::Arc;
 /// Version in the cache keys of daily totals. Raise it when their encoding changes, or when the same events
 /// yield other totals.
 const VERSION: u32 = 1;
-/// The number of days that are read concurrently, so that a peer prepares further days while one is computed.
+/// The number of days that are read concurrently, so that the peer prepares the next days while we process
+/// one.
 pub(super) const DAYS_AT_ONCE: usize = 3;
 
 /// For each day, the actors whose logs of that day are read.
@@ -30,13 +31,14 @@ struct Plan {
     days: Days,
     /// Containers that ran within the period, but whose `start` may not be in any of `days`.
     further: Vec<(Recorder, String)>,
-    /// The collectors whose containers without events can only be found through an inventory in `days`.
+    /// The collectors for which `days` must contain an inventory. Without one, we would miss their containers
+    /// that have no event in the period.
     inventory_needed: Vec<Recorder>,
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Returns the containers that ran within the period, and the collectors whose containers may be
-    /// incomplete for lack of an inventory.
+    /// Returns the containers that ran within the period. Also returns the collectors for which no inventory
+    /// was found, so that some of their containers may be missing.
     pub(super) async fn of_period(
         &self,
         question: Question<'_>,
@@ -57,7 +59,8 @@ impl<S: Source> Gatherer<'_, S> {
                     .retain(|recorder| !found.inventoried.contains(recorder));
                 return Ok((found, plan.inventory_needed));
             }
-            // These containers appear on several days. Read again and combine their events.
+            // These containers were added to one day's totals, but appear on other days too. Read the days
+            // again, and this time keep the events of these containers so that they can be combined.
             apart.extend(again);
         }
     }
@@ -84,8 +87,9 @@ impl<S: Source> Gatherer<'_, S> {
         let watches = self.cached_watches(&collectors).await?;
         for (collector, watch) in collectors.into_iter().zip(watches) {
             match (watch.first_report(), watch.opening_inventory()) {
-                // A replay takes no inventories, so any earlier day may have the start of a container that
-                // still runs.
+                // This collector has never reported on itself, as when it replays a file. Without
+                // inventories, any earlier day may have the start of a container that still runs, so read
+                // them all.
                 (None, _) => days.range(..first).for_each(&mut read),
                 (_, Some((time_nano, running))) if Day::of(*time_nano) > last => {
                     let began = running
@@ -96,8 +100,8 @@ impl<S: Source> Gatherer<'_, S> {
                         .extend(began.map(|one| (collector.clone(), one.id.clone())));
                 }
                 (Some(first_report), _) => {
-                    // The collector's last inventory before the period is on the last day on which it
-                    // reported, or on the day before.
+                    // Find the collector's last inventory before the period. It is in the log of the last day
+                    // on which the collector reported, or in the log before that one.
                     let reported = watch.last_day(first).into_iter();
                     reported
                         .flat_map(|reported| days.range(..=reported).rev().take(2))
@@ -217,8 +221,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(folded)
     }
 
-    /// Returns whether the actors' logs of a day still end with these heads. It is false if the peer is
-    /// behind or has other logs; the day is then read again.
+    /// Returns whether each actor's log of `day` still ends at the given head. Returns false also if the peer
+    /// is behind or has different logs. The caller then reads the day again.
     async fn are_heads(&self, day: Day, heads: &[(String, LogHead)]) -> bool {
         for (actor, head) in heads {
             let log = of_day(actor, day);
@@ -236,8 +240,8 @@ impl<S: Source> Gatherer<'_, S> {
         true
     }
 
-    /// Reads the summary of a day's logs, for the collectors that count. Cached entries are not fetched
-    /// again.
+    /// Reads the summary of a day's logs, keeping only the collectors that the question selects. Cached
+    /// entries are not fetched again.
     async fn summary(
         &self,
         day: Day,
@@ -269,12 +273,14 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
-/// How long after midnight a delayed `start` of the previous day is searched for: one hour, in nanoseconds.
+/// How far into the next day's log we search for the delayed `start` of a container that started before
+/// midnight: one hour, in nanoseconds.
 const LATE_START_WINDOW: i64 = 3_600_000_000_000;
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Finds containers that started before the period's end, but whose `start` is in an actor's log of
-    /// `day`, the day after the period. A container engine reports a start slightly after it happened.
+    /// Finds containers that started before the period's end, but whose `start` event is in the actor's log
+    /// of `day`, the day after the period. This happens because a container engine reports a start with a
+    /// slight delay.
     pub(super) async fn started_before(
         &self,
         actor: &str,

@@ -19,8 +19,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
 /// Version of the rules that turn events into usage and bills (docs/spec/billing.md). Statements and exports
-/// name it, and a release refuses versions that it does not know. Raise it when the same ledger would yield
-/// other rows, or a statement that differs in any byte.
+/// state their version, and a release refuses versions that it does not know. Raise it whenever the same
+/// ledger would yield different rows, or a statement that differs in any byte.
 pub const RULES: u32 = 1;
 /// The default name of the events contract.
 pub const EVENTS_CONTRACT: &str = "eventdb";
@@ -35,15 +35,15 @@ pub struct Question<'a> {
     pub period: Interval,
     /// The filter on containers; `None` selects all.
     pub of: Option<&'a Filter>,
-    /// The actor or collector whose recordings count, as `ACTOR` or `ACTOR/NAME`. With `None` all recordings
-    /// count, and are compared as in [`Gathered::add_to`].
+    /// Use only the events that this actor or collector has recorded, given as `ACTOR` or `ACTOR/NAME`. With
+    /// `None`, the events of all collectors are used, and compared as in [`Gathered::add_to`].
     pub recorded_by: Option<&'a str>,
     /// The key to group by, if only totals are wanted. With `None` every container is returned separately.
     pub sum_by: Option<&'a Key>,
 }
 
 impl Question<'_> {
-    /// Returns whether this collector's recordings count.
+    /// Returns whether the question uses this collector's events.
     pub(super) fn counts(self, recorder: &Recorder) -> bool {
         self.recorded_by.is_none_or(|wanted| recorder.is(wanted))
     }
@@ -52,23 +52,24 @@ impl Question<'_> {
 /// The containers that a [`Question`] selects, with their collectors' reports.
 #[derive(Debug)]
 pub struct Gathered {
-    /// The earliest recording of each container that is not included in `sum`.
+    /// The containers that are not included in `sum`. If several collectors have recorded one, this is the
+    /// earliest recording.
     pub containers: Vec<Container>,
-    /// The later recordings of `containers`, by container id.
+    /// The other collectors' later recordings of `containers`, by container id.
     others: BTreeMap<String, Vec<Container>>,
     /// The totals of the containers that were already added up, day by day.
     pub sum: Usage,
-    /// How many containers have several recordings.
+    /// How many containers were recorded by several collectors.
     pub doubled: u64,
-    /// The lowest height that any answer was proven against. The result is complete up to it.
+    /// The lowest height that any answer was proven against. The result is complete up to this height.
     pub height: u64,
     /// Time of the block at `height`, in nanoseconds since the Unix epoch.
     pub time_nano: i64,
     /// Whether whole indexes were read. Then the result has all matching containers ever recorded, not only
     /// those of the period.
     pub is_listed: bool,
-    /// The collectors without an inventory near the period. Their containers may be missing if they have no
-    /// event in the period.
+    /// The collectors for which no inventory near the period was found. If one of their containers ran
+    /// without causing an event in the period, it may be missing from the result.
     pub without_inventory: Vec<Recorder>,
     watches: BTreeMap<Recorder, Arc<Watch>>,
 }
@@ -91,8 +92,8 @@ impl Gathered {
         !self.watches.is_empty() && self.watches().all(|(_, watch)| watch.host().is_kubernetes)
     }
 
-    /// Returns the gaps that overlap a period, sorted by collector. Whole containers may be missing within
-    /// them.
+    /// Returns the gaps that overlap a period, sorted by collector. A container that ran only within such a
+    /// gap may be missing entirely.
     pub fn gaps(&self, period: Interval) -> impl Iterator<Item = (&Recorder, &HostGap)> {
         let all = self
             .watches()
@@ -100,14 +101,15 @@ impl Gathered {
         all.filter(move |(_, gap)| gap.time.common(period).is_some())
     }
 
-    /// Returns every recording of the containers that were not added up, each with its collector's reports.
+    /// Returns the containers that are not included in `sum`, once for each collector that has recorded them.
+    /// Each comes with that collector's reports.
     pub fn recordings(&self) -> impl Iterator<Item = (&Container, &Watch)> {
         let all = self.containers.iter().chain(self.others.values().flatten());
         all.map(|container| (container, self.watch(container)))
     }
 
-    /// Adds a container to its group in `usage`. If several collectors have recorded it, the first recording
-    /// counts, and what the others contradict becomes a range.
+    /// Adds a container to its group in `usage`. If several collectors have recorded the container, the
+    /// earliest recording is used. Where the other recordings contradict it, the usage becomes a range.
     pub fn add_to(&self, usage: &mut Usage, by: &Key, container: &Container) {
         let others = self.others.get(&container.id).into_iter().flatten();
         let recordings = std::iter::once(container).chain(others).map(|container| {
@@ -117,8 +119,8 @@ impl Gathered {
         combine::add(usage, by, recordings.collect());
     }
 
-    /// Derives a container's life from all its recordings. Times that other collectors contradict are marked
-    /// as unknown.
+    /// Derives a container's [`Life`] from the events of all its collectors. Times in which the collectors
+    /// contradict each other are marked as uncertain.
     pub fn life(&self, container: &Container) -> Life {
         let others = self.others.get(&container.id).into_iter().flatten();
         let recordings = std::iter::once(container).chain(others);
@@ -158,13 +160,15 @@ pub struct Gatherer<'a, S> {
     /// Entries in blocks after this time are ignored. In nanoseconds since the Unix epoch.
     closed_nano: i64,
     pub(super) excluded: Vec<Excluded>,
-    /// The memory that the current question holds.
+    /// The memory that the current question holds, counted against the read limit.
     pub(super) memory: MemoryUse,
-    /// The progress callback. It gets the unit, the number done, and the total.
+    /// The progress callback. Its arguments are what is being read (`day` or `container`), how many are done,
+    /// and the total.
     pub(super) progress: &'a (dyn Fn(&'static str, u64, u64) + Sync),
     /// Height and time of the oldest block that an answer was proven against.
     as_of: std::sync::Mutex<Option<(u64, i64)>>,
-    /// Caches of lists and of collectors' reports, which are read once for all questions.
+    /// Caches of the logs that list days and collectors, and of the collectors' reports. Each is read once
+    /// for all questions.
     pub(super) lists: Mutex<BTreeMap<Vec<u8>, Arc<[LogEntry]>>>,
     pub(super) watches: Mutex<BTreeMap<Recorder, Arc<Watch>>>,
 }
@@ -172,8 +176,8 @@ pub struct Gatherer<'a, S> {
 impl<'a, S: Source> Gatherer<'a, S> {
     /// Creates a gatherer that reads the events contract named `chaincode`.
     ///
-    /// `shelf` caches verified data, so pass none if the verifier skips proofs. `progress` is called with the
-    /// unit being read, the number done, and the total.
+    /// `shelf` is a cache of verified data, so pass `None` if the verifier skips proofs. `progress` is called
+    /// with what is being read (`day` or `container`), how many are done, and the total.
     pub fn new(
         verifier: &'a Verifier<S>,
         chaincode: &'a str,
@@ -195,8 +199,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
         }
     }
 
-    /// Reads the ledger as of `height`, so that a later reader gets the same result. This applies only to
-    /// filters that indexes answer.
+    /// Reads the ledger as of `height`, so that a later reader gets the same result. This affects only
+    /// questions whose filter has an index ([`Filter::lists`]).
     pub fn up_to(self, height: u64) -> Self {
         Self {
             up_to: Some(height),
@@ -204,8 +208,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
         }
     }
 
-    /// Ignores the blocks after `closed_nano` (nanoseconds since the Unix epoch). This applies only to
-    /// filters that indexes answer.
+    /// Ignores the blocks after `closed_nano` (nanoseconds since the Unix epoch). This affects only questions
+    /// whose filter has an index ([`Filter::lists`]).
     pub fn closed_at(self, closed_nano: i64) -> Self {
         Self { closed_nano, ..self }
     }
@@ -216,7 +220,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
         self.up_to.is_none_or(|height| origin.height <= height) && origin.block_time_nano <= self.closed_nano
     }
 
-    /// Leaves out these events. This applies only to filters that indexes answer.
+    /// Leaves out these events. This affects only questions whose filter has an index ([`Filter::lists`]).
     pub fn excluding(self, excluded: Vec<Excluded>) -> Self {
         Self { excluded, ..self }
     }
@@ -234,8 +238,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
             .collect()
     }
 
-    /// Returns whether indexes may be used for a filter. A label's index is incomplete on days when the label
-    /// was not agreed, so the daily logs are read instead.
+    /// Returns whether indexes may be used for a filter. A label's index is incomplete for days on which the
+    /// actors had not agreed on the label. If the period has such a day, the daily logs are read instead.
     fn is_listed(&self, filter: &Filter, period: Interval) -> bool {
         match &filter.key {
             Key::Label(key) if self.up_to.is_none() => period
@@ -264,7 +268,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
         found.retain(|recorder| question.counts(recorder));
         let (mut containers, others) = found.split(|one| one.is_whole() && !one.needs_history());
         self.memory.charge(found.size())?;
-        // Indexes list only recorded containers, but inventories can name any id.
+        // Ids from an index belong to recorded containers. Ids from an inventory may be invented, so check
+        // those.
         let others = match &lists {
             Some(_) => others,
             None => self.recorded(others).await?,
@@ -297,7 +302,7 @@ impl<'a, S: Source> Gatherer<'a, S> {
     }
 
     /// Returns the height and time of the oldest block that an answer was proven against. All results are
-    /// complete up to it.
+    /// complete up to that block.
     pub fn as_of(&self) -> (u64, i64) {
         self.as_of
             .lock()
@@ -311,7 +316,8 @@ impl<'a, S: Source> Gatherer<'a, S> {
         *as_of = Some(as_of.map_or(shown, |lowest| lowest.min(shown)));
     }
 
-    /// Reads a whole log through the cache, without the entries that are not visible.
+    /// Reads a whole log through the cache, without the entries beyond the limits set by `up_to` and
+    /// `closed_at`.
     pub(super) async fn log(&self, log: &[u8]) -> Result<Vec<LogEntry>, S::Error> {
         let mut read = self.verifier.cached_log(self.chaincode, log, self.shelf).await?;
         self.check_age(&read.block)?;

@@ -13,9 +13,8 @@ use e2l_reader::{Source, Unproven, decoded_size};
 use futures::{StreamExt, TryStreamExt};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Maximum number of container ids per actor that are looked up unchecked. Above it, the ids are first
-/// checked against their collectors' container indexes. Otherwise each invented id in an inventory would cost
-/// a request.
+/// Each container id costs a request to look up, and an inventory can list invented ids. So if an actor names
+/// more than this many ids, they are first checked against its collectors' indexes of containers.
 const MAX_UNCHECKED_IDS: usize = 500;
 /// The number of index entries that cost about as much to read as one lookup of an id.
 const LISTED_PER_ID: u64 = 16;
@@ -25,8 +24,8 @@ pub(super) const AT_ONCE: usize = 8;
 const USAGE_ACTIONS: [&str; 7] = ["start", "die", "inspect", "pause", "unpause", "update", "gap"];
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Drops ids that their collector has never recorded. Only actors that name more than
-    /// [`MAX_UNCHECKED_IDS`] are checked.
+    /// Drops the ids that their collector has never recorded. This check is made only for actors with more
+    /// than [`MAX_UNCHECKED_IDS`] ids.
     pub(super) async fn recorded(
         &self,
         others: BTreeSet<(Recorder, String)>,
@@ -54,8 +53,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(recorded.into_iter().collect())
     }
 
-    /// Keeps the ids that are in the collector's container index. Keeps all ids if the index is so long that
-    /// looking each one up is cheaper.
+    /// Keeps the ids that are in the collector's index of containers. If that index is so long that looking
+    /// up every id is cheaper than reading it, keeps all ids.
     async fn listed_of(&self, recorder: &Recorder, ids: Vec<String>) -> Result<Vec<String>, S::Error> {
         let list = Index::Host(&recorder.name).log(&recorder.actor);
         let first = self.verifier.first_of_log(self.chaincode, &list, 1).await?;
@@ -96,7 +95,8 @@ impl<S: Source> Gatherer<'_, S> {
         let charged = |container: Container| self.memory.charge(container.size).map(|()| container);
         let mut entries = self.entries(&recorder, &id, &[]).await?;
         let mut found = of(&entries, &BTreeSet::new())?;
-        // Which routine events are needed is known only after a first pass over the whole history.
+        // The first pass skipped routine events such as health checks. Where a run is uncertain, they show
+        // that the container was still running, so read the history again with those events.
         let skipping = found.iter().filter(|one| one.skipped > 0);
         let needed = merged(skipping.flat_map(Container::uncertain_times).collect());
         if !needed.is_empty() {
@@ -138,7 +138,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok(containers)
     }
 
-    /// Reads a history. Routine events are skipped, except within the `needed` intervals.
+    /// Reads a history. Routine events, such as health checks, are skipped except within the `needed`
+    /// intervals.
     async fn entries(
         &self,
         recorder: &Recorder,
@@ -162,8 +163,8 @@ impl<S: Source> Gatherer<'_, S> {
 /// Builds a container from its whole history; `None` if the history is empty. Events are applied day by day,
 /// as when the daily logs are read.
 ///
-/// The events at the positions in `duplicates` are left out, but can still show that a restored collector
-/// knows the run.
+/// The events at the positions in `duplicates` are not applied. But such an event can still show that a
+/// collector whose spool was restored from a backup knows of the run.
 fn whole(
     recorder: Recorder,
     id: String,
@@ -199,8 +200,8 @@ fn whole(
     let Some((entry, ((_, first), _))) = entries.first().zip(events.first()) else {
         return Ok(None);
     };
-    // This position ranks the recordings of different collectors, so it must be the real one, not one that a
-    // collector claims.
+    // `begun` decides which collector's recording of a container is the earliest. So use the real ledger
+    // position, not the position of a first attempt that the collector claims.
     let begun = entries.iter().map(event_order::place).min().unwrap_or_default();
     let mut container = Container::new(recorder, id, first, begun);
     for ((_, event), entry) in &events {

@@ -12,8 +12,10 @@ use e2l_ledger::event::logs::Index;
 use e2l_reader::Source;
 use futures::future::try_join_all;
 
-/// Maximum age of a running container's last index entry, in nanoseconds. A collector checks its containers
-/// at least once a day, its clock may be a day ahead, and the contract indexes a container once a day.
+/// Maximum age of a running container's last index entry, in nanoseconds. A collector records the container's
+/// labels again every [`RELABEL_EVERY`], which renews the entry. Three days are added: the collector may
+/// check its containers only once a day, its clock may be a day ahead, and the contract indexes a container
+/// only once a day.
 const FILED_WITHIN: i64 = RELABEL_EVERY + 3 * DAY;
 /// The number of entries in an index's first page. Most indexes are shorter.
 const FIRST_PAGE: u64 = 16;
@@ -28,8 +30,8 @@ impl<S: Source> Gatherer<'_, S> {
     ) -> Result<(PeriodContainers, bool), S::Error> {
         let mut readings = Vec::new();
         for list in lists {
-            // Read the whole index of ids: an old id must still win over another container that has it as its
-            // name.
+            // Read the index of ids from its start. If the value is the id of an old container, we must know
+            // that, so that a newer container with this value as its name does not match.
             let since = match list {
                 Index::Short(_) => 0,
                 _ => question.period.from.saturating_sub(FILED_WITHIN),
@@ -53,8 +55,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok((found, is_whole))
     }
 
-    /// Reads a log's entries in the blocks from `since_nano` on, and returns them with the position of the
-    /// first. That position is found by binary search.
+    /// Reads the entries of a log whose blocks are dated `since_nano` or later. Returns the position of the
+    /// first such entry, which is found by binary search, and the entries.
     async fn filed_since(&self, log: Vec<u8>, since_nano: i64) -> Result<(u64, Vec<LogEntry>), S::Error> {
         let is_older = |entry: &LogEntry| entry.provenance.block_time_nano < since_nano;
         let page = self

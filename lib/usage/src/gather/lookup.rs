@@ -10,7 +10,7 @@ use e2l_reader::{Source, is_by};
 use futures::future::{try_join, try_join_all};
 use std::collections::BTreeSet;
 
-/// How many of the newest entries are read from each actor's list.
+/// How many of the newest entries are read from each actor's copy of an index.
 const NEWEST: u64 = 1000;
 
 /// A container or service that matches a name or an id prefix.
@@ -18,7 +18,7 @@ const NEWEST: u64 = 1000;
 pub struct Match {
     /// The object's full id.
     pub id: String,
-    /// The recorder: a collector as `ACTOR/NAME`, or the actor for a service.
+    /// Who has recorded the object: a collector as `ACTOR/NAME`, or the actor for a service.
     pub recorder: String,
     /// Height and index of the matching event.
     pub place: (u64, u32),
@@ -35,7 +35,8 @@ pub struct Lookup {
     pub by_name: Vec<Match>,
     /// Whether older matches are missing, because an actor has more than 1,000.
     pub is_cut: bool,
-    /// The newest gaps, if all events were scanned. `None` if the indexes had the answer.
+    /// If all events had to be scanned, the newest gaps, in which a match may have been missed. `None` if the
+    /// indexes had the answer.
     pub searched: Option<Vec<PageEntry>>,
 }
 
@@ -48,7 +49,7 @@ pub enum Meaning {
     Id(String),
     /// The text is the current or former name of the objects with these ids, newest first.
     Name(Vec<String>),
-    /// The text is a prefix of several ids, or of one id and also the name of another object.
+    /// The text is a prefix of several ids, or it is both a prefix of one id and the name of another object.
     Ambiguous,
 }
 
@@ -91,7 +92,8 @@ struct LookupScope<'a> {
 }
 
 impl LookupScope<'_> {
-    /// Returns the [`Match`] for a recording, unless its kind or its recorder is out of scope.
+    /// Returns the [`Match`] for an object that the collector `by` has recorded; `None` if this scope
+    /// excludes the object's kind or the collector.
     fn admit(self, id: &str, by: &Recorder, place: (u64, u32), time_nano: i64) -> Option<Match> {
         let subject =
             Subject::of(id).filter(|subject| self.kind.is_none_or(|kind| kind == subject.kind()))?;
@@ -108,11 +110,12 @@ impl LookupScope<'_> {
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Looks up a name or an id prefix in the events contract's indexes, and scans all events if they have no
-    /// match. Prefixes of fewer than 12 characters are not indexed, so a name takes precedence over them.
+    /// Looks up a name or an id prefix in the events contract's indexes. If the indexes have no match, scans
+    /// all events. Id prefixes of fewer than 12 characters are not indexed, so a matching name takes
+    /// precedence over such a prefix.
     ///
     /// `kind` is `container` or `service`, and `recorded_by` is `ACTOR` or `ACTOR/NAME`; `None` does not
-    /// restrict. Without `kind`, the name of a Compose service or a Kubernetes workload matches its
+    /// restrict. If `kind` is `None`, the name of a Compose service or a Kubernetes workload matches its
     /// containers.
     ///
     /// # Errors

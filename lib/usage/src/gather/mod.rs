@@ -1,14 +1,13 @@
-//! Reads containers and collectors' reports from the ledger. Only this room and `swarm` send requests.
+//! Reads containers and collectors' reports from the ledger. Only this module and `swarm` send requests.
 //!
 //! A [`Gatherer`](gatherer::Gatherer) answers a question in three steps:
 //!
-//! 1. It finds the containers: in the events contract's [`indexes`] for a service, project, name or label,
-//!    and otherwise in the period's [`daily_logs`].
-//! 2. It reads the [`histories`] of those that are still incomplete, skipping [`routine_events`].
+//! 1. It finds the containers: in the events contract's [`indexes`], or else in the period's [`daily_logs`].
+//! 2. It reads the [`histories`] of the containers that still lack events, skipping [`routine_events`].
 //! 3. It reads their collectors' reports into [`watches`].
 //!
-//! [`lookup`], [`search`] and [`running`] answer the other questions: which objects have a name, and what
-//! runs now.
+//! Indexes exist for services, projects, names and labels. [`lookup`], [`search`] and [`running`] answer the
+//! other questions: which containers and services have a name, and what runs now.
 
 pub mod daily_logs;
 pub mod gatherer;

@@ -1,5 +1,5 @@
-//! Reads a history while skipping its routine events, such as health checks. The events contract lists the
-//! stretches of a log that hold nothing else.
+//! Reads a history while skipping its routine events, such as health checks. For this purpose the events
+//! contract lists each [`Stretch`]: a series of consecutive routine events in a history.
 
 use super::gatherer::Gatherer;
 use crate::collector::recorder::Recorder;
@@ -12,8 +12,8 @@ use e2l_reader::{Source, Unproven};
 use futures::future::join_all;
 use std::ops::Range;
 
-// A statement file holds exactly the requested pages, so changing these sizes needs a new version of the
-// `RULES`.
+// A statement file holds exactly the pages that this code requests. So changing these page sizes needs a new
+// version of the `RULES`.
 /// The number of entries in a history's first page. Most histories are shorter.
 const FIRST_PAGE: u64 = 33;
 /// Maximum number of entries in each following page.
@@ -22,9 +22,10 @@ const PAGE: u64 = 256;
 const AT_ONCE: usize = 8;
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Passes the entries of one of a collector's histories to `each`, in order. Only the first and the last
-    /// event of a routine stretch are read, unless the stretch overlaps one of the ascending `needed`
-    /// intervals.
+    /// Passes the entries of the history `log`, which `recorder` has written, to `each`, in order.
+    ///
+    /// Of each series of routine events such as health checks (a [`Stretch`]), only the first and the last
+    /// event are read. But a series that overlaps one of the ascending `needed` intervals is read in full.
     pub(super) async fn sparse_history(
         &self,
         recorder: &Recorder,
@@ -40,7 +41,8 @@ impl<S: Source> Gatherer<'_, S> {
             .await?;
         self.check_age(&first.block)?;
         let height = self.up_to.unwrap_or(first.block.header.height);
-        // Returns whether all entries were within the height.
+        // Passes on the entries up to the height limit. Returns false if it has reached an entry beyond the
+        // limit.
         let mut pass = |entries: Vec<LogEntry>| {
             let within =
                 entries.partition_point(|entry| entry.provenance.height <= height && self.is_visible(entry));
@@ -89,8 +91,9 @@ impl<S: Source> Gatherer<'_, S> {
     }
 }
 
-/// Returns the page ranges that cover `all`, except the interior of the stretches that are not `needed`. A
-/// growing stretch is listed several times, each time longer.
+/// Splits the log positions `all` into pages to read. The events between the first and the last of a
+/// [`Stretch`] are left out, unless the stretch overlaps a `needed` interval. `stretches` may list one
+/// stretch several times, as it grew.
 fn pages_around(all: Range<u64>, stretches: &[Stretch], needed: &[Interval]) -> Vec<Range<u64>> {
     let (mut pages, mut next) = (Vec::new(), all.start);
     let mut read = |mut from: u64, to: u64| {

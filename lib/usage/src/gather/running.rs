@@ -41,9 +41,10 @@ pub struct Running {
 /// All containers that are running or paused now.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RunningNow {
-    /// The containers, youngest first, once for each collector that records them.
+    /// The containers, most recently started first, once for each collector that records them.
     pub containers: Vec<Running>,
-    /// The collectors whose inventory is overdue. Only their recently started containers are listed.
+    /// The collectors whose inventory is overdue. For these collectors, `containers` has only the recently
+    /// started containers.
     pub overdue: BTreeSet<Recorder>,
 }
 
@@ -60,8 +61,8 @@ impl RunningNow {
 }
 
 impl<S: Source> Gatherer<'_, S> {
-    /// Finds the running containers, and looks up the names of the `named` youngest. `recorded_by` restricts
-    /// the result to one actor.
+    /// Finds the running containers, and looks up the names of the `named` most recently started ones.
+    /// `recorded_by` restricts the result to one actor.
     ///
     /// # Errors
     /// The source does not answer, its proof is invalid, or the read limit is exceeded.
@@ -184,12 +185,13 @@ enum State {
 }
 
 /// The state of a backward scan over an actor's daily logs. Events are compared by their ledger position,
-/// because a wrong clock files events under another day.
+/// because a collector with a wrong clock gets its events into the wrong day's log.
 #[derive(Default)]
 struct Scan {
     /// Collectors whose inventory was not reached yet.
     overdue: BTreeSet<Recorder>,
-    /// Collectors whose inventory is being read: the scan has seen its last part, but not yet its first.
+    /// Collectors whose inventory is split into several events, of which the scan has seen the last but not
+    /// yet the first.
     in_inventory: BTreeSet<Recorder>,
     /// The ledger position at which each collector's newest complete inventory begins.
     inventories: BTreeMap<Recorder, LedgerPlace>,

@@ -136,7 +136,8 @@ impl<S: Source> Gatherer<'_, S> {
             .flat_map(|(day, actors)| actors.iter().map(|actor| of_day(actor, *day)));
         let (logs, memory) = (Vec::from_iter(logs), self.verifier.memory());
         let (mut objects, mut done) = (Objects::default(), 0);
-        // A collector can date one event on each day since 1970, so short daily logs share their requests.
+        // A collector could date one event on each day since 1970, and so create thousands of tiny logs.
+        // Therefore read many short logs with one request.
         for some in logs.chunks(SHORT_LOGS_AT_ONCE) {
             let short = self.verifier.short_logs(self.chaincode, some).await?;
             let days = some
@@ -172,9 +173,9 @@ impl<S: Source> Gatherer<'_, S> {
         Ok((objects, whole.block))
     }
 
-    /// Returns all events of the containers `ids`, and the newest host-wide gaps for which `matters` is true,
-    /// in ledger order. Only the collectors that `counts` accepts are read. The gaps are reduced by
-    /// [`brief_gap`].
+    /// Returns all events of the containers `ids`, in ledger order. The result also has the newest host-wide
+    /// gaps for which `matters` is true, reduced by [`brief_gap`]. Only the collectors for which `counts` is
+    /// true are read.
     ///
     /// # Errors
     /// The source does not answer, or its proof is invalid.

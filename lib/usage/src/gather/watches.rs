@@ -19,8 +19,9 @@ use std::sync::Arc;
 #[derive(Default)]
 struct OwnLog {
     watch: Watch,
-    /// Further intervals whose routine events must be read. The contract dates a routine stretch no later
-    /// than its block, so a backdated block can hide needed events.
+    /// Intervals whose routine events, such as heartbeats, were skipped but may be needed. The contract dates
+    /// a series of routine events no later than their block. So if a block was backdated, a series can seem
+    /// to lie outside the needed intervals.
     missed: Vec<Interval>,
     overtaken: Overtaken,
     /// Bytes that were charged against the read limit.
@@ -87,7 +88,8 @@ impl<S: Source> Gatherer<'_, S> {
             read = self.read_own_log(&recorder, builder(), &needed).await?;
         }
         if !read.overtaken.is_empty() {
-            // The second pass reads the same pages, so reordering adds no proofs to a statement file.
+            // Some events were resent and are out of order, so read the history again and merge them in. This
+            // pass reads the same pages, so it adds no proofs to a statement file.
             drop(read.watch);
             let mut ordered = builder();
             let note = read.overtaken.merge(|entry| {
@@ -103,8 +105,8 @@ impl<S: Source> Gatherer<'_, S> {
         Ok((recorder, Arc::new(read.watch)))
     }
 
-    /// Reads a collector's own history in ledger order. Routine events are skipped, except within the
-    /// `needed` intervals.
+    /// Reads a collector's own history in ledger order. Routine events, such as heartbeats, are skipped
+    /// except within the `needed` intervals.
     async fn read_own_log(
         &self,
         recorder: &Recorder,
@@ -192,14 +194,16 @@ impl<'a> WatchBuilder<'a> {
         }
     }
 
-    /// Adds the history's next entry. Returns the time at which it counts, or `None` if it is ignored.
+    /// Adds the history's next entry. Returns the event's time as it was applied, or `None` if the event is
+    /// ignored.
     ///
     /// # Errors
     /// The entry is not an event.
     pub fn note(&mut self, entry: &LogEntry) -> Result<Option<i64>, Unproven> {
         let mut event = Event::decode(&entry.value)?;
         let is_above = entry.provenance.height > self.height;
-        // Ignore newer reports: they would extend a run whose end is missing from the older answers.
+        // The containers' events are complete only up to `height`. A report above that height would prolong a
+        // run whose end we have not read, so ignore it.
         if is_above && event.observation != Observation::Gap {
             return Ok(None);
         }
@@ -210,8 +214,8 @@ impl<'a> WatchBuilder<'a> {
             self.engine_nano = self.engine_nano.max(event.time_nano);
             event.time_nano = self.engine_nano;
         }
-        // Above `height`, treat a lost spool as a plain gap: it is not known which containers were recorded
-        // again.
+        // Above `height`, treat a lost spool as a plain gap, because we have not read which containers the
+        // collector recorded again after the loss.
         if is_above
             || !self
                 .watch

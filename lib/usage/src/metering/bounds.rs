@@ -33,11 +33,11 @@ impl Bound {
         }
     }
 
-    /// Returns the lowest and the highest limit multiplied by nanoseconds, over `time`. `host` is the host's
-    /// capacity, and `time` is measured on its clock.
+    /// Integrates the lowest and the highest limit over `time`. The result is in the limit's unit times
+    /// nanoseconds. `host` is the host's capacity, and `time` is a range on the time axis of `host`.
     pub fn sum(self, host: &StepFunction, time: &std::ops::Range<u64>, cap: HostCap) -> Range {
         let fixed = |limit: u64, is_capped: bool| match is_capped {
-            // A host size of 0 means that it is unknown, and caps nothing.
+            // While the host's capacity is unknown, it is stored as 0. The limit then counts in full.
             true => host.capped_sum(time, limit) + u128::from(limit) * host.time_at_zero(time),
             false => times(limit, time.end - time.start),
         };
@@ -176,7 +176,7 @@ impl Life {
     }
 
     /// Returns the container's [`Bounds`] at each of the ascending `moments`. The earliest recorded limits
-    /// also apply before they were read.
+    /// are assumed to have applied from the beginning.
     pub(crate) fn bounds_at(&self, moments: &[i64]) -> Vec<Bounds> {
         let held = self.held_bounds();
         let unrecorded = match self.has_unread_limits() {

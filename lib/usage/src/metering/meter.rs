@@ -15,12 +15,12 @@ use crate::runs::life::{HostCap, Life};
 pub struct Meter<'a> {
     index: &'a WatchIndex,
     cap: HostCap,
-    /// The stages, sorted by start. The first begins at `i64::MIN`.
+    /// The intervals with constant limits, sorted by start. The first begins at `i64::MIN`.
     stages: Vec<Stage>,
 }
 
-/// An interval in which the container's own limits, and the certainty of its pauses, are constant. Its host's
-/// capacity may change, and its collector may have gaps.
+/// An interval in which neither the container's own limits nor the certainty of its pauses change. Within a
+/// stage, the host's capacity may still change, and the collector may have gaps.
 #[derive(Debug, Clone, Copy)]
 struct Stage {
     since: i64,
@@ -30,7 +30,7 @@ struct Stage {
     before: Reading,
 }
 
-/// Whether it is known, during a stage, if the container was paused.
+/// Whether we know when the container was paused during a [`Stage`].
 #[derive(Debug, Clone, Copy)]
 enum Pauses {
     Known,
@@ -48,7 +48,7 @@ pub struct Reading {
 }
 
 impl<'a> Meter<'a> {
-    /// Builds the meter of a container's life. `watch` has the reports of its collector.
+    /// Builds the meter for a container's [`Life`]. `watch` has the reports of the container's collector.
     pub fn of(life: &Life, watch: &'a Watch) -> Self {
         let index = watch.index();
         let unknown = merged(life.unknown_pauses.iter().map(|unknown| unknown.time).collect());
@@ -121,7 +121,7 @@ impl<'a> Meter<'a> {
         }
     }
 
-    /// Returns the usage of `time` under constant bounds. `time` is measured on the clock of `host`.
+    /// Returns the usage of `time` under constant limits. `time` is a range on the time axis of `host`.
     fn used(&self, bounds: Bounds, host: &Capacity, time: std::ops::Range<u64>) -> Used {
         let length = u128::from(time.end - time.start);
         let unlimited = |bound: Bound| if bound.may_be_unlimited { length } else { 0 };

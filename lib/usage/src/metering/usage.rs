@@ -34,9 +34,9 @@ pub struct Line {
     pub measured: Measured,
     /// The number of containers that ran in the period, or may have run.
     pub containers: u64,
-    /// For each actor whose recordings count, the number of containers that it has recorded.
+    /// For each actor whose events were used, the number of containers that it has recorded.
     pub recorded_by: BTreeMap<String, u64>,
-    /// The highest number of the group's recorded runs at the same time.
+    /// The highest number of the group's containers that were recorded as running at the same time.
     pub most_at_once: u64,
     /// The reasons why the lowest and the highest quantities differ.
     pub reasons: Vec<Uncertainty>,
@@ -51,8 +51,8 @@ impl Usage {
         }
     }
 
-    /// Adds a container's life to a group. `actor` is the actor whose collector recorded it. A container that
-    /// did not run in the period adds nothing.
+    /// Adds a container's usage to a group. `actor` is the actor whose collector recorded the container. A
+    /// container that did not run in the period adds nothing.
     pub fn add(&mut self, group: &str, actor: &str, life: &Life, watch: &Watch) {
         let measured = life.measure(self.period, watch);
         if measured.runs == 0 && measured.run.most == 0 {

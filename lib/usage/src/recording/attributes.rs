@@ -1,4 +1,5 @@
-//! Compact storage for an event's attributes. A map of strings takes ten times the bytes of short labels.
+//! Compact storage for an event's attributes. For short labels, a map of strings would take ten times the
+//! size of their text.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Combines the recordings that several collectors have of one container.
+//! Combines the recordings that several collectors have of one container. A recording is one collector's
+//! events of that container.
 
 use super::container::Container;
 use super::key::Key;
@@ -26,11 +27,12 @@ impl<'a> Quota<'a> {
     }
 }
 
-/// One collector's recording of a container, with the life derived from it and the collector's reports.
+/// A container as one collector has recorded it, the [`Life`] derived from those events, and the collector's
+/// reports.
 pub type RecordedLife<'a> = (&'a Container, Life, &'a Watch);
 
-/// Adds one container to `usage`. The first recording counts. Where the other recordings contradict it, the
-/// usage becomes a range.
+/// Adds one container to `usage`, as the first of `recordings` shows it. Where the other recordings
+/// contradict the first, the usage becomes a range.
 pub fn add(usage: &mut Usage, by: &Key, recordings: Vec<RecordedLife<'_>>) {
     let mut recordings = recordings.into_iter();
     let Some((first, mut life, watch)) = recordings.next() else {
@@ -47,8 +49,8 @@ pub fn add(usage: &mut Usage, by: &Key, recordings: Vec<RecordedLife<'_>>) {
         if let (Some(one), Some(another)) = groups
             && one != another
         {
-            // The recordings put the container into different groups. Either may be right, so it is uncertain
-            // in both.
+            // The two recordings put the container into different groups. Either may be right, so add it to
+            // both groups as uncertain usage.
             life.mark_all_uncertain(&other.recorder.to_string());
             others_life.mark_all_uncertain(&first.recorder.to_string());
             usage.add(
@@ -82,8 +84,9 @@ fn compare(
     }
 }
 
-/// Handles a recording beyond [`COMPARED_PER_ACTOR`]. Its collector may have replaced the first one, so its
-/// later runs still count as possible usage.
+/// Handles a recording that exceeds [`COMPARED_PER_ACTOR`], and so is not compared. If its collector belongs
+/// to the same actor as the first collector, it may have replaced that one. So its later runs still count as
+/// possible usage.
 fn note_surplus(
     life: &mut Life,
     (first, watch): (&Container, &Watch),
@@ -94,8 +97,8 @@ fn note_surplus(
     }
 }
 
-/// Derives a container's life from several recordings. The first one counts, and what the others contradict
-/// becomes uncertain. Without recordings the life is empty.
+/// Derives a container's [`Life`] from the recordings of several collectors. The first recording is used, and
+/// whatever the others contradict becomes uncertain. Without recordings the life is empty.
 pub fn compared_life(recordings: &[(&Container, &Watch)]) -> Life {
     let Some(((first, watch), others)) = recordings.split_first() else {
         return Life::default();
@@ -113,9 +116,9 @@ pub fn compared_life(recordings: &[(&Container, &Watch)]) -> Life {
     life
 }
 
-/// Derives a container's life from one actor's recordings, as statements do. A later recording only continues
-/// where the first one ends. It removes nothing, so no collector's key can cancel what another host has
-/// recorded.
+/// Derives a container's [`Life`] from the recordings of one actor's collectors, as statements do. A later
+/// recording only continues where the first one ends, and removes nothing. So whoever holds one collector's
+/// key cannot cancel what another host has recorded.
 pub fn continued_life(recordings: &[(&Container, &Watch)]) -> Life {
     let Some(((first, watch), others)) = recordings.split_first() else {
         return Life::default();
@@ -133,8 +136,8 @@ pub fn continued_life(recordings: &[(&Container, &Watch)]) -> Life {
     life
 }
 
-/// Stops capping the highest quantity at the host's size, if the other recording is another actor's or shows
-/// a larger host. A host that claims to be small must not shrink that usage.
+/// Stops capping the highest quantity at the host's capacity, if the other collector belongs to another actor
+/// or reports a larger host. Otherwise the first collector could shrink the usage by claiming a small host.
 fn lift_cap(
     life: &mut Life,
     watch: &Watch,
@@ -155,7 +158,7 @@ pub fn split(mut containers: Vec<Container>) -> (Vec<Container>, BTreeMap<String
     containers.sort_by(|a, b| (&a.id, a.begun()).cmp(&(&b.id, b.begun())));
     let (mut firsts, mut others): (Vec<Container>, BTreeMap<String, Vec<Container>>) = Default::default();
     for container in containers {
-        // A containerd id is a name: the same id on two hosts means two containers.
+        // A containerd id (`NAMESPACE/NAME`) is only a name: the same id on two hosts means two containers.
         let is_same = |first: &&Container| first.id == container.id && !container.id.contains('/');
         if firsts.last().filter(is_same).is_some() {
             others.entry(container.id.clone()).or_default().push(container);

@@ -39,7 +39,7 @@ pub struct EventRef {
     pub block_time_nano: i64,
 }
 
-/// One collector's recording of a container.
+/// A *recording*: one container, as the events of one collector show it.
 #[derive(Debug, Clone)]
 pub struct Container {
     /// The container's full id.
@@ -58,19 +58,20 @@ pub struct Container {
     /// Whether the first event is the container's `create`.
     is_from_start: bool,
     reuse: ReuseDetector,
-    /// Whether the events belong to several containers that had this id in turn.
+    /// Whether the events belong to several containers that had this id one after another.
     has_reused_id: bool,
     pub(crate) duplicates: DuplicateDetector,
-    /// Whether an event was refused at first and sent again, so that later events may have overtaken it.
+    /// Whether the ledger refused an event and the collector sent it again. Later events may then precede it
+    /// on the ledger.
     pub(crate) has_refused_event: bool,
-    /// If set, it overrides [`Self::uncertain_times`]. When several containers share an id, the first has the
-    /// times of the whole history, and the others have none.
+    /// If set, replaces the result of [`Self::uncertain_times`]. When several containers share an id, the
+    /// first container holds the intervals of the whole history, and the others hold none.
     pub(crate) uncertain_times_override: Option<Vec<Interval>>,
     /// The number of events that were read.
     events: u64,
-    /// The number of probes (health checks and steps of an `exec`) among `events`.
+    /// The number of *probes* (events of health checks and `exec` commands) among `events`.
     probes: u64,
-    /// The number of further probes that were skipped.
+    /// The number of health check and `exec` events that were skipped, and so are not in `events`.
     pub(crate) skipped: u64,
     /// The events that affect usage, sorted by time. Filled only if the container's own history was read, and
     /// not the daily logs.
@@ -117,7 +118,8 @@ impl Container {
         }
         if is_probe(&event.action) {
             self.probes += 1;
-            // Readers may skip later probes, so those must not set the container's name or labels.
+            // Readers may skip any health check or `exec` event but a history's first, so such events must
+            // not set the container's name or labels.
             if self.events > 1 {
                 return;
             }
@@ -127,8 +129,8 @@ impl Container {
             self.described = Attributes::of(&event.attributes);
             self.size += self.described.size();
         } else if event.attributes.contains_key(LABELS_FROM) && !event.attributes.contains_key(IMAGE_LABELS) {
-            // A known label keeps its value, even after the actors have dropped it, because earlier days are
-            // billed by it.
+            // Keep each known label with its value, even if the actors no longer record that label, because
+            // earlier days are still billed by it.
             let mut all = event.attributes.clone();
             all.retain(|name, _| !is_always_recorded(name));
             all.extend(
@@ -177,18 +179,19 @@ impl Container {
         self.begun
     }
 
-    /// Returns the number of events in the recording, including skipped probes.
+    /// Returns the number of events in the recording, including the skipped health check and `exec` events.
     pub fn events(&self) -> u64 {
         self.events + self.skipped
     }
 
-    /// Returns the number of health checks and steps of an `exec` in the recording.
+    /// Returns the number of health check and `exec` events in the recording.
     pub fn probes(&self) -> u64 {
         self.probes + self.skipped
     }
 
-    /// Returns the events within `time` that affect usage: starts, ends, pauses, changed limits and gaps. It
-    /// is empty unless the container's own history was read, as it is for indexed filters.
+    /// Returns the events within `time` that affect usage: starts, ends, pauses, changed limits and gaps. The
+    /// result is empty unless the container's own history was read. That is always so for a filter with an
+    /// index.
     pub fn deciding_events(&self, time: Interval) -> &[EventRef] {
         let at = |nano: i64| self.deciding.partition_point(|event| event.time_nano < nano);
         self.deciding.get(at(time.from)..at(time.to)).unwrap_or_default()
@@ -199,7 +202,8 @@ impl Container {
         self.life_events.run_count()
     }
 
-    /// Returns the intervals in which no probe may be skipped: see [`LifeEvents::uncertain_times`].
+    /// Returns the intervals in which health check and `exec` events must not be skipped: see
+    /// [`LifeEvents::uncertain_times`].
     pub(crate) fn uncertain_times(&self) -> Vec<Interval> {
         self.uncertain_times_override
             .clone()
@@ -251,7 +255,8 @@ impl Container {
         std::mem::take(&mut self.life_events).life(&self.id, watch)
     }
 
-    /// Derives the container's life from this recording alone. `watch` has the reports of its collector.
+    /// Derives the container's [`Life`] from this collector's events alone. `watch` has the collector's
+    /// reports.
     pub fn life(&self, watch: &Watch) -> Life {
         self.life_events.clone().life(&self.id, watch)
     }

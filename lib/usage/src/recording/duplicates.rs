@@ -42,8 +42,8 @@ struct DuplicateSearch {
     duplicates: BTreeSet<u64>,
     /// Time of the latest `start` so far, in nanoseconds since the Unix epoch.
     latest_start: i64,
-    /// Positions of `die` events that name no start and are dated before the latest start. They would close
-    /// the wrong run.
+    /// Positions of the `die` events that lack their run's start time, and are dated before the latest start.
+    /// Applying them would end the wrong run.
     ends_of_earlier_runs: Vec<u64>,
     /// Position of the last event, if it is a gap.
     gap: Option<u64>,
@@ -58,8 +58,8 @@ impl DuplicateSearch {
         let Some(action) = action_of(event) else {
             return;
         };
-        // A start that is inferred again at another time is no duplicate: it shows that the container still
-        // runs.
+        // If the collector infers the same start again at a later time, that is not a duplicate: it shows
+        // that the container still runs.
         let inferred_at = (event.observation == Observation::Inferred).then_some(event.received_nano);
         let (key, has_facts) = ((action, event.time_nano, inferred_at), event.facts.is_some());
         if self
@@ -76,11 +76,11 @@ impl DuplicateSearch {
             .facts
             .as_ref()
             .is_some_and(|facts| facts.started_nano.is_some());
-        // A container engine can report the end of a short run before its start. An inferred end would name
-        // that start.
+        // A container engine can report the end of a short run before its start, so allow a margin. An
+        // inferred end needs no margin, because it would include the start time of such a run.
         let margin = if inferred_at.is_some() { 0 } else { REPORT_DELAY };
-        // Check the receive time too: if the clock was merely set back, the event was also received before
-        // the latest start.
+        // An early event time could also mean that the clock was set back. But then the receive time would be
+        // before the latest start too, so check both.
         let is_replayed = event.time_nano.saturating_add(margin) < self.latest_start
             && self.latest_start < event.received_nano;
         match event.action.as_str() {
@@ -93,7 +93,8 @@ impl DuplicateSearch {
     }
 }
 
-/// Detects in constant memory that a history may have duplicates: the times of one action fail to increase.
+/// Detects in constant memory that a history may have duplicates. The sign is an event that is dated no later
+/// than the previous event with the same action.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct DuplicateDetector {
     /// The time of the last event of each of the [`ACTIONS`], in nanoseconds since the Unix epoch.

@@ -1,8 +1,8 @@
 //! Restores the order of events that were refused and sent again.
 //!
-//! A collector sends an event again if the ledger has not executed it, and later events can overtake it
-//! meanwhile. The event then names the ledger position of its first attempt, and readers sort it there. That
-//! position only orders one collector's events, so a false one harms nobody else.
+//! If the ledger has not executed an event, the collector sends it again, and later events can overtake it
+//! meanwhile. The resent event names the ledger position of its first attempt, and readers sort it there.
+//! That position only orders one collector's events, so a false position harms nobody else.
 
 use crate::interval::LedgerPlace;
 use e2l_ledger::LogEntry;
@@ -15,7 +15,8 @@ pub(crate) fn place(entry: &LogEntry) -> LedgerPlace {
     (entry.provenance.height, entry.provenance.index)
 }
 
-/// Returns the ledger position of an event's first attempt. It is never after the entry's own [`place`].
+/// Returns the ledger position at which an event was first submitted, even if it was refused there. The
+/// result is never after the entry's own [`place`].
 pub(crate) fn first_place(entry: &LogEntry) -> LedgerPlace {
     refused_at(&entry.value).map_or(place(entry), |first| first.min(place(entry)))
 }
@@ -27,8 +28,8 @@ fn refused_at(encoded: &[u8]) -> Option<LedgerPlace> {
     Some((height.parse().ok()?, index.parse().ok()?))
 }
 
-/// Sorts a history by [`first_place`], and renumbers its log positions. Skipped positions stay before the
-/// entry that followed them.
+/// Sorts a history by [`first_place`], and renumbers its log positions. If unread positions preceded an
+/// entry, as many still precede it after sorting.
 pub(crate) fn restore_order(entries: &mut [LogEntry]) {
     let mut next = 0;
     for entry in &mut *entries {
@@ -44,8 +45,8 @@ pub(crate) fn restore_order(entries: &mut [LogEntry]) {
     }
 }
 
-/// The overtaken entries of a history that is too long to sort in memory. A first pass finds them, and a
-/// second pass merges them in.
+/// The resent entries of a history that later entries have overtaken. For a history that is too long to sort
+/// in memory, a first pass finds these entries, and a second pass merges them in at the right place.
 #[derive(Default)]
 pub(crate) struct Overtaken {
     /// The overtaken entries, keyed by [`first_place`] and log position.

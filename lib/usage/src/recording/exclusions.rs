@@ -39,8 +39,8 @@ impl ExcludedHeights {
             .any(|heights| *heights.start() <= last && first <= *heights.end())
     }
 
-    /// Wraps `each` so that it gets only the entries that are not excluded. Positions are renumbered without
-    /// holes, because a missing position counts as a skipped routine event.
+    /// Wraps `each` so that it gets only the entries that are not excluded. Positions are renumbered to close
+    /// the holes, because a hole would be counted as a skipped routine event, such as a health check.
     pub fn filter<E>(
         &self,
         mut each: impl FnMut(LogEntry) -> Result<(), E>,
@@ -56,11 +56,11 @@ impl ExcludedHeights {
         }
     }
 
-    /// Trims the stretches of routine events that may be skipped, so that all excluded events and their
-    /// neighbours are read.
+    /// Returns the series of routine events ([`Stretch`]es) that may be skipped, trimmed so that all excluded
+    /// events and their neighbours are read.
     ///
-    /// Each stretch comes with the height at which the contract listed it. The events that it adds were
-    /// recorded between the previous listing and that height.
+    /// `listed` pairs each stretch with the height at which the contract listed it. The events that a listing
+    /// adds were recorded between the previous listing and that height.
     pub fn skippable(&self, listed: impl Iterator<Item = (u64, Stretch)>) -> Vec<Stretch> {
         let (mut stretches, mut height_before, mut read_until) = (Vec::new(), 0, 0);
         for (height, stretch) in listed {

@@ -179,8 +179,8 @@ impl Filter {
         })
     }
 
-    /// Returns whether the filter selects a container. Indexes may list further containers, such as those
-    /// whose long value only begins alike.
+    /// Returns whether the filter selects a container. This check is needed even after an index lookup:
+    /// indexes hold only the beginning of a long value, so they may list containers that do not match.
     pub fn holds(&self, container: &Container, watch: &Watch) -> bool {
         let value = self.value.as_str();
         match &self.key {
@@ -210,8 +210,9 @@ impl Filter {
     }
 }
 
-/// Returns the UTC days on which the actors had agreed on a label, by the configurations up to `height`. The
-/// intervals ascend and do not overlap. A label of the genesis also counts for all earlier days.
+/// Returns the UTC days for which the actors had agreed to record a label, according to the configurations up
+/// to `height`. The intervals ascend and do not overlap. A label that the genesis lists also counts for all
+/// days before the genesis.
 pub fn label_days(anchor: &Anchor, key: &str, height: u64) -> Vec<Interval> {
     let mut versions = anchor.versions();
     versions.retain(|version| version.from <= height);

@@ -1,8 +1,9 @@
 //! Recordings: one collector's events of one container, as a [`Container`](container::Container).
 //!
-//! Before a history counts, [`exclusions`] removes events, [`event_order`] sorts them, [`duplicates`] drops
-//! repeated ones, and [`reused_ids`] splits the history among the containers that had its id. [`key`] selects
-//! and groups recordings, and [`combine`] merges those that several collectors have of one container.
+//! A history is prepared in four steps: [`exclusions`] removes events, [`event_order`] sorts them,
+//! [`duplicates`] drops repeated ones, and [`reused_ids`] splits the history among the containers that had
+//! its id. [`key`] selects and groups recordings, and [`combine`] merges several collectors' recordings of
+//! one container.
 
 pub mod attributes;
 pub mod combine;

@@ -21,8 +21,8 @@ pub(crate) struct ReuseDetector {
 }
 
 impl ReuseDetector {
-    /// Checks the next event, and returns whether it begins another container. A `start` does so if the
-    /// collector has missed the `create`.
+    /// Checks the next event, and returns whether it begins another container. After a `destroy`, that is the
+    /// next `create`, or the next `start` if the collector has missed the `create`.
     pub fn begins_another(&mut self, event: &Event) -> bool {
         match (event.kind, event.action.as_str()) {
             (EventKind::Container, "create" | "start") => std::mem::take(&mut self.is_removed),
@@ -43,8 +43,9 @@ pub(crate) struct Part<'a> {
     pub held: RangeInclusive<i64>,
 }
 
-/// Splits a history into its containers. Their times do not overlap, so each inventory counts for only one of
-/// them. The events at the positions in `duplicates` neither begin nor end a container.
+/// Splits a history into the containers that had its id. Their times do not overlap, so each inventory
+/// applies to only one container. The events at the positions in `duplicates` neither begin nor end a
+/// container.
 ///
 /// # Errors
 /// An entry is not an event.

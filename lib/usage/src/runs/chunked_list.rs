@@ -12,7 +12,8 @@ pub type ChunkPosition = (usize, usize);
 #[derive(Debug, Clone)]
 pub struct ChunkedList<T> {
     chunks: Vec<Vec<T>>,
-    /// The indexes of the chunks that may hold an open item. [`Self::last_open`] searches only these.
+    /// The indexes of the chunks that may hold an item which [`Self::last_open`] is looking for. It searches
+    /// only these chunks.
     open: BTreeSet<usize>,
 }
 
@@ -43,8 +44,8 @@ impl<T> ChunkedList<T> {
         Some(((number, at), self.chunks.get(number)?.get(at)?))
     }
 
-    /// Returns the position of the last item for which `is_open` is true. An item that was closed must never
-    /// be open again.
+    /// Returns the position of the last item for which `is_open` is true. Once `is_open` is false for an
+    /// item, it must stay false.
     pub fn last_open(&mut self, is_open: impl Fn(&T) -> bool) -> Option<ChunkPosition> {
         while let Some(&number) = self.open.last() {
             if let Some(at) = self.chunks.get(number)?.iter().rposition(&is_open) {
@@ -60,7 +61,7 @@ impl<T> ChunkedList<T> {
         self.chunks.get_mut(number)?.get_mut(at)
     }
 
-    /// Iterates over the items from a position on.
+    /// Iterates over the items, starting at a position.
     pub fn starting_at(&mut self, (number, at): ChunkPosition) -> impl Iterator<Item = &mut T> {
         let chunks = self.chunks.iter_mut().skip(number);
         chunks.flatten().skip(at)

@@ -1,4 +1,5 @@
-//! Compares the lives that several collectors have recorded of one container. Recordings are never added up.
+//! Compares the [`Life`] of one container as several collectors have recorded it. Their usage is never added
+//! up.
 
 use super::life::{End, Life, OtherLimits, Run, Uncertainty, Unknown};
 use super::life_events::REPORT_DELAY;
@@ -8,17 +9,17 @@ use crate::collector::watch::Watch;
 use crate::interval::{Interval, held_at, merged};
 use e2l_reader::actor_of;
 
-/// Maximum number of one collector's gaps that can excuse parts of one contradiction. With more gaps none
-/// excuses anything, as if the collector had recorded no gap. Otherwise every container would be cut into as
-/// many pieces as there are gaps.
+/// If two collectors differ about an interval, the parts within a collector's gaps do not count as a
+/// contradiction. But if more than this many of its gaps overlap the interval, all of them are ignored.
+/// Otherwise every container would be cut into as many pieces as there are gaps.
 const EXCUSING_GAPS: usize = 256;
 
-/// How much further one collector's open run may reach than another's without a contradiction: five minutes,
-/// in nanoseconds.
+/// How much longer one collector may show a run that has not ended than another collector does, without a
+/// contradiction: five minutes, in nanoseconds.
 const LAG: u64 = 300_000_000_000;
 
 impl Life {
-    /// Continues this life with what another collector of the same actor has recorded after this collector's
+    /// Extends this life with what another collector of the same actor has recorded after this collector's
     /// last report. The other collector may have replaced this one.
     pub fn continue_with(&mut self, watch: &Watch, other: &Self) {
         self.learn_limits(watch, other);
@@ -44,8 +45,8 @@ impl Life {
                     own.pauses = merged(own.pauses.iter().chain(later).copied().collect());
                 }
                 None if run.time.from >= last => self.runs.push(run.clone()),
-                // The other run began before the handover but matches no open run: the recordings contradict
-                // each other.
+                // The other collector's run began before this collector's last report, but matches none of
+                // the open runs here. The recordings contradict each other, so the run is not added.
                 None => {}
             }
         }
@@ -53,8 +54,8 @@ impl Life {
         self.is_removed = other.is_removed;
     }
 
-    /// Removes the uncertainty of an unconfirmed run where another collector of the same actor is certain of
-    /// that run. Its pauses stay uncertain.
+    /// If this collector cannot confirm that its open run continues, but another collector of the same actor
+    /// is certain of that run, marks the run time as certain. The run's pauses stay uncertain.
     fn confirm_open_run(&mut self, other: &Self) {
         let open = self.runs.last().filter(|run| run.end == End::Open);
         let Some(run) = open.and_then(|open| other.runs.iter().find(|run| is_same_run(open, run))) else {
@@ -78,7 +79,7 @@ impl Life {
     }
 
     /// Adopts the limits that another collector of the same actor has read after this collector's last
-    /// report. Adopts all of them if this collector has read none.
+    /// report. If this collector has read no limits, adopts all of the other collector's.
     fn learn_limits(&mut self, watch: &Watch, other: &Self) {
         let last = match self.resources.last() {
             Some((since, _)) => self.handover_time(watch).map(|last| last.max(*since)),
@@ -100,8 +101,8 @@ impl Life {
             .extend(other.resources.iter().filter(|(since, _)| *since > last));
     }
 
-    /// Like [`continue_with`](Self::continue_with), but the later runs count only for the highest quantity.
-    /// The cost does not depend on the size of this life.
+    /// Like [`continue_with`](Self::continue_with), but the other collector's later runs count only as
+    /// uncertain time. The running time of this method does not depend on the size of `self`.
     pub(crate) fn may_continue_with(&mut self, watch: &Watch, other: &Self, recorder: &str) {
         if let Some(last) = self.handover_time(watch) {
             let uncertainties = other.contradicted_runs(recorder);
@@ -119,11 +120,12 @@ impl Life {
         last.filter(|_| !self.is_removed)
     }
 
-    /// Compares this life with that of another collector, `recorder`, and marks contradicted runs, pauses and
-    /// limits as uncertain. Each watch has the reports of its life's collector.
+    /// Compares this life with `other`, which the collector `recorder` has recorded, and marks contradicted
+    /// runs, pauses and limits as uncertain. `watch` and `others_watch` have the reports of the two
+    /// collectors.
     ///
-    /// Times that only one of the collectors can know are not contradictions. Neither are differences of up
-    /// to a second in runs and pauses, by which a container engine's own times vary.
+    /// Times that only one of the collectors can know are not contradictions. Differences of up to a second
+    /// in runs and pauses are ignored too, because a container engine's own times vary that much.
     pub fn compare(&mut self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) {
         let known = self.both_know(watch, other, others_watch, recorder);
         let seen = |time: Interval| outside_gaps(time, [watch, others_watch]);
@@ -160,8 +162,8 @@ impl Life {
         self.unknown_pauses.extend(pauses);
     }
 
-    /// Returns the ascending intervals in which a witness contradicts this life's runs, pauses or limits.
-    /// Only the witness's own gaps excuse a difference.
+    /// Returns the ascending intervals in which a witness contradicts this life's runs, pauses or limits. A
+    /// difference is ignored within the witness's gaps, but not within those of this life's collector.
     ///
     /// `witnessed` is `None` if the witness has watched the host, but has not recorded this container.
     pub fn contradicted(&self, witnessed: Option<&Self>, witness: &Watch) -> Vec<Interval> {
@@ -197,12 +199,12 @@ impl Life {
     /// Adds the runs that another actor's collector has recorded and this life lacks, as uncertain time. Call
     /// it after [`compare`](Self::compare).
     ///
-    /// A leader decides which recording comes first. Without this step, a nearly empty first recording would
-    /// hide the container.
+    /// The leader decides whose events reach the ledger first, and so whose recording is used. Without this
+    /// step, a nearly empty first recording would hide the container's runs.
     pub(crate) fn may_have_run(&mut self, other: &Self, recorder: &str) {
         let counted = merged([run_times(&self.runs), self.unknown_times()].concat());
-        // Two collectors report at different times, so their open runs end differently and need a wider
-        // margin.
+        // A run that has not ended counts up to its collector's last report. Two collectors report at
+        // different times, so such runs need a wider margin.
         for (is_open, least) in [(false, REPORT_DELAY.unsigned_abs()), (true, LAG)] {
             let runs = other.runs.iter().filter(|run| (run.end == End::Open) == is_open);
             let lacking = parts_outside(runs.map(|run| run.time), &counted);
@@ -214,7 +216,8 @@ impl Life {
         }
     }
 
-    /// Marks all runs as uncertain, because the collector `recorder` puts the container into another group.
+    /// Marks all runs as uncertain. This is for a container that the collector `recorder` assigns to a
+    /// different group, such as another service.
     pub fn mark_all_uncertain(&mut self, recorder: &str) {
         self.unknown.extend(self.contradicted_runs(recorder));
     }
@@ -231,8 +234,9 @@ impl Life {
     /// Returns the ascending intervals in which both collectors could know whether the container ran.
     /// Host-wide gaps are not removed here.
     ///
-    /// Times that only other actors than `recorder`'s have contradicted stay included. Otherwise those actors
-    /// could hide `recorder`'s contradiction.
+    /// Uncertain times are left out, unless the reason is a contradiction by an actor other than
+    /// `recorder`'s. Otherwise that actor could hide `recorder`'s contradiction by contradicting the same
+    /// time first.
     fn both_know(&self, watch: &Watch, other: &Self, others_watch: &Watch, recorder: &str) -> Vec<Interval> {
         let from = watch.first_report().max(others_watch.first_report());
         let to = self
@@ -247,8 +251,9 @@ impl Life {
         Interval::new(from.unwrap_or(i64::MIN), to).without(&merged(unseen.collect()))
     }
 
-    /// Returns the time up to which this recording says whether the container ran. If it says that a run has
-    /// ended, it contradicts the rest of that run in `others`.
+    /// Returns the time up to which this life says whether the container ran. If its last run has ended while
+    /// a run in `others` continues, the time extends to the end of that other run, which is thus
+    /// contradicted.
     fn recorded_until(&self, watch: &Watch, others: &[Run]) -> i64 {
         if self.is_removed {
             return i64::MAX;
@@ -280,8 +285,8 @@ fn after(moment: i64, uncertainties: impl Iterator<Item = Unknown>) -> impl Iter
 
 /// Returns the parts of each run that lie outside `counted`. The runs are sorted by start, and may overlap.
 ///
-/// Most parts that an earlier run has already yielded are left out. Otherwise each of many long runs would
-/// repeat all holes in `counted`.
+/// If runs overlap, most parts that were returned for an earlier run are not returned again. Otherwise each
+/// of many long runs would repeat all holes in `counted`.
 fn parts_outside(
     runs: impl Iterator<Item = Interval>,
     counted: &[Interval],

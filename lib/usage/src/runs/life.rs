@@ -17,7 +17,8 @@ const COMPARED_WITHIN: i64 = 600_000_000_000;
 pub enum End {
     /// The run is not known to have ended. It counts up to the collector's last report.
     Open,
-    /// The run has ended, but no event says when. It counts up to its last sign of life.
+    /// The run has ended, but no event says when. It counts up to the last time the container is known to
+    /// have run.
     Unknown,
     /// The end of the container's process was recorded.
     Ended {
@@ -40,7 +41,7 @@ pub struct Run {
     /// The intervals in which the run was paused, ascending.
     pub pauses: Vec<Interval>,
     /// How many restarts this run's start counts as: usually 0 for a container's first run, and 1 for later
-    /// runs. It is more if Kubernetes has counted restarts that were not recorded.
+    /// runs. The number is higher if Kubernetes has counted restarts that were not recorded.
     pub restarts: u32,
 }
 
@@ -54,7 +55,8 @@ impl Run {
 /// The reason why some usage is uncertain.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, BorshSerialize, BorshDeserialize)]
 pub enum Uncertainty {
-    /// The exact time of a start or end was not inspected. The event's time is slightly later.
+    /// The collector could not get the exact time of a start or end by inspecting the container. The event's
+    /// time is slightly later than the real one.
     NotInspected,
     /// No event reports the start of the run, or its end.
     NotRecorded,
@@ -145,7 +147,8 @@ pub struct Unknown {
 /// Which of the lowest and the highest quantity are capped at the host's capacity.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HostCap {
-    /// Neither is capped. Statements use this to detect whether the cap has changed a quantity.
+    /// Neither is capped. Statements measure with this variant too, to detect whether capping has changed a
+    /// quantity.
     Neither,
     /// Only the lowest is capped, because the host may be larger than its collector says.
     Lowest,
@@ -164,8 +167,9 @@ pub struct Life {
     /// The intervals in which it is uncertain whether the container was paused. Host-wide gaps are not listed
     /// here: see `runs_with_gaps`.
     pub unknown_pauses: Vec<Unknown>,
-    /// The runs that one of the [`Watch::gaps`] overlaps, ascending. Pauses are uncertain within such a gap.
-    /// All containers of a collector share those gaps, so they are not copied into each life.
+    /// The runs that overlap one of the collector's [`Watch::gaps`], ascending. Pauses are uncertain within
+    /// such a gap. The gaps themselves are not copied here, because all containers of the collector share
+    /// them.
     pub runs_with_gaps: Vec<Interval>,
     /// The container's limits and requests, each with the time from which it applies, ascending.
     pub resources: Vec<LimitsSince>,
@@ -185,8 +189,8 @@ impl Life {
         merged(self.unknown.iter().map(|unknown| unknown.time).collect())
     }
 
-    /// Returns since when the collector cannot confirm `run`, in nanoseconds since the Unix epoch. `None` if
-    /// the run is confirmed or has ended.
+    /// Returns the time since which the collector cannot confirm that `run` continues, in nanoseconds since
+    /// the Unix epoch. `None` if the run is confirmed or has ended.
     pub fn unconfirmed_since(&self, run: &Run) -> Option<i64> {
         if run.end != End::Open {
             return None;
@@ -198,7 +202,7 @@ impl Life {
         Some(uncertain.time.from)
     }
 
-    /// Marks the open run, if there is one, as unconfirmed from `since` on.
+    /// If the last run has not ended, marks its time after `since` as [`Uncertainty::Unconfirmed`].
     pub(crate) fn mark_unconfirmed(&mut self, since: i64) {
         let open = self.runs.last().filter(|run| run.end == End::Open);
         let time = open.and_then(|run| run.time.common(Interval::new(since, i64::MAX)));
@@ -229,14 +233,16 @@ impl Life {
         self.resources.is_empty()
     }
 
-    /// Sets the limits, and the intervals in which they are uncertain, from the recorded readings.
+    /// Sets the limits, and the intervals in which they are uncertain, from the limits that the events
+    /// report.
     pub(crate) fn set_limits(&mut self, mut history: LimitHistory, watch: &Watch) {
         history.redate_late_readings();
         let has_unread_update = history.has_unread_update;
         let (held, mut unrecorded) = history.held();
         for time in &mut unrecorded {
-            // The collector would have recorded an earlier change. Without a gap or an unread update, the
-            // limits changed at this reading.
+            // The limits changed without an event, somewhere in `time`. The collector checks limits regularly
+            // and would have recorded an earlier change, so assume that they changed at the end of `time`.
+            // Only a recent gap, or an `update` event without limits, allows an earlier time.
             let lately = Interval::new(time.to.saturating_sub(COMPARED_WITHIN), time.to);
             let gap = watch.index().gaps.overlapping(lately).first();
             let earliest = if has_unread_update { lately.from } else { time.to };

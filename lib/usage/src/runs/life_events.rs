@@ -12,22 +12,24 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// The longest assumed delay between a start or end and the container engine's event, in nanoseconds. Delays
-/// of 0.66 s were measured. It matters only where inspection has not given the exact time.
+/// of 0.66 s were measured. The delay matters only if the collector could not get the exact time by
+/// inspecting the container.
 pub(crate) const REPORT_DELAY: i64 = 1_000_000_000;
 
-/// An inventory's pause is ignored within this many nanoseconds of a `pause` or `unpause` event. The event is
-/// more exact, and the two times come from different clocks.
+/// If an inventory lists a container as paused within this many nanoseconds of a `pause` or `unpause` event,
+/// the inventory is ignored. The event is more exact, and the two times come from different clocks.
 const SAME_PAUSE: i64 = 10_000_000_000;
 
-/// Maximum number of nearby runs that a start is compared with. No container engine starts one container so
-/// often within two seconds.
+/// Maximum number of known runs that a reported start is compared with, to find out whether it is new. Only
+/// runs that started within a second of it are compared, and no container engine starts a container that
+/// often.
 const NEAR_RUNS: usize = 256;
 
 /// The time of a run's start or end.
 #[derive(Debug, Clone, Copy)]
 struct Moment {
     nano: i64,
-    /// Whether the time comes from inspection, rather than from the event's timestamp.
+    /// Whether the time comes from inspecting the container, rather than from the event's timestamp.
     is_exact: bool,
 }
 
@@ -87,7 +89,7 @@ struct Gap {
 pub struct LifeEvents {
     /// The runs, sorted by start.
     runs: ChunkedList<ReportedRun>,
-    /// The times at which the container is known to have had a process.
+    /// The *signs of life*: the times at which the container is known to have had a process.
     alive: Vec<i64>,
     /// The times at which the container was paused (true) or unpaused (false).
     pauses: Vec<(i64, bool)>,
@@ -99,8 +101,8 @@ pub struct LifeEvents {
     /// Whether the first event is the container's `create`.
     is_from_creation: bool,
     first: Option<i64>,
-    /// Index in `gaps` of the gap before a run whose start is unknown, if the history begins with that run
-    /// and lacks the `create`.
+    /// Set if the history lacks the `create`, and begins with a run whose start is unknown: the index in
+    /// `gaps` of the gap before that run.
     before_first: Option<usize>,
     /// The number of runs that have not ended.
     open: usize,
@@ -108,12 +110,13 @@ pub struct LifeEvents {
     recorded_until: Option<i64>,
     /// When the id belonged to this container, if other containers have had that id too.
     held_id: Option<RangeInclusive<i64>>,
-    /// Ledger position and time of the last event that shows a process, if the whole history was read.
+    /// Ledger position and time of the last event which shows that the container had a process. Set only if
+    /// the whole history was read.
     last_sign: Option<(LedgerPlace, i64)>,
     /// Time of the last `die` that was lost and replaced by a gap.
     lost_end: Option<i64>,
-    /// The times at which a collector that had forgotten a run found it again. If the run was paused then, a
-    /// `pause` with the same time follows.
+    /// The times at which the collector, having forgotten a run, found the container still running. If the
+    /// container was paused then, a `pause` event with the same time follows.
     found_running: Vec<i64>,
     /// Kubernetes's restart count for each run, keyed by the run's start.
     restart_counts: BTreeMap<i64, u32>,
@@ -164,19 +167,20 @@ impl LifeEvents {
         self.after_gap = false;
     }
 
-    /// Notes the time of the last event's block. No sign of life prolongs an open run beyond it, because a
-    /// fast clock would bill the future.
+    /// Notes the time of the last event's block. Events do not prolong an open run beyond this time.
+    /// Otherwise a collector whose clock is ahead would bill the future.
     pub(crate) fn recorded_until(&mut self, block_time_nano: i64) {
         self.recorded_until = Some(block_time_nano);
     }
 
-    /// Notes when the id belonged to this container. Inventories from other times are about another
-    /// container.
+    /// Notes when the id belonged to this container. If an inventory lists the id at any other time, it means
+    /// another container.
     pub(crate) fn held_id(&mut self, time: RangeInclusive<i64>) {
         self.held_id = Some(time);
     }
 
-    /// Notes the ledger position and time of the last event that [shows a process](is_sign_of_life).
+    /// Notes the ledger position and time of the last event which [shows that the container had a
+    /// process](is_sign_of_life).
     pub(crate) fn last_sign(&mut self, sign: Option<(LedgerPlace, i64)>) {
         self.last_sign = sign;
     }
@@ -188,7 +192,8 @@ impl LifeEvents {
             Some("start") => self.lost_end = None,
             _ => {}
         }
-        // A gap in place of a single rejected event has no bounds, so it covers only that event's time.
+        // A gap that replaces a single rejected event has no start and end, so it covers only that event's
+        // time.
         self.gaps.push(Gap {
             time: Interval::new(
                 gap.from.unwrap_or(event.time_nano),
@@ -210,8 +215,9 @@ impl LifeEvents {
         !self.after_gap && self.open == 0
     }
 
-    /// Returns the intervals in which no sign of life may be skipped. A run's end is unknown there, so it
-    /// counts up to the last such sign.
+    /// Returns the intervals in which readers must not skip events such as health checks, which show that the
+    /// container was running. A run's end is unknown in these intervals, so the run counts up to the last
+    /// such event.
     pub fn uncertain_times(&self) -> Vec<Interval> {
         let runs = self.sorted_runs();
         let nexts = runs
@@ -223,7 +229,7 @@ impl LifeEvents {
         let mut times: Vec<Interval> = unended
             .map(|(run, next)| Interval::new(run.started.nano, next))
             .collect();
-        // A sign of life within a gap shortens the gap.
+        // Include the gaps too: an event which shows that the container ran within a gap shortens that gap.
         let gaps = self.gaps.iter().filter(|gap| gap.effect == GapEffect::Run);
         times.extend(gaps.map(|gap| gap.time));
         times
@@ -261,7 +267,8 @@ impl LifeEvents {
         let latest = started.nano.saturating_add(REPORT_DELAY);
         let near = self.runs.starting_at(first).take(NEAR_RUNS);
         let near = near.take_while(|run| run.started.nano <= latest);
-        // A run that had already ended is a different run, however soon the next one started.
+        // If a known run had ended by the time of this start, this is a new run, however close the two starts
+        // are.
         let had_ended = |run: &ReportedRun| run.ended.is_some_and(|(ended, _)| ended.nano <= started.nano);
         let same = near
             .into_iter()
@@ -280,7 +287,8 @@ impl LifeEvents {
     fn end(&mut self, event: &Event, facts: &Facts) {
         let ended = Moment::of(facts.finished_nano, event);
         let end = End::Ended {
-            // If inspection came too late, use the event's attribute, although a label can forge it.
+            // If the container was inspected too late to get the exit code, use the event's attribute,
+            // although a container label named `exitCode` can forge that.
             exit_code: facts
                 .exit_code
                 .or_else(|| event.attributes.get("exitCode")?.parse().ok()),
@@ -302,7 +310,8 @@ impl LifeEvents {
             return self.end_of_unknown(ended, end);
         };
         self.open -= usize::from(run.ended.is_none());
-        // After a gap, a `die` that names no start may be the end of a later run.
+        // If a `die` follows a gap and lacks its run's start time, it may be the end of a later run. So its
+        // time is not exact for this run.
         let ended = Moment {
             is_exact: ended.is_exact && (named.is_some() || !self.after_gap),
             ..ended
@@ -348,8 +357,8 @@ impl LifeEvents {
         self.explain_gap(GapEffect::Pause);
     }
 
-    /// Narrows the preceding gap to pauses or limits. The event right after a gap says what changed within
-    /// it.
+    /// If the previous event was a gap, notes that only the pauses or only the limits are uncertain within
+    /// it. The event right after a gap says what changed within the gap.
     fn explain_gap(&mut self, effect: GapEffect) {
         if self.after_gap
             && let Some(gap) = self.gaps.last_mut()
@@ -358,8 +367,9 @@ impl LifeEvents {
         }
     }
 
-    /// Extends the first gap back to the start of a host-wide gap. A container that was created within that
-    /// gap may have run since it began.
+    /// If the history begins within a host-wide gap, with a run whose start is unknown, the container may
+    /// have run since that gap began. So this extends the uncertain time before the run back to the gap's
+    /// start.
     fn extend_first_gap(&mut self, watch: &Watch) {
         let Some((gap, first)) = self
             .before_first
@@ -376,8 +386,8 @@ impl LifeEvents {
     pub fn life(mut self, id: &str, watch: &Watch) -> Life {
         let held = self.held_id.take().unwrap_or(i64::MIN..=i64::MAX);
         self.extend_first_gap(watch);
-        // Cancel a removal if the run was found again later: a collector that reads the wrong container
-        // engine infers false removals.
+        // If the container was found running after its removal, ignore the removal. A collector that is
+        // connected to the wrong container engine infers false removals.
         self.removed
             .take_if(|removed| self.found_running.iter().any(|found| found > removed));
         self.pauses
@@ -426,7 +436,8 @@ impl LifeEvents {
             (Some(count), Some(Some(before))) => count.saturating_sub(before).max(1),
             (_, Some(_)) => 1,
             (Some(count), None) if self.is_from_creation => count,
-            // Earlier restarts happened before the collector was recording.
+            // The history lacks the container's creation. Any further restarts happened before the collector
+            // was recording, so count at most one.
             (count, None) => count.unwrap_or(0).min(1),
         }
     }
@@ -465,7 +476,8 @@ impl LifeEvents {
         // The run has ended by the next start, or else by the container's removal.
         let before = next.or(self.removed.filter(|removed| *removed >= started));
         let (ended, end) = match (run.ended, before) {
-            // That `die` belongs to a later run, whose start was missed.
+            // The recorded `die` comes after the next start or the removal. So it belongs to a later run,
+            // whose start was missed.
             (Some((ended, _)), Some(before))
                 if !ended.is_exact && ended.nano.saturating_sub(before) > REPORT_DELAY =>
             {
@@ -519,21 +531,23 @@ impl LifeEvents {
                 |loss| loss.end_of_run(alive..=before),
             ));
         }
-        // The inventories of an open run are not all read, so only the container's own events count.
+        // Not all inventories during an open run are read, so use only the container's own events to find
+        // when it last ran.
         let (place, alive) = self.last_sign?;
         let loss = watch.loss_after(place)?;
         Some(loss.end_of_run(alive.max(started)..=self.open_until(started, watch)))
     }
 
-    /// Returns the time up to which an open run counts: the collector's last report, or the run's last sign
-    /// of life if that is later.
+    /// Returns the time up to which a run that has not ended counts: the collector's last report, or the last
+    /// time the container is known to have run if that is later.
     fn open_until(&self, started: i64, watch: &Watch) -> i64 {
         let alive = self.last_alive((started, i64::MAX));
         let alive = alive.min(self.recorded_until.unwrap_or(i64::MAX));
         watch.last_report().unwrap_or(started).max(alive).max(started)
     }
 
-    /// Returns the last sign of life before `to` of a run that started at `from`, or else `from`.
+    /// Returns the last time before `to` at which the container is known to have run, but at least `from`,
+    /// the run's start.
     fn last_alive(&self, (from, to): (i64, i64)) -> i64 {
         // A sign of life exactly at `to` belongs to the next run.
         let until = self.alive.partition_point(|alive| *alive < to);
@@ -544,7 +558,8 @@ impl LifeEvents {
     /// Returns the pauses within a run. A process that is killed while paused sends no `unpause`, so such a
     /// pause ends with the run.
     fn pauses_within(&self, time: Interval) -> Vec<Interval> {
-        // Return early, because any number of empty runs and pauses can share one time.
+        // Return early for an empty run. Any number of empty runs and pauses can share one time, and scanning
+        // them would take quadratic time.
         if time.length() == 0 {
             return Vec::new();
         }
@@ -566,8 +581,8 @@ impl LifeEvents {
         merged(pauses)
     }
 
-    /// Adds the container's gaps to the uncertain intervals of `life`. Time that is known for certain within
-    /// a gap stays certain.
+    /// Adds the container's gaps to the uncertain intervals of `life`. Parts of a gap in which the container
+    /// certainly ran are left out.
     fn settle_gaps(&self, life: &mut Life) {
         let times = |runs: &[Run], is_exact: bool| {
             let runs = runs.iter().filter(|run| run.is_exact || !is_exact);
@@ -598,7 +613,8 @@ impl LifeEvents {
                     continue;
                 }
             }
-            // A run that was open when the gap began is certain up to its last sign of life.
+            // If a run was in progress when the gap began, it is certain up to the last time the container is
+            // known to have run.
             let open = inexact.partition_point(|from| *from <= gap.time.from);
             let open = open.checked_sub(1).and_then(|at| inexact.get(at));
             let alive = open.map(|from| Interval::new(*from, self.last_alive((*from, gap.time.to))));
@@ -618,8 +634,8 @@ pub(crate) fn is_sign_of_life(action: &str) -> bool {
 }
 
 impl Loss {
-    /// Returns the interval in which a run has ended that this loss has cut off. The run's certain part ends
-    /// within `bounds`.
+    /// For a run whose end was lost with the spool, returns the interval in which the run must have ended.
+    /// The interval's start, up to which the run is certain, is clamped to `bounds`.
     fn end_of_run(&self, bounds: RangeInclusive<i64>) -> Unknown {
         let certain = self.time.from.max(*bounds.start()).min(*bounds.end());
         Unknown {

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 /// nanoseconds.
 const INSPECTED_WITHIN: i64 = 2_000_000_000;
 
-/// A time, and the container's own limits from then on. `None` stands for unknown limits.
+/// A time, and the container's own limits starting at that time. `None` stands for unknown limits.
 pub type LimitsSince = (i64, Option<Share>);
 
 /// The limits that one event reports.
@@ -17,8 +17,8 @@ pub type LimitsSince = (i64, Option<Share>);
 struct LimitReading {
     since: i64,
     limits: Option<Resources>,
-    /// When the collector received the event. It inspected the container after that, so the limits are those
-    /// of that later time.
+    /// When the collector received the event. The collector inspected the container only after that, so the
+    /// limits may be newer than the event.
     read: i64,
     /// Whether the limits may have been different before this event. A start does not change them.
     is_change: bool,
@@ -48,9 +48,10 @@ impl LimitReading {
 #[derive(Debug, Clone, Default)]
 pub struct LimitHistory {
     readings: Vec<LimitReading>,
-    /// Copies of the readings of inferred starts, dated when they were read.
+    /// Copies of the readings that came with inferred starts. Each copy applies from when the limits were
+    /// read, not from the start.
     late: Vec<LimitReading>,
-    /// Time of the last `update` before which no limits had been read.
+    /// Time of the last `update` event that arrived while no limits were known yet.
     unread_until: Option<i64>,
     /// Whether an `update` came without limits.
     pub has_unread_update: bool,
@@ -78,7 +79,8 @@ impl LimitHistory {
         self.readings.push(reading);
     }
 
-    /// Drops the readings that were taken after a change at `change`, but that would apply before it.
+    /// Handles a change of the limits at the time `change`. A reading that was taken after the change shows
+    /// the new limits. If such a reading is dated before the change, it is wrong, and is dropped.
     fn forget_read_after(&mut self, change: i64) {
         let mut unknown = None;
         while let Some(last) = self
@@ -98,8 +100,8 @@ impl LimitHistory {
         }
     }
 
-    /// Redates the limits that were read late, so that they do not count as certain for the time before the
-    /// reading.
+    /// Moves the limits of each inferred start to the time when they were read, which may be long after the
+    /// start. They are not certain for the time before that.
     pub fn redate_late_readings(&mut self) {
         self.readings.retain(|reading| !reading.is_late);
         let changes = self
@@ -107,7 +109,8 @@ impl LimitHistory {
             .iter()
             .filter(|reading| reading.is_change && reading.limits.is_some());
         let changes: BTreeSet<i64> = changes.map(|reading| reading.since).collect();
-        // Drop a reading if the limits changed just before it: the inspection may have preceded that change.
+        // If the limits changed just before the collector inferred the start, its inspection may have
+        // preceded the change. So drop that reading.
         self.late.retain(|late| {
             changes
                 .range(late.since.saturating_sub(INSPECTED_WITHIN)..=late.since)

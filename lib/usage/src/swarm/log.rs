@@ -26,8 +26,8 @@ pub struct SwarmLog {
     has_events: bool,
 }
 
-/// A manager's task report, without the tasks that an earlier report has listed identically. Managers repeat
-/// them all the time.
+/// A Swarm manager's list of a service's tasks. Managers repeat the same tasks all the time, so tasks that an
+/// earlier report has listed identically are left out.
 #[derive(Debug, Clone, BorshSerialize, BorshDeserialize)]
 struct TaskReport {
     actor: String,
@@ -122,8 +122,8 @@ impl SwarmLog {
             .try_for_each(|entry| self.push(entry).map(drop))
     }
 
-    /// Returns the estimated memory for caching this log, in bytes. An empty log counts as 0, because it is
-    /// evicted again.
+    /// Returns the estimated memory for caching this log, in bytes. An empty log counts as 0, because the
+    /// cache evicts empty logs.
     pub(super) fn size(&self) -> u64 {
         u64::from(self.has_events) * 2 * ENTRY_BYTES + self.size
     }
@@ -164,7 +164,8 @@ impl SwarmLog {
         Ok(verifier.summary(chaincode, log, shelf).await?.0)
     }
 
-    /// Reads several histories without the excluded events. Short histories share their requests.
+    /// Reads several histories without the excluded events. Short histories are fetched together, with few
+    /// requests.
     ///
     /// # Errors
     /// As for [`read`](Self::read).

@@ -1,8 +1,8 @@
 //! Checks whether containers are the Swarm tasks that their labels claim.
 //!
 //! Any container can carry a service's labels. But the collectors of Swarm managers record *task reports*,
-//! which list each service's real tasks. [`SwarmCheck`] compares an event's claim with the reports of the
-//! same actor.
+//! which list each service's real tasks. [`SwarmCheck`] compares what the labels in an event claim with the
+//! task reports of the actor that recorded the event.
 
 mod log;
 mod read_cache;
@@ -31,7 +31,8 @@ pub trait Histories: Send {
     /// Reads one log, as [`SwarmLog::read`] does.
     fn log(&mut self, log: &[u8]) -> impl Future<Output = Result<SwarmLog, Self::Error>> + Send;
 
-    /// Reads the short ones among `logs` with few requests. A log without a result is read singly later.
+    /// Reads those of `logs` that are short, with few requests. A log without a result is read separately
+    /// later.
     fn short_logs(
         &mut self,
         _logs: &[Vec<u8>],
@@ -43,7 +44,8 @@ pub trait Histories: Send {
     fn now(&self) -> Duration;
 }
 
-/// Checks the Swarm claims of events against the managers' task reports, which it reads on demand.
+/// Checks whether the containers of events are the Swarm tasks that their labels claim. It reads the Swarm
+/// managers' lists of tasks on demand.
 pub struct SwarmCheck<H> {
     histories: H,
     /// The memory that the cached task reports take.
@@ -123,8 +125,8 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// Reads the short logs of these claims' services together. Labels can name any number of services, and a
-    /// request for each would take far longer than reading the events.
+    /// Reads the logs of the services that `claims` name, fetching the short logs together. Labels can name
+    /// any number of services, and one request per service would take far longer than reading the events.
     async fn read_services(
         &mut self,
         claims: impl Iterator<Item = &SwarmClaim> + Send,
@@ -140,7 +142,7 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// Reads the short ones among these container logs together, and caches the lifetimes.
+    /// Fetches those of the container `logs` that are short together, and caches the containers' lifetimes.
     async fn read_lives(&mut self, logs: BTreeSet<Vec<u8>>) -> Result<(), H::Error> {
         let (logs, began) = (self.lives.unread(logs), self.histories.now());
         let read = self.histories.short_logs(&logs).await?;
@@ -152,7 +154,7 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(())
     }
 
-    /// Caches a service's task reports, replacing the earlier reading.
+    /// Caches a service's task reports, replacing any that were cached before.
     fn keep_tasks(&mut self, log: Vec<u8>, read: SwarmLog, time: Range<Duration>) -> Result<(), Unproven> {
         let size = read.size();
         self.memory.refund(self.services.size(&log));
@@ -197,7 +199,7 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(self.tasks(claim, false).await?.judge(claim, life))
     }
 
-    /// Returns a container's lifetime. Its log is read again if the cached reading is stale.
+    /// Returns a container's lifetime. The container's log is read again if the cached value is stale.
     async fn life(&mut self, log: &[u8]) -> Result<Option<Life>, H::Error> {
         let (key, began) = (log.to_vec(), self.histories.now());
         if self.lives.is_due(&key, true, began) {
@@ -207,8 +209,8 @@ impl<H: Histories> SwarmCheck<H> {
         Ok(*self.lives.get(&key))
     }
 
-    /// Returns the task reports of the claim's actor for the claimed service. With `wants_fresh`, a stale
-    /// reading is repeated.
+    /// Returns the task reports for the claimed service, from the actor that has recorded the claim. If
+    /// `wants_fresh` is set and the cached reports are stale, reads them again.
     async fn tasks(&mut self, claim: &SwarmClaim, wants_fresh: bool) -> Result<&ServiceTasks, H::Error> {
         let (log, began) = (service_log(claim).unwrap_or_default(), self.histories.now());
         if !log.is_empty() && self.services.is_due(&log, wants_fresh, began) {

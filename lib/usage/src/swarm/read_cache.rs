@@ -1,21 +1,21 @@
 //! Caches what was read from logs, and limits how often a log is read again.
 //!
-//! A malicious collector chooses the logs, their lengths, and the order in which they are needed. The cache
-//! has no clock: times are arguments.
+//! The limit is needed because a malicious collector can choose the logs, their lengths, and the order in
+//! which they are needed. The cache has no clock: times are arguments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-/// How long a reading counts as fresh.
+/// How long a cached value counts as fresh.
 const FRESH: Duration = Duration::from_secs(2);
-/// Each repeated read incurs a waiting time of this many times its duration. So repeated reads take at most a
-/// tenth of the time.
+/// Reading a log again adds this multiple of the read's duration to a shared waiting time. So repeated reads
+/// take at most a tenth of the time.
 const PAUSE: u32 = 10;
-/// Maximum outstanding waiting time at which a log may still be read again.
+/// A log may be read again only while the remaining waiting time (see [`PAUSE`]) is at most this long.
 const CREDIT: Duration = Duration::from_secs(20);
-/// After this many new readings, those of empty logs are evicted. Other logs stay, because they may be costly
-/// to read again.
+/// Each time this many logs were added to the cache, the empty logs are evicted. Other logs stay, because
+/// they may be costly to read again.
 const EVICT_AFTER: usize = 4096;
 
 struct Reading<V> {
@@ -25,11 +25,11 @@ struct Reading<V> {
     size: u64,
 }
 
-/// A cache of the last reading of each log, with a rate limit on repeated reads.
+/// A cache of the value last read from each log, with a rate limit on repeated reads.
 #[derive(Default)]
 pub(super) struct ReadCache<K, V> {
     known: BTreeMap<K, Reading<V>>,
-    /// The number of new readings since empty logs were last evicted.
+    /// The number of logs added since empty logs were last evicted.
     added: usize,
     /// When the waiting time for all repeated reads ends.
     paid_at: Duration,
@@ -38,8 +38,8 @@ pub(super) struct ReadCache<K, V> {
 }
 
 impl<K: Ord, V> ReadCache<K, V> {
-    /// Returns whether a log must be read now. That is so if it was never read, or if `wants_fresh` is set,
-    /// the reading is stale and the rate limit allows it.
+    /// Returns whether a log must be read now. A log that is not cached must always be read. A cached log is
+    /// read again only if `wants_fresh` is set, its value is stale, and the rate limit allows it.
     pub fn is_due(&self, key: &K, wants_fresh: bool, now: Duration) -> bool {
         let may_repeat = wants_fresh && self.paid_at <= now + CREDIT;
         self.known

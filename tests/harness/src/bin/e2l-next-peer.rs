@@ -1,4 +1,4 @@
-//! `e2l-peer` as a later release would have it: with another engine, as far as the network can tell.
+//! Simulates a future release of `e2l-peer`: it reports a different execution engine in its engine profile.
 
 use e2l_ledger::EngineProfile;
 use e2l_peer::Engine;

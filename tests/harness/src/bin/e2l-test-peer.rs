@@ -1,10 +1,11 @@
-//! `e2l-peer`, but it shares compiled contracts through a directory. Compiling is most of a peer's start, and the tests start
-//! thousands of peers. The cached files run as native code, so the program that users get has no such switch.
+//! A variant of `e2l-peer` that caches compiled contracts in a shared directory. Compiling takes most of a
+//! peer's start-up time, and the tests start thousands of peers. The released program has no such option,
+//! because the cached files run as native code.
 
 use e2l_peer::Engine;
 use e2l_runtime::Runtime;
 
-/// The allocator of `e2l-peer`: some tests measure memory.
+/// The same allocator as in `e2l-peer`, because some tests measure memory.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 
 /// The crate that is built if no source is named and the current directory is not a crate.
 const EVENTS_CONTRACT: &str = "chaincode/eventdb";
-/// Subdirectory of the user's cache that all contract builds share as cargo's target: some hundred MB.
+/// Subdirectory of the user's cache that all contract builds share as cargo's target directory. It takes a
+/// few hundred MB.
 const KEPT: &str = "contracts";
 /// Default output directory for components and packages, relative to the current directory.
 const OUT_DIR: &str = "target/chaincode";
@@ -82,7 +83,8 @@ pub fn kept() -> Option<PathBuf> {
 /// # Errors
 /// The file cannot be read, is a package that was altered, or peers would refuse the component.
 pub fn load_contract(path: &Path) -> CliResult<(Component, Option<Package>)> {
-    // Test for a file, because a directory named `billing` is likely: this repository has one.
+    // Use `is_file` and not `exists`: a directory named `billing` is common, and must not hide the built-in
+    // contract.
     if path == Path::new(e2l_billing::CHAINCODE) && !path.is_file() {
         let component = ContractFile::Billing.load()?;
         return Ok((component, None));
@@ -113,7 +115,7 @@ pub fn load_contract(path: &Path) -> CliResult<(Component, Option<Package>)> {
 /// Returns the output path: `named`, or else `target/chaincode/STEM.EXTENSION`.
 ///
 /// # Errors
-/// The contract's `name`, with which `stem` begins, is not valid on the ledger.
+/// `name` is not a valid contract name. It is checked because `stem` begins with it.
 pub fn out_path(named: Option<&Path>, name: &str, stem: &str, extension: &str) -> CliResult<PathBuf> {
     validate_name(name).map_err(|error| {
         CliError::refused(

@@ -1,7 +1,8 @@
 //! `e2l chaincode dev`: builds, tests and deploys a contract to a local network whenever its source changes.
 //!
-//! The loop signs nothing itself. It runs one child process per actor to propose or approve, so no process
-//! reads two actors' keys. It approves without review, and therefore accepts only local development networks.
+//! This command signs nothing itself. It runs one child process per actor to propose or approve, so no
+//! process reads two actors' keys. It approves without review, and therefore accepts only local development
+//! networks.
 
 mod deployment;
 mod network;
@@ -39,7 +40,7 @@ pub struct DevArgs {
     events: DemoSource,
 }
 
-/// Runs the loop until Ctrl-C, or one round with `--once`.
+/// Builds, tests and deploys the contract after each change until Ctrl-C, or just once with `--once`.
 ///
 /// # Errors
 /// The directory holds no crate, or the network is not a local development network or does not start. With

@@ -38,7 +38,7 @@ pub async fn diff_proposal(session: &Session, proposal: &str) -> CliResult<()> {
     let (record, _) = proposal::record(session, &id).await?;
     session.note(&format!("proposal {id}"));
     let config = session.current_config().await?;
-    // Changed limits are printed once, with the first contract.
+    // The changed limits are printed only once, together with the first contract's differences.
     let mut limits = limit_changes(&config.limits, &record.proposal);
     let mut deploys = false;
     for definition in record.proposal.definitions() {

@@ -63,7 +63,7 @@ fn disagreement(error: AgreementError) -> CliError {
     }
 }
 
-/// Most characters of each answer that are shown when peers disagree.
+/// If peers disagree, at most this many characters of each answer are shown.
 const EXCERPT: usize = 160;
 
 /// Describes one peer's answer or refusal in one line.

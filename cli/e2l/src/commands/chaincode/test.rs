@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 
 /// The directory of a contract's crate that holds its test cases.
 const CASES: &str = "tests";
-/// Characters of an output that the table shows.
+/// The table shows at most this many characters of a call's output.
 const SHOWN_OUTPUT: usize = 60;
 
 pub(super) const AFTER_HELP: &str = "\
@@ -79,7 +79,7 @@ pub(super) fn test(args: &TestArgs, format: Format) -> CliResult<()> {
     conclude(&component, &steps)
 }
 
-/// The numbers of all steps and of failed steps in a test run.
+/// How many steps a test run had, and how many of them failed.
 pub(super) struct Tally {
     pub steps: usize,
     pub failed: usize,

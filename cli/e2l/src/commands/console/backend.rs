@@ -1,4 +1,4 @@
-//! Answers the console's queries with the commands' own functions.
+//! Answers the console's queries by calling the functions that implement the `e2l` commands.
 
 use crate::commands::history::receipt::TransactionPrefix;
 use crate::commands::statement::bill_html;

@@ -21,10 +21,10 @@ pub(crate) async fn run_as(network: &Path, actor: &str, arguments: &[&OsStr]) ->
         .args(["--actor", actor, "--network"])
         .arg(network)
         .args(arguments)
-        // The caller's checkpoint is of another network.
+        // If the caller has set a checkpoint file, that file belongs to another network.
         .env_remove("E2L_CHECKPOINT")
-        // Keep Ctrl-C from the child: an interrupted command could leave an unwanted governance proposal
-        // behind.
+        // Use a separate process group, so that Ctrl-C does not reach the child. An interrupted command could
+        // leave an unwanted governance proposal behind.
         .process_group(0)
         .kill_on_drop(true)
         .output()

@@ -57,7 +57,7 @@ fn print(sink: &mut EventSink<Stdout>, records: &[EventRecord]) -> CliResult<()>
     sink.flush()
 }
 
-/// Streams events from a height on. Fails over to other peers, and retries while none answers.
+/// Streams events, starting at `from_height`. Fails over to other peers, and retries while none answers.
 fn follow(session: Session, from_height: u64) -> mpsc::Receiver<Vec<EventRecord>> {
     let (sender, receiver) = mpsc::channel(64);
     tokio::spawn(async move {
@@ -70,7 +70,7 @@ fn follow(session: Session, from_height: u64) -> mpsc::Receiver<Vec<EventRecord>
     receiver
 }
 
-/// Sends events to `sender` from height `next` on. Returns `Ok` when the receiver is dropped.
+/// Sends events to `sender`, starting at height `next`. Returns `Ok` when the receiver is dropped.
 async fn forward(
     session: &Session,
     next: &mut u64,
@@ -87,7 +87,7 @@ async fn forward(
         let records: Result<Vec<_>, _> = reply.events.into_iter().map(EventRecord::try_from).collect();
         let mut records =
             records.map_err(|error| CliError::usage(error, "run the release of e2l that the peer runs"))?;
-        // Of the collectors' own reports, only gaps are shown.
+        // Hide the collectors' events about themselves, such as heartbeats, but show gaps.
         records.retain(|event| event.r#type != "collector" || event.observed == "gap");
         if !records.is_empty() && sender.send(records).await.is_err() {
             return Ok(());

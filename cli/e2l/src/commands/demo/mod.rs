@@ -1,7 +1,8 @@
 //! `e2l demo`: the same daemons as in a real deployment, all on this machine.
 //!
-//! `start` runs a local network with the chosen `source` and the `sample`. `overview` prints the introduction, and `live`
-//! then prints events and the `narrator`'s messages until the demo is stopped. `tamper` runs in a second terminal.
+//! `start` runs a local network with the chosen event `source` and the `sample` shop. `overview` prints the
+//! introduction. `live` then prints events, and the `narrator`'s messages about the daemons, until the demo
+//! is stopped. `tamper` runs in a second terminal.
 
 mod as_actor;
 mod live;
@@ -96,7 +97,8 @@ pub async fn run(args: &DemoArgs, global: &Global) -> CliResult<()> {
     ))
 }
 
-/// Serves the console beside the demo, and returns its address. The demo goes on without it where no port is free.
+/// Serves the console in the background, and returns its address. Returns `None` if no port is free; the demo
+/// then runs without the console.
 async fn open_console(session: &Session, stop: &StopSignal) -> Option<String> {
     let listener = listen(None).await.ok()?;
     let console = Console::new(SessionBackend(session.clone()), &listener, true, None).ok()?;

@@ -6,14 +6,15 @@ use e2l_ledger::Policy;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-/// Words the messages, and remembers enough state to report each change once.
+/// Writes the demo's messages about daemons and leaders. It remembers enough state to report each change
+/// once.
 pub struct Narrator {
     terminal: Terminal,
     leader: Option<String>,
-    /// The actor whose peer died as the leader, until that peer restarts.
+    /// The actor whose peer died while it was the leader. Cleared when that peer restarts.
     lost: Option<String>,
     leaderless_since: Option<Instant>,
-    /// Actors whose peers started again, and the height that they have to reach.
+    /// For each actor whose peer has restarted, the height at which that peer has caught up.
     returning: BTreeMap<String, u64>,
 }
 
@@ -107,7 +108,7 @@ impl Narrator {
     }
 
     fn leadership(&mut self, cluster: &NetworkStatus, messages: &mut Vec<String>) {
-        // A status that was fetched just before the leader died may still name it.
+        // A status that was fetched just before the leader died may still name the dead leader.
         let Some(leader) = cluster
             .leader()
             .filter(|leader| self.lost.as_deref() != Some(*leader))

@@ -8,7 +8,8 @@ use crate::settings::{directory_flag, network_flag};
 /// The maximum width of the text, even on a wider terminal.
 const COLUMNS: usize = 80;
 
-/// Describes the running demo, and ends with three things to try. `console` is the address that gives a browser its key.
+/// Describes the running demo, and ends with three things to try. `console` is the console's URL, which
+/// includes its access key.
 pub fn render(demo: &Started, console: Option<&str>, terminal: Terminal) -> String {
     let terminal = Terminal {
         width: Some(terminal.width.map_or(COLUMNS, |width| width.min(COLUMNS))),

@@ -1,6 +1,8 @@
-//! The demo's sample: a shop's containers since the start of last month, their tariff, and last month's statement with a dispute.
+//! The demo's sample: a shop's containers since the start of last month, their tariff, and last month's
+//! statement with a dispute.
 //!
-//! A collector of its own records the containers. Every other step is an ordinary command in one actor's name.
+//! A separate collector records the shop's containers. Every other step runs an ordinary `e2l` command as one
+//! actor.
 
 use crate::commands::billing::biller;
 use crate::commands::demo::run_as;
@@ -27,11 +29,11 @@ const TARIFF: &str = include_str!("sample.toml");
 pub const STATEMENT: &str = "provider/sample/1";
 const DISPUTE: &str =
     "36 of these starts are the worker's crash loop on the 17th, when your host's disk was full";
-/// Longest wait for the collector to reach the present.
+/// Longest wait for the sample's collector to record all of the shop's past events.
 const TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The sample of one network.
+/// The demo's sample shop in one network directory.
 pub struct Sample<'a>(pub &'a NetworkDir);
 
 /// The sample's bill, as a file.
@@ -81,8 +83,9 @@ impl Sample<'_> {
         .await
     }
 
-    /// Waits until the collector has reported a time after `since_nano`. Then it takes the billing steps that an earlier start has
-    /// not taken, and writes the bill and `verify.html` into the network's directory.
+    /// Waits until the sample's collector has sent a heartbeat after `since_nano`. Then runs the billing
+    /// commands (propose, agree, issue, dispute), except those that an earlier run of the demo has completed.
+    /// Finally writes the bill and `verify.html` into the network's directory.
     ///
     /// # Errors
     /// The collector does not report in time, or a step fails.
@@ -112,7 +115,7 @@ impl Sample<'_> {
         ];
         let taken = record(session).await?.map_or(0, |record| record.said.len());
         for (actor, arguments, path) in steps.into_iter().skip(taken) {
-            // Each actor reads from its own peer.
+            // Each actor reads from its own peer, so all peers must have the result of the previous command.
             wait_for_all(session.client()).await?;
             self.run(actor, arguments, path).await?;
         }
@@ -154,7 +157,8 @@ async fn record(session: &Session) -> CliResult<Option<Record>> {
     }
 }
 
-/// Waits for a heartbeat of the sample's collector, which sends its first one after all past events.
+/// Waits for a heartbeat of the sample's collector. That collector sends its first heartbeat only after all
+/// past events.
 async fn wait_for_collector(session: &Session, since_nano: i64) -> CliResult<()> {
     let member = format!("{ISSUER}/collector/{NAME}");
     let wait = async {

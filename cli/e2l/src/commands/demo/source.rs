@@ -5,7 +5,7 @@ use e2l_devnet::{DockerAddress, find_docker, ping_socket};
 use std::path::PathBuf;
 use std::str::FromStr;
 
-/// The collector's sources that read another container engine than Docker.
+/// The supported container engines other than Docker.
 const OTHERS: [&str; 3] = ["podman", "containerd", "kubernetes"];
 
 /// The value of `--source`.
@@ -17,8 +17,8 @@ pub enum DemoSource {
     Docker,
     /// Docker at this socket.
     Socket(PathBuf),
-    /// Podman, containerd or Kubernetes, with an optional socket. The collector reports it if the container
-    /// engine does not answer.
+    /// Podman, containerd or Kubernetes, with an optional socket. The demo does not check that the container
+    /// engine answers; the collector reports a failure.
     Other(String, Option<PathBuf>),
     /// A file of recorded events.
     Replay(PathBuf),

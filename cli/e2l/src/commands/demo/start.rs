@@ -23,9 +23,9 @@ pub struct Started {
     pub source: Option<ChosenSource>,
     /// The sample's bill; `None` without a sample.
     pub bill: Option<SampleBill>,
-    /// A session with the role `client`, by default of the first actor.
+    /// A session with the role `client`. By default it belongs to the first actor.
     pub session: Session,
-    /// A peer's status at the end of the start.
+    /// A peer's status at the time when startup finished.
     pub status: StatusReply,
 }
 
@@ -35,7 +35,8 @@ pub struct Started {
 /// See [`super::run`]. Nothing is left running.
 pub async fn start(args: &DemoArgs, global: &Global, stop: &StopSignal) -> CliResult<Option<Started>> {
     let again = NetworkDir::exists(&args.dir);
-    // The sample's months are those of the network's first start.
+    // The sample's dates follow from the network's creation time, so a sample cannot be added to an existing
+    // network.
     let may_have_sample = !again || Sample(&NetworkDir::open(&args.dir)?).collector_dir().exists();
     let has_sample = args.source.is_none() && !args.no_sample && may_have_sample;
     let source = choose(args.source.as_ref(), has_sample)?;

@@ -27,10 +27,10 @@ use std::time::{Duration, Instant};
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 /// The polling interval.
 const EVERY: Duration = Duration::from_millis(20);
-/// The number of newest blocks that are never falsified: a peer restores its whole ledger if they are
-/// damaged.
+/// How many of the newest blocks are never falsified. If one of these blocks were damaged, the peer would
+/// restore its whole ledger.
 const LEFT_ALONE: u64 = 2;
-/// The number of newest events among which the target is chosen.
+/// The event to falsify is chosen among this many newest events.
 const LOOKED_AT: u64 = 2000;
 /// Pairs of an action and its forged replacement, which must have the same length.
 const LIES: [(&str, &str); 8] = [
@@ -99,7 +99,7 @@ pub async fn run(args: &TamperArgs, global: &Global) -> CliResult<()> {
     let victim = only(session.client(), &actor)?;
     let story = Story::new(&actor);
 
-    // With two peers down nothing would become final.
+    // This command stops one peer. If another one were down too, no block could become final.
     match poll_status(session.client()).await.peers.len() {
         0 => {
             return Err(CliError::usage(
@@ -138,10 +138,10 @@ fn only(client: &LedgerClient, actor: &str) -> CliResult<LedgerClient> {
     client.ok_or_else(|| CliError::usage(format!("actor `{actor}` has no peer"), "name one that has"))
 }
 
-/// Finds a recent event below the newest blocks whose action has a replacement in [`LIES`].
+/// Finds a recent event whose action has a replacement in [`LIES`]. Skips the newest [`LEFT_ALONE`] blocks.
 async fn find_target(session: &Session, verifier: &Verifier) -> CliResult<Target> {
     let newest = session.status().await?.final_height.saturating_sub(LEFT_ALONE);
-    // Most blocks of a quiet demo have only heartbeats.
+    // Ask for container events first, because most blocks of a quiet demo hold only heartbeats.
     let request = wire::EventsRequest {
         filter: Some(wire::EventFilter {
             r#type: "container".to_owned(),
@@ -189,7 +189,7 @@ async fn find_target(session: &Session, verifier: &Verifier) -> CliResult<Target
     ))
 }
 
-/// Stops the actor's peer, edits its database and leaves it to the demo to start it again.
+/// Stops the actor's peer and edits its database. The running demo then restarts the peer.
 async fn edit(network: &NetworkDir, actor: &str, target: &Target) -> CliResult<()> {
     let home = network.actor_dir(actor).join("peer");
     let pid = pid_of(&home.join("peer.toml"))?;
@@ -219,7 +219,7 @@ async fn edit(network: &NetworkDir, actor: &str, target: &Target) -> CliResult<(
             let said = String::from_utf8_lossy(&done.stderr).trim().to_owned();
             return Err(CliError::refused(said, "see the peer's log; nothing was changed"));
         }
-        // Until the peer has closed its database.
+        // The edit fails until the peer has closed its database, so try again.
         tokio::time::sleep(EVERY).await;
     }
 }
@@ -238,7 +238,7 @@ fn pid_of(config: &Path) -> CliResult<Pid> {
         let arguments = std::fs::read(process.path().join("cmdline")).unwrap_or_default();
         let mut arguments = arguments.split(|byte| *byte == 0).map(String::from_utf8_lossy);
         let program = arguments.next().unwrap_or_default();
-        // A relative path starts at the process's own directory.
+        // A relative path among the arguments is relative to that process's working directory.
         let directory = std::fs::read_link(process.path().join("cwd")).unwrap_or_default();
         let is_it = |argument: std::borrow::Cow<'_, str>| {
             directory
@@ -256,7 +256,8 @@ fn pid_of(config: &Path) -> CliResult<Pid> {
     ))
 }
 
-/// Returns, in hexadecimal, how an event's action and subject id are stored: each prefixed with its length.
+/// Returns the bytes in which an event's action and subject id are stored, in hexadecimal. Each of the two is
+/// prefixed with its length.
 fn needle(action: &str, id: &str) -> String {
     let mut bytes = Vec::new();
     for text in [action, id] {
@@ -266,7 +267,8 @@ fn needle(action: &str, id: &str) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Waits until the actor's peer is back, and judges its first answer, which is fetched without verification.
+/// Waits until the actor's peer has restarted, fetches the falsified block from it without verification, and
+/// classifies the answer.
 async fn first_answer(verifier: &Verifier, actor: &str, target: &Target) -> CliResult<Answer> {
     let client = only(verifier.source(), actor)?;
     let deadline = Instant::now() + STEP_TIMEOUT;
@@ -290,8 +292,8 @@ fn judge(reply: Result<wire::GetBlockReply, ClientError>, truth: &[u8]) -> Resul
     }
 }
 
-/// Waits until the peer has repaired an incident at `height` that it found after `since`, and returns the
-/// incident.
+/// Waits until the peer reports a repaired incident at `height`, and returns that incident. Incidents that
+/// were found up to the time `since` are ignored.
 async fn repaired(victim: &LedgerClient, since: i64, height: u64) -> CliResult<wire::Incident> {
     let deadline = Instant::now() + STEP_TIMEOUT;
     loop {

@@ -6,17 +6,18 @@ use e2l_client::UNNOTICED_BACKDATING_NANO;
 use e2l_ledger::{Block, Canonical};
 use std::time::Duration;
 
-/// Returns the height of the first block that may have events from `since` on (nanoseconds since the Unix
+/// Returns the height of the first block that may have events at or after `since` (nanoseconds since the Unix
 /// epoch).
 ///
-/// It allows for a collector's clock that is ahead by the collection window, and for a leader that backdates
-/// a block by [`UNNOTICED_BACKDATING_NANO`]. Events that are further ahead of their block can be missed.
+/// An event's time can be later than its block's time. The search allows for a collector's clock that is
+/// ahead by the limit `collection_window_ms`, and for a leader that backdates a block by
+/// [`UNNOTICED_BACKDATING_NANO`]. Events that are further ahead of their block can be missed.
 ///
 /// # Errors
 /// No peer answers, or a block is not proven.
 pub async fn first_block(session: &Session, since: i64, verify: bool) -> CliResult<u64> {
-    // Use the largest window of any configuration, because old blocks were made under the limits of their
-    // time.
+    // Use the largest collection window of any configuration, because each block was made under the limits in
+    // force at its time.
     let windows = session
         .anchor()
         .versions()

@@ -14,15 +14,17 @@ use e2l_usage::{EVENTS_CONTRACT, Recorder};
 use futures::StreamExt;
 use futures::stream::BoxStream;
 
-/// Returns the height up to which histories can serve these options, or `None` if blocks must be read.
+/// Returns the height up to which the requested events can be read from histories, or `None` if the options
+/// require reading blocks.
 ///
-/// Call it before names are resolved, so that the resolved ids are complete up to this height.
+/// Call this function before resolving names, so that the resolved ids are complete up to the returned
+/// height.
 ///
 /// # Errors
 /// No peer answers.
 pub async fn height(session: &Session, args: &EventsArgs) -> CliResult<Option<u64>> {
-    // Histories lack rejected events, and those that went to another contract. With `--since`, only that
-    // time's blocks are read.
+    // Histories lack rejected events, and events that were sent to a contract other than the events contract.
+    // With `--since`, reading blocks is cheap, because the older blocks are skipped.
     let known = [EVENTS_CONTRACT, COLLECTOR, e2l_billing::CHAINCODE];
     let versions = session.anchor().versions();
     let mut contracts = versions.iter().flat_map(|version| &version.config.chaincodes);

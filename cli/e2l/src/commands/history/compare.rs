@@ -4,10 +4,10 @@ use crate::output::{sanitise, stamp};
 use crate::reading::history::History;
 use std::collections::BTreeMap;
 
-/// Most differing events that are listed for each collector.
+/// At most this many differing events are listed for each collector.
 const NAMED: usize = 3;
 
-/// How often a history has each pair of container engine time and action.
+/// Counts a history's events by their time (from the container engine) and action.
 type EventCounts<'a> = BTreeMap<(i64, &'a str), u32>;
 
 /// Returns one sentence on whether the histories agree, or how they differ.
@@ -20,8 +20,8 @@ pub fn compare(histories: &[History]) -> String {
         .collect();
     let only = counts.iter().filter_map(|(name, events)| {
         let others = counts.iter().filter(|(other, _)| other != name);
-        // A collector that began later cannot have earlier events, but a history that starts with `create` is
-        // complete.
+        // A collector that started recording later cannot have the earlier events, so their absence is no
+        // difference. But a history that starts with `create` covers the container's whole life.
         let had_begun = |other: &EventCounts<'_>, (time, _): &(i64, &str)| {
             other
                 .keys()

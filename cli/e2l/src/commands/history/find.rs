@@ -10,7 +10,7 @@ use e2l_ledger::event::logs::{Index, Recording, collectors, recorded};
 use e2l_reader::is_by;
 use std::collections::BTreeSet;
 
-/// Most collectors or ids that a message lists as alternatives.
+/// A message lists at most this many collectors or ids as alternatives.
 const MAX_NAMED: usize = 10;
 
 /// The result of resolving the argument of `e2l history`.
@@ -33,8 +33,9 @@ pub enum Found {
 
 /// Resolves an id, name or id prefix. `wanted` restricts the result to one collector or actor.
 ///
-/// A text in the form of a full id is never taken as a name, so no container can be named after another's id.
-/// A name takes precedence over id prefixes of fewer than 12 characters, which have no index.
+/// A text in the form of a full id is never taken as a name, so a container cannot pose as another by using
+/// that container's id as its name. A name takes precedence over an id prefix of fewer than 12 characters,
+/// because such short prefixes are not indexed.
 ///
 /// # Errors
 /// The text matches nothing or is ambiguous, or an answer is not proven.
@@ -46,7 +47,8 @@ pub async fn find(reader: &Reader<'_>, text: &str, wanted: Option<&str>) -> CliR
     }
     if let Some(subject) = Subject::of(text) {
         match of_whole_id(reader, text, subject, wanted).await? {
-            // `NAMESPACE/PREFIX` and `NAMESPACE/POD` look like a full containerd id.
+            // `NAMESPACE/PREFIX` and `NAMESPACE/POD` have the form of a full containerd id. If no such id is
+            // recorded, try the text as a prefix or name.
             Found::Unknown { list, named } if subject.is_of_containerd() && named.is_empty() => {
                 let found = any(text, wanted).resolve(reader).await?;
                 return match found.ids().is_empty() {
@@ -73,8 +75,8 @@ fn any<'a>(text: &'a str, recorded_by: Option<&'a str>) -> Wanted<'a> {
     }
 }
 
-/// Finds the histories of a full id. Any collector can record an id that looks like a name, so containers
-/// with that name are pointed out.
+/// Finds the histories of a full id. Any collector can record an id that equals another container's name, so
+/// the user is also told about containers with that name.
 async fn of_whole_id(
     reader: &Reader<'_>,
     id: &str,
@@ -104,10 +106,11 @@ async fn of_whole_id(
     recordings.of(wanted)
 }
 
-/// Finds the collector that `text` names, by its id or as `ACTOR/NAME`; with `is_cut`, also by a prefix.
+/// Finds the collector that `text` names, by its id or as `ACTOR/NAME`. If `is_cut`, `text` may also be a
+/// prefix.
 ///
-/// A collector takes precedence over a containerd container with the same id, which any member could record.
-/// `--collector` selects that container.
+/// Any member could record a containerd container whose id equals a collector's name, so the collector takes
+/// precedence. The user can still select such a container with `--collector`.
 async fn collector(
     reader: &Reader<'_>,
     text: &str,

@@ -34,8 +34,8 @@ impl TransactionPrefix {
         }
     }
 
-    /// Resolves the prefix to a full id. The peer chooses the match unverified; the caller then proves the
-    /// transaction.
+    /// Resolves the prefix to a full id. The peer's choice of the matching id is not verified here; the
+    /// caller then proves the transaction.
     pub(crate) async fn whole(&self, session: &Session) -> CliResult<Digest> {
         if let Ok(id) = self.0.parse() {
             return Ok(id);
@@ -91,7 +91,8 @@ pub(super) async fn run(
             None => "an envelope refused as a whole".to_owned(),
         };
         writeln!(out, "transaction   {}", proven.result.id)?;
-        // The sender chooses the contract's name, and a refused envelope may claim any sender.
+        // Sanitise both texts: the sender chooses the contract's name, and a refused envelope may claim any
+        // sender.
         writeln!(out, "what          {}: {}", sanitise(&what), proven.result.code)?;
         let sender = proven.sender.to_string();
         let sender = sanitise(&sender);
@@ -138,8 +139,8 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Maps "not found" to "not proven": no Merkle root proves a transaction's absence, and the peer's index may
-/// lack it.
+/// Maps the peer's "not found" to "not proven". No Merkle proof can show that a transaction is absent, and
+/// the transaction may merely be missing from the peer's index.
 fn not_received(id: &str, error: VerifyError) -> CliError {
     match error {
         VerifyError::Client(ClientError::NotFound { address, .. }) => CliError::not_proven(

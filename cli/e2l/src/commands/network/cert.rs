@@ -229,7 +229,7 @@ struct Membership {
     genesis: PathBuf,
     /// The network's name.
     network: String,
-    /// The actor's peer, if it has joined after the genesis.
+    /// The address of the actor's peer, if the actor has joined after the genesis.
     joined: Option<PeerAddress>,
 }
 
@@ -279,7 +279,8 @@ fn add_context(out: &Path, home: &Membership, member: &Member) -> CliResult<()> 
     if !genesis.exists() {
         std::fs::copy(&home.genesis, &genesis).map_err(|error| CliError::file("write", &genesis, &error))?;
     }
-    // A peer needs no settings for these files, because they have the default names.
+    // A peer needs no settings file, because the certificate, key and genesis have the names that it expects
+    // by default.
     if role == Role::Peer {
         return Ok(());
     }

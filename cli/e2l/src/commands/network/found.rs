@@ -28,8 +28,8 @@ use std::path::{Path, PathBuf};
 /// Suffixes of the files that founders exchange.
 const ACTOR_FILE: &str = ".actor.json";
 const SIGNED_FILE: &str = ".signed.json";
-/// How far another founder's clock may be ahead, in seconds. The genesis takes the latest founder's time, and
-/// no block can be older.
+/// How far another founder's clock may be ahead, in seconds. The genesis takes the latest timestamp of the
+/// founders' files, and no block can be dated earlier than the genesis.
 const MAX_CLOCK_AHEAD_S: i64 = 5;
 
 /// Arguments of `e2l network prepare`.
@@ -142,8 +142,8 @@ pub fn prepare(args: &PrepareArgs, actor: Option<String>) -> CliResult<()> {
     Ok(writeln!(std::io::stdout(), "{}", public.display())?)
 }
 
-/// Runs `e2l network assemble`. The caller's actor is read from its private copy, so a received file cannot
-/// replace its keys.
+/// Runs `e2l network assemble`. The caller's own actor file is read from the copy beside its keys, so a
+/// received file cannot replace the caller's keys.
 ///
 /// # Errors
 /// The actors' files or the terms do not make a network.
@@ -214,8 +214,8 @@ pub fn finish(args: &FinishArgs) -> CliResult<()> {
         return Err(CliError::usage("you have not signed a genesis yet", next));
     }
     let mut file = read_signed(&own_path)?;
-    // A received file could have overwritten the caller's own. If the genesis has the caller's authorities,
-    // nobody else can sign for this actor.
+    // A received file could have overwritten the caller's signed file. So check that the genesis has the
+    // caller's own authorities: then nobody else can sign for this actor.
     if file
         .genesis
         .config
@@ -330,8 +330,8 @@ fn check_founder(file: &ActorFile, own: &ActorFile) -> Result<(), (String, Strin
     Ok(())
 }
 
-/// Checks that there are at least two founders, a voter, and no shared address. A sole founder could forge a
-/// second ledger that verifies against the same genesis.
+/// Checks that there are at least two founders, that at least one votes, and that no two peers share an
+/// address. A sole founder could forge a second ledger that verifies against the same genesis.
 fn check_together(actors: &[e2l_ledger::governance::NewActor], directory: &Path) -> CliResult<()> {
     if actors.len() < 2 {
         let next = format!(

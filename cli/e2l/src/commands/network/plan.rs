@@ -1,6 +1,6 @@
-//! `e2l network plan`: a model of what a network needs, with the default settings.
+//! `e2l network plan`: estimates the disk, memory and spool that a network needs with the default settings.
 //!
-//! Its constants are fitted to `e2l bench`, whose events have the labels of a Swarm task.
+//! The constants are fitted to measurements of `e2l bench`, whose events have the labels of a Swarm task.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{Column, Format, Listing, Table, bytes, wrapped};
@@ -12,7 +12,7 @@ const DAY_SECONDS: f64 = 86_400.0;
 const EVENTS_PER_RUN: f64 = 6.0;
 /// A collector's heartbeats and inventories in a day.
 const REPORTS_PER_DAY: f64 = 144.0 + 24.0;
-/// How long a collector gathers a batch, and the leader a block.
+/// How long a collector gathers events for a batch, and the leader gathers batches for a block.
 const GATHER_SECONDS: f64 = 0.5;
 
 /// Bytes on a peer's disk after compaction, for each event, container, batch and block.
@@ -20,13 +20,14 @@ const EVENT_BYTES: f64 = 275.0;
 const CONTAINER_BYTES: f64 = 960.0;
 const BATCH_BYTES: f64 = 450.0;
 const BLOCK_BYTES: f64 = 700.0;
-/// Factor of the ledger's size that a disk needs, because compactions copy some data and merge the rest late.
+/// Disk space needed, as a multiple of the ledger's size. RocksDB's compactions copy some data, and merge the
+/// rest only later.
 const HEADROOM: f64 = 1.5;
 /// Largest size of the Raft log and the write-ahead logs together.
 const LOG_BYTES: f64 = 300e6;
 /// A peer's memory under full load, at any age of the ledger.
 const PEER_MEMORY_BYTES: u64 = 500_000_000;
-/// A collector's memory, with the events that may wait for its spool.
+/// A collector's memory, including the events that wait to be written to its spool.
 const COLLECTOR_MEMORY_BYTES: u64 = 64_000_000;
 /// Bytes of an event in a spool.
 const SPOOLED_BYTES: f64 = 900.0;
@@ -76,12 +77,13 @@ impl Plan {
         let (hosts, runs) = (f64::from(args.hosts), f64::from(args.runs_per_day));
         let events = runs * EVENTS_PER_RUN + hosts * REPORTS_PER_DAY;
         let batches = events.min(hosts * DAY_SECONDS / GATHER_SECONDS);
-        // The leader waits for a first batch, and then gathers.
+        // The leader waits for a first batch, and then gathers more for `GATHER_SECONDS`.
         let blocks = DAY_SECONDS / (DAY_SECONDS / batches + GATHER_SECONDS);
         let daily =
             events * EVENT_BYTES + runs * CONTAINER_BYTES + batches * BATCH_BYTES + blocks * BLOCK_BYTES;
         let ledger = daily * 365.25 * args.years;
-        // A collector throttles containers when its spool is half full.
+        // Double the size, because a collector starts to throttle containers' events when its spool is half
+        // full.
         let spool = 2.0 * events / hosts * SPOOLED_BYTES * OUTAGE_DAYS;
         Self {
             events_per_day: events as u64,

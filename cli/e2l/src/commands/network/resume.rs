@@ -161,7 +161,8 @@ fn sign(session: &Session, peer: &Path, draft: &Draft, out: &Path) -> CliResult<
     let file = SignedFile::new(draft, session.signer())?;
     let summary = summary::of(draft, file.digest());
     write!(std::io::stdout(), "{summary}")?;
-    // The approval must not leave this process while the old key can still sign.
+    // Retire the old signing key first: the approval must not leave this process while that key can still
+    // sign.
     run_peer("retire", peer, &draft.resume.encode())?;
     files::write(out, &file)?;
     session.note("next: compare the resume's digest with the other signers. If you agree with");

@@ -11,7 +11,7 @@ use serde::Serialize;
 use std::io::Write;
 use std::time::Duration;
 
-/// Hexadecimal digits of a token's id that are shown.
+/// How many hexadecimal digits of a token's id are shown.
 const ID_DIGITS: usize = 8;
 
 /// Subcommands of `e2l network token`.

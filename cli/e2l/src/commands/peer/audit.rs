@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// Most concurrent requests to one peer.
+/// Maximum number of concurrent requests to one peer.
 pub(super) const AT_ONCE: usize = 8;
 
 /// Arguments of `e2l peer audit`.
@@ -92,8 +92,8 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     let offline = Offline::new(session, args.chaincode_dir.as_deref())?;
     let export = export(session, args)?;
     if let Some(data_dir) = &args.data_dir {
-        // The files list configuration changes from the genesis on, so start with a fresh anchor. The
-        // checkpoint is compared afterwards.
+        // The peer's files list all configuration changes since the genesis, so start with an anchor that
+        // knows only the genesis. The checkpoint is compared afterwards.
         let anchor = &anchor.afresh();
         let replayer = args.replay.then(|| offline.replayer()).transpose()?;
         let ledger = offline.ledger(data_dir)?;
@@ -107,7 +107,8 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
         )
         .err();
         audited.take(&auditor);
-        // A resume in the files may have abandoned the checkpoint.
+        // The files may contain a resume that has dropped the checkpoint's block. So check the checkpoint
+        // again.
         session.anchor().learn_all(anchor);
         read_checkpoint()?;
         audited.contains(known);
@@ -119,7 +120,8 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     // Audit the current voters. If a peer withholds or forges the configuration, its audit below finds that.
     let current = session.current_client().await;
     let client = current.unwrap_or_else(|_| session.client().clone());
-    // A resume that is known now may have abandoned the checkpoint.
+    // Reading the configuration may have revealed a resume that dropped the checkpoint's block. So check the
+    // checkpoint again.
     read_checkpoint()?;
     for actor in actors(session, &args.of)? {
         let client = client.only(&actor).ok_or_else(|| {
@@ -150,8 +152,8 @@ pub async fn run(session: &Session, args: &AuditArgs) -> CliResult<()> {
     move_checkpoint(session, anchor, &all)
 }
 
-/// Begins the export that `--export` asks for. It takes only one ledger, because the files of two would be
-/// mixed.
+/// Begins the export that `--export` asks for. Only one ledger may be exported, because the files of two
+/// ledgers would be mixed.
 fn export(session: &Session, args: &AuditArgs) -> CliResult<Option<Export>> {
     let Some(directory) = &args.export else {
         return Ok(None);
@@ -314,7 +316,8 @@ fn read(
 
 /// Describes the first height at which two of the ledgers differ, if any do.
 fn first_difference(all: &[AuditResult]) -> Option<String> {
-    // Two ledgers can differ above the end of a shorter third one.
+    // Compare each ledger with the longest one. A shorter ledger could end below the height at which two
+    // others differ.
     let longest = all.iter().rev().max_by_key(|audited| audited.headers.len())?;
     for other in all {
         let both = longest.headers.iter().zip(&other.headers);

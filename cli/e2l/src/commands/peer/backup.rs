@@ -10,7 +10,7 @@ use std::path::Path;
 /// The directories of a backup, the inner ones first.
 const DIRECTORIES: [&str; 4] = ["data/ledger", "data", "chaincode", ""];
 
-/// Writes a backup of the own actor's peer into a new directory.
+/// Writes a backup of the peer of the caller's actor into a new directory.
 ///
 /// # Errors
 /// The directory exists or cannot be written, or the peer does not send a whole backup.
@@ -71,7 +71,8 @@ pub(super) async fn run(session: &Session, directory: &Path) -> CliResult<()> {
     )?)
 }
 
-/// Returns whether a backup may have this path. It keeps a peer from writing anywhere else.
+/// Returns whether a backup may contain a file at this path. The check keeps a peer from writing outside the
+/// backup.
 fn is_in_backup(path: &str) -> bool {
     match path.rsplit_once('/') {
         Some((directory, name)) => {

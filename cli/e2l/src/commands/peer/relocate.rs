@@ -61,7 +61,7 @@ async fn check(client: &LedgerClient, quorum: usize, actor: &str, address: &str)
             "name the address at which the other actors' peers reach yours, and add --allow unchecked-address if it is this one",
         ));
     }
-    // The ledger does not depend on a peer without a vote.
+    // If the actor's peer has no vote, the ledger does not depend on it, and any address is harmless.
     let Some(old) = own.first() else {
         return Ok(());
     };
@@ -77,7 +77,8 @@ async fn check(client: &LedgerClient, quorum: usize, actor: &str, address: &str)
              peer.toml (docs/how-to/governance.md), and repeat with --allow unchecked-address",
         ));
     }
-    // The new address is always tried, because another peer may answer now and leave after the move.
+    // Try the new address even if the other peers are a quorum now, because one of them may stop after the
+    // move.
     if answers_at(client, old, address).await {
         return Ok(());
     }
@@ -115,8 +116,8 @@ async fn is_loopback(address: &str) -> bool {
     }
 }
 
-/// Returns whether `peer` answers at `address`. TLS checks its name, so another peer or service there does
-/// not count.
+/// Returns whether `peer` answers at `address`. TLS checks the peer's name, so an answer from another peer or
+/// service at that address does not count.
 async fn answers_at(client: &LedgerClient, peer: &PeerAddress, address: &str) -> bool {
     let moved = PeerAddress {
         address: address.to_owned(),

@@ -38,7 +38,7 @@ pub(super) async fn run(
     {
         check_address_gets_free(&client, &actor).await?;
     }
-    // The old peer is asked last. If it has halted, it never proves the replacement.
+    // Ask the old peer last: if it has halted, it will never deliver a proof of the replacement.
     let mut peers = Vec::from_iter(client.peers());
     peers.sort_by_key(|peer| peer.actor == actor);
     let session = &session.with_client(client.with_peers(peers)?);
@@ -81,14 +81,15 @@ fn new_signing_key(session: &Session, path: &Path) -> CliResult<PublicKey> {
     }
 }
 
-/// Prints the setting with which the new peer finds the others. It starts with the genesis, which knows no
-/// later actor and no later address.
+/// Prints the `moved` setting, with which the new peer finds the other peers. The new peer starts from the
+/// genesis, so it knows neither actors that joined later nor addresses that changed.
 fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
     let (own, founders) = (
         session.actor(),
         PeerAddress::voters(&session.anchor().config_at(0), None),
     );
-    // The block of the newest change is final. The next block may need the new peer.
+    // Use the height of the newest configuration change, because that block is final. The next block may need
+    // the new peer to become final.
     let height = session.anchor().newest_from().saturating_sub(1);
     let moved = client
         .peers()
@@ -104,14 +105,15 @@ fn note_moved(session: &Session, client: &LedgerClient) -> CliResult<()> {
         session.note(
             "some peers are not where the genesis says. Put this at the top of the new peer's peer.toml, in place of any earlier `moved`:",
         );
-        // A note would be wrapped, and TOML allows no line break inside braces.
+        // Do not use `session.note`: it wraps lines, and TOML allows no line break inside braces.
         writeln!(std::io::stderr(), "moved = [\n  {moved},\n]")?;
     }
     Ok(())
 }
 
-/// Checks that the old peer will release its address. A replaced peer keeps running for a voter that is down,
-/// unless two other voters have the block.
+/// Checks that the old peer will stop and release its address. If a voter is down, that voter may still need
+/// the old peer's signature on the block with the replacement. So the old peer keeps running, unless two
+/// other voters have that block.
 async fn check_address_gets_free(client: &LedgerClient, actor: &str) -> CliResult<()> {
     let silent = join_all(client.peers().map(async |peer| {
         let status = client.only(&peer.actor)?.status().await;

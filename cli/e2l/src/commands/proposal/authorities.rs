@@ -10,10 +10,10 @@ use e2l_ledger::governance::Change;
 use e2l_ledger::{Digest, Domain, InForce, Member, is_enrolment_authority};
 use std::path::Path;
 
-/// Most authorities that an actor may have after an addition: a present and a next one, for both main and
-/// enrolment.
+/// How many authorities an actor may have at most after one is added: a current and a next main authority,
+/// and a current and a next enrolment authority.
 const MAX_APPROVED: usize = 4;
-/// Largest new authority, in bytes of DER. Usual ones have less than 700.
+/// Largest allowed certificate of a new authority, in bytes of DER. A usual one has fewer than 700.
 const MAX_APPROVED_BYTES: usize = 2048;
 
 /// Reads a PEM certificate file, and returns its DER bytes.
@@ -27,8 +27,9 @@ pub(crate) fn authority_digest(der: &[u8]) -> Digest {
     Domain::Certificate.hash(der)
 }
 
-/// Completes a list of CA certificates (DER): if it lacks main or enrolment authorities, the actor's current
-/// ones are kept. The result lists the main authorities first.
+/// Completes the authority certificates (DER) in `named`. If `named` has no main authority, or no enrolment
+/// authority, the actor's current authorities of that kind are added. The result lists the main authorities
+/// first.
 pub(super) fn with_other_kind(mut named: Vec<Vec<u8>>, actor: &str, config: &InForce) -> Vec<Vec<u8>> {
     let kinds = Vec::from_iter(named.iter().map(|der| is_enrolment_authority(der)));
     let present = config
@@ -74,8 +75,8 @@ pub(super) fn lines(actor: &str, authorities: &[Vec<u8>], before: Option<&InForc
     lines
 }
 
-/// Shows the proposer the digests of an actor's new authorities, which the approvers will ask for. Warns if
-/// the actor loses one.
+/// Shows the proposer the digests of an actor's new authorities, because the approvers will ask for these
+/// digests. Warns if the actor loses an authority.
 pub(super) fn note_changes(session: &Session, actor: &str, authorities: &[Vec<u8>], config: &InForce) {
     let known = config.actor(actor).map_or(&[][..], |actor| &actor.authorities);
     for der in authorities.iter().filter(|der| !known.contains(der)) {
@@ -91,15 +92,15 @@ pub(super) fn note_changes(session: &Session, actor: &str, authorities: &[Vec<u8
     }
 }
 
-/// Checks that new authorities are few and small, because peers try all of an actor's authorities on each of
-/// its certificates.
+/// Checks that new authorities are few and small, because peers check each of an actor's certificates against
+/// all of that actor's authorities.
 ///
 /// # Errors
 /// The authorities are too many or too large, or no peer answers.
 pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<()> {
     let (actor, proposed) = match change {
         Change::Authorities { actor, authorities } => (actor, authorities),
-        // A former actor must return with the authorities that it had.
+        // A returning actor is exempt, because it must return with the authorities that it had.
         Change::AddActor(new) if !returns(session, &new.name).await? => (&new.name, &new.authorities),
         _ => return Ok(()),
     };
@@ -113,8 +114,8 @@ pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<
             ),
             format!("have `{actor}` make one of at most {MAX_APPROVED_BYTES} bytes"),
         )),
-        // A longer list from the genesis may only shrink. Copies of a known authority cost as much as new
-        // ones.
+        // The genesis may give an actor more than `MAX_APPROVED` authorities. Such a list may only shrink.
+        // Duplicates count too, because they cost peers as much as new authorities.
         new if proposed.len() > MAX_APPROVED && (new.is_some() || proposed.len() >= known.len()) => {
             Err(CliError::refused(
                 format!(
@@ -130,8 +131,8 @@ pub(super) async fn check_cost(session: &Session, change: &Change) -> CliResult<
 
 /// Checks that a new actor gets only one main authority, and one enrolment authority if it has a peer.
 ///
-/// A further authority could be the proposer's, and the new actor would not notice. A former actor may return
-/// with several authorities, but its peer needs a new name.
+/// An extra authority could belong to the proposer, and the new actor would not notice. A former actor may
+/// return with several authorities, but its peer needs a new name.
 ///
 /// # Errors
 /// A new actor gets more authorities, the peer's name was used before, or no peer answers.
@@ -139,7 +140,7 @@ pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliRes
     let Change::AddActor(newcomer) = change else {
         return Ok(());
     };
-    // An approval may be repeated after the actor has joined.
+    // Skip this check if the actor has already joined, because an approval may be repeated after that.
     if let Some(peer) = &newcomer.peer
         && session.current_config().await?.actor(&newcomer.name).is_none()
     {
@@ -168,11 +169,11 @@ pub(super) async fn check_newcomer(session: &Session, change: &Change) -> CliRes
     ))
 }
 
-/// Checks that the caller's actor gets only new authorities that the caller has named. `named` holds their
-/// certificates (DER).
+/// If the change gives the caller's actor new authorities, checks that the caller has named each of them.
+/// `named` holds the certificates (DER) that the caller has named.
 ///
 /// # Errors
-/// The change gives the actor another authority.
+/// The change gives the actor a new authority that is not in `named`.
 pub(super) async fn check_own(session: &Session, change: &Change, named: &[Vec<u8>]) -> CliResult<()> {
     let own = session.actor();
     let proposed = match change {

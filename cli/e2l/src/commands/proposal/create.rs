@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// Default number of blocks for which a governance proposal stays open: some days of a busy network.
+/// Default number of blocks for which a governance proposal stays open. On a busy network that is a few days.
 const LIFETIME: u64 = 1_000_000;
 
 /// Subcommands of `e2l proposal create`. Contracts are proposed with `e2l chaincode propose`.
@@ -235,7 +235,7 @@ pub(super) async fn run(session: &Session, command: &CreateCommand) -> CliResult
     propose(session, change, Vec::new(), life).await
 }
 
-/// Proposes a change of the configuration that is in force, and prints the proposal's id.
+/// Proposes a change to the current configuration, and prints the proposal's id.
 pub(crate) async fn propose(
     session: &Session,
     change: Change,
@@ -312,8 +312,8 @@ async fn propose_changes(
     conclude(session, &id, call, Stance::Propose).await
 }
 
-/// Adds a random tag to the note if a closed governance proposal has the same id. Another actor can predict
-/// an id, and use it first.
+/// If a closed governance proposal has the same id, changes the id by adding a random tag to the proposal's
+/// note. Otherwise another actor could block a proposal by predicting its id and using that id first.
 async fn avoid_used_id(session: &Session, proposal: &mut GovernanceProposal) {
     if let Ok(Some((used, _))) = newest(session.client(), &proposal.id()).await
         && used.outcome != ProposalStatus::Open
@@ -324,8 +324,8 @@ async fn avoid_used_id(session: &Session, proposal: &mut GovernanceProposal) {
     }
 }
 
-/// Builds the change that revokes the named keys. It adds their holders to the note, as far as there is room,
-/// because the ledger knows a key's holder only after the key has signed something.
+/// Builds the change that revokes the named keys. The keys' holders are added to the proposal's note as far
+/// as there is room, because the ledger knows a key's holder only after the key has signed something.
 async fn revocation(session: &Session, named: &[String], life: &Lifetime) -> CliResult<(Change, Lifetime)> {
     let (mut keys, mut life) = (BTreeSet::new(), life.clone());
     let holders = Holders::read(session).await;
@@ -353,8 +353,8 @@ async fn revocation(session: &Session, named: &[String], life: &Lifetime) -> Cli
     Ok((Change::Revoke(keys), life))
 }
 
-/// Refuses a certificate whose key belongs to another actor on the ledger. An attacker could use such a
-/// certificate to get that key revoked.
+/// Refuses a certificate whose key, according to the ledger, belongs to a different actor than the
+/// certificate names. An attacker could use such a certificate to get the other actor's key revoked.
 async fn check_holder(
     session: &Session,
     holders: &Holders<'_>,

@@ -12,7 +12,8 @@ use e2l_ledger::{Call, Canonical, Digest, TransactionResult, ValidationCode};
 use std::io::Write;
 use std::path::PathBuf;
 
-/// For how many blocks an [overriding](Stance::Override) approval wins against its own actor's rejections.
+/// For how many blocks an [overriding](Stance::Override) approval wins against rejections from the same
+/// actor.
 const OVERRIDE_BLOCKS: u64 = 2_000;
 
 /// The kind of governance call that an administrator makes about a proposal.
@@ -22,15 +23,15 @@ pub(crate) enum Stance {
     Propose,
     /// Approves the proposal, unless the same actor rejects it while this call is under way.
     Approve,
-    /// Approves the proposal despite such rejections, which a thief with a stolen key can send in every
-    /// block.
+    /// Approves the proposal even if the same actor rejects it meanwhile. A thief with a stolen key could
+    /// send such a rejection in every block.
     Override,
     /// Rejects the proposal.
     Reject,
 }
 
-/// Resolves a governance proposal's id or id prefix. Use it only for reading, because a prefix can match
-/// another proposal later.
+/// Resolves a governance proposal's id or id prefix. Use the result only for reading and never for approving,
+/// because a prefix can later match another proposal.
 pub(crate) async fn resolve(session: &Session, text: &str) -> CliResult<Digest> {
     if let Ok(id) = text.parse() {
         return Ok(id);

@@ -1,5 +1,5 @@
-//! Checks before an approval that peers can execute the result. A peer stops if it lacks the execution engine
-//! or cannot compile a component.
+//! Checks, before an approval, that peers can run the proposed contract or execution engine. A peer stops if
+//! it lacks the execution engine or cannot compile a component.
 
 use super::read::arrived_component;
 use super::trial;
@@ -11,7 +11,7 @@ use crate::session::Session;
 use e2l_ledger::governance::{Change, Engines};
 use e2l_ledger::{ChaincodeDefinition, EngineProfile, Member, StateKey};
 
-/// Checks that this actor can execute the contract or execution engine that a change brings.
+/// Checks that this actor can run the contract or execution engine that a change introduces.
 ///
 /// # Errors
 /// A needed peer lacks the execution engine, or the component is missing or fails its checks.
@@ -23,13 +23,14 @@ pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     }
 }
 
-/// Compiles a proposed component. A leader could show a proposal without its component, and order both after
-/// the approvals.
+/// Fetches and compiles a proposed component. A missing component is an error: a malicious leader could show
+/// a proposal without its component, collect the approvals, and only then put both on the ledger.
 async fn check_component(session: &Session, definition: &ChaincodeDefinition) -> CliResult<()> {
     let digest = &definition.digest;
     let bytes = match component_bytes(session, digest).await? {
         Some(bytes) => Some(bytes),
-        // A component of the genesis is not stored on the ledger, and every peer has compiled it.
+        // The ledger does not store the components of the genesis. They need no check, because every peer has
+        // compiled them.
         None if is_of_genesis(session, definition) => return Ok(()),
         None => arrived_component(session, digest).await,
     };
@@ -42,8 +43,8 @@ async fn check_component(session: &Session, definition: &ChaincodeDefinition) ->
         )
     })?;
     let component = Component::admit(bytes, "the proposed component")?;
-    // The ledger does not check the proposed version against the component, and deletes keys under that
-    // version.
+    // The ledger does not check that the proposed version is the component's own. A wrong version is harmful,
+    // because a preparation deletes the state keys under the proposed version.
     if component.version != definition.version {
         return Err(CliError::refused(
             format!(

@@ -1,5 +1,5 @@
 //! Finds the holder of a key. Any actor can issue a certificate for another actor's public key, so only a
-//! signature shows who holds it.
+//! signature shows who holds the key.
 
 use crate::error::CliResult;
 use crate::session::Session;
@@ -9,14 +9,14 @@ use futures::future::join_all;
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// Longest wait for a peer's handshake. A revocation is urgent.
+/// Longest wait for a peer's TLS handshake. It is short, because a revocation is urgent.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Looks up the holders of keys.
 pub(super) struct Holders<'a> {
     session: &'a Session,
-    /// The certificates from the peers' TLS handshakes. The ledger knows only keys that have sent or ordered
-    /// something, so it may lack a follower's.
+    /// The certificates from the peers' TLS handshakes. The ledger knows only keys that have sent an envelope
+    /// or proposed a block, so it may lack the key of a peer that has never been the leader.
     presented: Vec<Certificate>,
 }
 
@@ -75,11 +75,11 @@ impl<'a> Holders<'a> {
     }
 }
 
-/// Returns a holder of a key that does not belong to the actor `named` in the key's certificate.
+/// Returns one of a key's `holders` who does not belong to `named`, the actor in the key's certificate.
 ///
-/// It does not matter that the named actor holds the key too: a revocation cuts off both, so it must be
-/// deliberate. The caller's `own` actor may always revoke a key that it holds, because the other holder is a
-/// thief.
+/// Such a holder is returned even if `named` holds the key too: a revocation cuts off both, so it must be
+/// deliberate. The exception is a key that the caller's `own` actor holds under its own name. The caller may
+/// always revoke that key, because any other holder is a thief.
 pub(super) fn other_holder<'a>(holders: &[&'a Member], named: &str, own: &str) -> Option<&'a Member> {
     if named == own && holders.iter().any(|holder| holder.actor == own) {
         return None;

@@ -1,5 +1,5 @@
-//! Guards against dropping a label by mistake. A proposal replaces the whole list, and what is not recorded
-//! can never be billed.
+//! Guards against removing a container label from the recorded labels by mistake. A governance proposal
+//! replaces the whole list of labels, and a tariff can never select by a label that was not recorded.
 
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
@@ -30,7 +30,8 @@ pub(super) async fn check(session: &Session, change: &Change) -> CliResult<()> {
     ))
 }
 
-/// Lists the recorded labels that a change drops, and that none of its prefixes covers.
+/// Lists the recorded labels that a change drops. A label is not dropped if a prefix in the new list covers
+/// it.
 pub(super) fn lost_labels(session: &Session, change: &Change) -> Vec<String> {
     let Change::Labels(kept) = change else {
         return Vec::new();

@@ -6,7 +6,7 @@ use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table};
 use crate::session::Session;
 
-/// Closed governance proposals that are shown without `--all`. Each is fetched whole, and can have 64 KB.
+/// How many closed governance proposals are shown without `--all`. Each is fetched whole, and can have 64 KB.
 const NEWEST_CLOSED: usize = 10;
 
 const FIELDS: [&str; 9] = [
@@ -21,8 +21,8 @@ const FIELDS: [&str; 9] = [
     "note",
 ];
 
-/// Joins a proposal's changes for a table cell. Their number comes first, because a narrow column shows only
-/// the first change.
+/// Joins a proposal's changes for a table cell. The number of changes comes first, because a narrow column
+/// shows only the first change.
 fn summary(changes: &[String]) -> String {
     match changes {
         [only] => only.clone(),

@@ -90,7 +90,7 @@ pub struct ApproveArgs {
 }
 
 /// Parses a full proposal id. A prefix is not enough for a decision: a proposer can make two proposals whose
-/// ids start alike, and swap them after one was read.
+/// ids start alike, and swap them after the approver has read one.
 fn whole_id(text: &str) -> Result<Digest, &'static str> {
     text.parse().map_err(|_| {
         "give all 64 digits of the id, because two proposals can start alike. Read it first with `e2l proposal show`, which \

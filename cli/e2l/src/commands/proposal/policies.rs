@@ -4,7 +4,8 @@ use e2l_ledger::{InForce, Policy, Suffrage};
 
 /// Returns a warning for each policy that changes, or that no longer needs a majority of the voters.
 pub(super) fn warnings(before: &InForce, after: &InForce) -> Vec<String> {
-    // An actor that waits for its vote gets it without another approval.
+    // Also count an actor that is still waiting to become a voter, because it becomes one without another
+    // approval.
     let voters = |config: &InForce| {
         config
             .actors

@@ -16,8 +16,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Checks that enough voters answer to meet the finality policy after these changes.
 ///
 /// # Errors
-/// A running peer would lose its vote or the quorum would grow, and too few voters answer. Or no peer
-/// answers.
+/// No peer answers. Or too few voters answer, and the changes would enlarge the quorum or take the vote from
+/// a running peer.
 pub(super) async fn check<'a>(
     session: &Session,
     changes: impl IntoIterator<Item = &'a Change>,

@@ -11,7 +11,7 @@ use futures::stream::FuturesUnordered;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long to wait for a proposal or component that the first peer does not have.
+/// How long to wait for a governance proposal or component that the first peer asked does not have.
 const ARRIVAL: Duration = Duration::from_secs(15);
 /// Pause between two requests to the same peer.
 const ARRIVAL_PAUSE: Duration = Duration::from_millis(200);
@@ -33,10 +33,11 @@ async fn value_or_default<T: Canonical + Default>(
     ))
 }
 
-/// Lists proposal ids: open, then preparing, then at most `most_closed` closed ones, newest first. Also
-/// returns the block that proves the index.
+/// Lists the ids of governance proposals: the open ones, then those whose contract is in preparation, then at
+/// most `most_closed` closed ones, newest first. Also returns the block that proves the index of proposals.
 pub(super) async fn listed(session: &Session, most_closed: usize) -> CliResult<(Vec<Digest>, FinalHeader)> {
-    // The index counts a proposal that is being prepared as closed, so later proposals can push it out.
+    // Read the proposals in preparation separately. The index lists them as closed, and it keeps only the
+    // newest closed proposals.
     let (Preparations { queue }, _) = value_or_default(session, &StateKey::preparations()).await?;
     let (ProposalIndex { open, closed }, block) = value_or_default(session, &StateKey::proposals()).await?;
     let preparing = queue.iter().map(|preparation| preparation.proposal);
@@ -114,7 +115,7 @@ pub(super) async fn arrived_component(session: &Session, digest: &Digest) -> Opt
     }
 }
 
-/// Asks all peers again and again until one has an answer, for at most [`ARRIVAL`].
+/// Polls all peers until one has an answer, for at most [`ARRIVAL`].
 async fn from_any_peer<T>(client: &LedgerClient, ask: impl AsyncFn(&LedgerClient) -> Option<T>) -> Option<T> {
     let wait_for = async |peer: LedgerClient| loop {
         if let Some(answer) = ask(&peer).await {

@@ -4,19 +4,19 @@
 use crate::error::{CliError, CliResult};
 use e2l_ledger::governance::{Change, GovernanceProposal};
 
-/// The longest version of a contract that is approved, in bytes.
+/// Longest version string of a contract that `e2l` approves, in bytes.
 const MAX_VERSION: usize = 64;
 
 /// Returns whether a governance proposal only removes actors, and perhaps revokes keys.
 ///
-/// Such a proposal may have several changes: if two actors are gone and all must approve, neither can be
-/// removed alone.
+/// Such a proposal may have several changes. If two actors are gone and the lifecycle policy needs all
+/// approvals, neither actor can be removed alone.
 pub(crate) fn only_removes(proposal: &GovernanceProposal) -> bool {
     !proposal.removed_alone().is_empty()
 }
 
-/// Returns the single change of a governance proposal. The ledger allows several, but `e2l` accepts that only
-/// for [removals](only_removes).
+/// Returns the single change of a governance proposal. The ledger allows several changes, but `e2l` accepts
+/// several only in [removals](only_removes).
 ///
 /// # Errors
 /// The proposal has several changes, or its contract's version is not one short word of ASCII.

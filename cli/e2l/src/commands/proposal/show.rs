@@ -18,7 +18,8 @@ pub(crate) fn awaited(session: &Session, record: &ProposalRecord, height: u64) -
     let config = session.config();
     let leaving = record.proposal.removed_alone();
     let mut actors: Vec<&str> = record.undecided(&config).collect();
-    // An actor's own approval of its removal is needed only if the others are no majority.
+    // The approval of an actor that is being removed is needed only if the other actors are not a majority.
+    // So list that actor only when nobody else is awaited.
     if actors.iter().any(|actor| !leaving.contains(actor)) {
         actors.retain(|actor| !leaving.contains(actor));
     }
@@ -136,8 +137,8 @@ fn warnings(session: &Session, record: &ProposalRecord) -> Vec<String> {
     warnings
 }
 
-/// Wraps a proposer's text into indented lines. If the terminal wrapped them, the text could imitate an
-/// output field.
+/// Wraps a proposer's text into indented lines. If the terminal did the wrapping, the text could start a line
+/// and imitate one of the output's fields.
 fn indented(text: &str) -> String {
     const INDENT: usize = 14;
     const WIDTH: usize = 80 - INDENT;
@@ -169,7 +170,7 @@ fn pieces(word: &str, width: usize) -> Vec<String> {
     pieces
 }
 
-/// Most keys whose holders are looked up concurrently.
+/// Maximum number of keys whose holders are looked up concurrently.
 const KEYS_AT_ONCE: usize = 16;
 
 /// Returns the detail lines of a change. For a revocation it looks up each key's holders.
@@ -178,7 +179,8 @@ async fn lines_of(session: &Session, change: &Change, before: Option<&InForce>) 
         return Ok(details(change, before));
     };
     let mut lines = Vec::new();
-    // A proposal can name 2,000 keys, and its approvers must see whose each one is.
+    // Look the keys up concurrently: a proposal can name 2,000 keys, and the approvers must see who holds
+    // each one.
     let holders = Holders::read(session).await;
     let found = futures::stream::iter(keys).map(|key| holders.of(key));
     let found: Vec<_> = found.buffered(KEYS_AT_ONCE).try_collect().await?;

@@ -1,7 +1,9 @@
-//! Tries a new `eventdb` or `collector` with ordinary events, before an actor proposes or approves it.
+//! Tries out a new events contract (`eventdb`) or collector component (`collector`) on ordinary events,
+//! before an actor proposes or approves it.
 //!
-//! If such a contract fails, events become gaps or lose their labels, and no later change brings them back.
-//! The trial runs on an empty ledger with default limits, so it finds mistakes, but not malice.
+//! If such a contract fails in production, events become gaps or lose their labels, and no later change
+//! brings them back. The trial runs on an empty ledger with default limits, so it finds mistakes, but not
+//! malice.
 
 use crate::contracts::component::Component;
 use crate::error::{CliError, CliResult};
@@ -24,7 +26,7 @@ const RECORDER: &str = "collector-1";
 /// The trial container's service and project, and the value of each agreed label.
 const OWNER: &str = "shop";
 
-/// Checks that a component can do its job under `name`.
+/// Checks that a component works as the contract called `name`.
 ///
 /// # Errors
 /// It is an unrelated contract, its preparation would delete state, it fails on an event, or the trial's
@@ -66,8 +68,8 @@ pub(super) fn was_deployed(session: &Session, name: &str, version: &str) -> bool
     deployed.any(|definition| definition.version == version)
 }
 
-/// Refuses a version that was deployed before. A preparation first deletes the keys under its version, even
-/// if it fails later, and the active contract may still use them.
+/// Refuses a version that was deployed before. A contract's preparation starts by deleting the state keys
+/// under its version, even if the preparation later fails. The active contract may still use those keys.
 fn check_unused_version(session: &Session, name: &str, version: &str) -> CliResult<()> {
     if !was_deployed(session, name, version) {
         return Ok(());
@@ -136,7 +138,8 @@ fn failure_of(outcome: &TestOutcome) -> Option<String> {
         .then(|| format!("{}: {}", outcome.code, String::from_utf8_lossy(&outcome.output)))
 }
 
-/// Returns an error message if the contract has skipped a log in which readers look for this event.
+/// Returns an error message if the contract has not written one of the logs in which readers look for this
+/// event.
 fn missing_log(ledger: &TestLedger, actor: &str, event: &Event) -> Result<Option<String>, TestError> {
     let history = Recording::Container {
         actor,
@@ -160,8 +163,8 @@ fn missing_log(ledger: &TestLedger, actor: &str, event: &Event) -> Result<Option
     Ok(None)
 }
 
-/// Applies the collector component's `answer` to an event. Returns an error message if that drops the event
-/// or changes an attribute, all of which bills need.
+/// Applies the collector component's `answer` to an event. Returns an error message if the answer drops the
+/// event or changes one of its attributes. Bills need all of the trial event's attributes.
 fn loss_by(answer: &[u8], mut event: Event) -> Option<String> {
     let needed = event.attributes.clone();
     match e2l_record::apply(answer, &mut event) {

@@ -1,5 +1,5 @@
-//! Reads another system's bill, as spreadsheets and clouds write it. Where a file allows two readings, it
-//! asks for an option.
+//! Reads another system's bill, as spreadsheets and cloud providers write it. If a file is ambiguous, the
+//! error names the option that decides.
 
 mod csv;
 mod numbers;
@@ -162,7 +162,8 @@ impl BillFile {
         Ok(())
     }
 
-    /// Returns a currency in the bill that cannot mean the currency `code`, if there is one.
+    /// Returns a currency sign or code in the bill that cannot stand for the currency `code`, if there is
+    /// one.
     pub fn other_currency(&self, code: &str) -> Option<&String> {
         self.currencies
             .iter()

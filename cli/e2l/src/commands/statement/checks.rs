@@ -1,5 +1,5 @@
 //! Checks of a statement before it is issued or accepted: it must follow from the ledger, apply the caller's
-//! exclusions, and bill only Swarm tasks that a manager confirms.
+//! exclusions, and bill a container as a Swarm task only if a Swarm manager confirms that task.
 
 use super::StatementName;
 use crate::commands::billing::{biller, caller};
@@ -9,7 +9,7 @@ use crate::session::Session;
 use crate::values::overrides::Override;
 use e2l_billing::{Record, Statement};
 
-/// Most unconfirmed containers that are listed.
+/// At most this many unconfirmed containers are listed.
 const SHOWN: usize = 20;
 
 /// Reads a tariff's record, and recomputes one of its statements from the ledger.
@@ -21,8 +21,8 @@ pub(super) async fn recompute(session: &Session, name: &StatementName) -> CliRes
     Ok((record, statement))
 }
 
-/// Checks the statements between the last accepted one and `name`. Accepting `name` makes them permanent, and
-/// a false one may have dropped a credit.
+/// Checks the statements between the last accepted one and `name`. Accepting `name` makes those statements
+/// permanent, and a false one among them may have left out a credit.
 pub(super) async fn check_earlier(session: &Session, name: &StatementName, record: &Record) -> CliResult<()> {
     let is_open = |number: &u32| record.state(*number).is_some_and(|state| !state.is_accepted);
     for number in record.valid_before(name.number).rev().take_while(is_open) {
@@ -42,8 +42,8 @@ pub(super) async fn check_earlier(session: &Session, name: &StatementName, recor
     Ok(())
 }
 
-/// Checks that a recomputed statement equals what its issuer has signed, and that it waited for all
-/// collectors.
+/// Checks that a recomputed statement equals what its issuer has signed, and that the issuer waited for all
+/// collectors to report.
 pub(super) fn check_as_issued(
     name: &StatementName,
     (record, statement): &(Record, Statement),
@@ -67,7 +67,8 @@ pub(super) fn check_as_issued(
     }
 }
 
-/// Names the billed containers that no Swarm manager confirms. Returns whether there are any.
+/// Prints the billed containers that claim to be Swarm tasks, but that no Swarm manager confirms. Returns
+/// whether there are any.
 pub(super) async fn warn_of_unconfirmed(
     session: &Session,
     record: &Record,
@@ -98,7 +99,7 @@ pub(super) fn not_accepted() -> CliError {
     )
 }
 
-/// Names the caller's exclusions that the statement does not apply. Returns whether there are any.
+/// Prints the caller's exclusions that the statement does not apply. Returns whether there are any.
 pub(super) fn warn_of_unexcluded(session: &Session, record: &Record, statement: &Statement) -> bool {
     let unapplied = record.unapplied_exclusions(&caller(session), statement);
     for exclusion in &unapplied {

@@ -14,7 +14,8 @@ use std::str::FromStr;
 /// A client that keeps every proof that it receives, for the statement's file.
 pub(super) type Source = RecordingSource<e2l_client::LedgerClient>;
 
-/// Creates a verifier that keeps its proofs. It starts from the genesis alone, as the file's receiver will.
+/// Creates a verifier that keeps the proofs it receives. It knows only the genesis at first, like the person
+/// who will verify the statement's file.
 pub(super) fn reader(session: &Session) -> CliResult<Verifier<Source>> {
     let anchor = session.fresh_anchor();
     session.since_checkpoint(Verifier::new(
@@ -51,8 +52,8 @@ impl FromStr for OutFile {
 }
 
 impl OutFile {
-    /// Writes a statement, with the proofs that `verifier` has kept while computing it. Returns a note for
-    /// the user.
+    /// Writes a statement, with the proofs that `verifier` has kept while the statement was computed. Returns
+    /// a message for the user.
     ///
     /// # Errors
     /// The file cannot be written, or the proofs are too large for a file.

@@ -89,7 +89,7 @@ pub(super) async fn draft(session: &Session, args: &DraftArgs, purpose: Purpose)
     warn_of_unconfirmed(session, &record, &statement).await.map(drop)
 }
 
-/// Checks that all awaited collectors have reported up to the statement's end.
+/// Checks that all collectors for which the statement must wait have reported up to the end of its period.
 fn check_reported(record: &Record, statement: &Statement) -> CliResult<()> {
     let awaited = Vec::from_iter(statement.awaited_at(unix_now_nano()));
     if awaited.is_empty() {
@@ -107,7 +107,7 @@ fn check_reported(record: &Record, statement: &Statement) -> CliResult<()> {
     ))
 }
 
-/// Puts a statement on the ledger, and checks it there as its customer will.
+/// Puts a statement on the ledger, and then recomputes and checks it as its customer will.
 async fn issue(
     session: &Session,
     verifier: &Verifier<Source>,
@@ -119,7 +119,7 @@ async fn issue(
         number: statement.number,
     };
     if let Some(out) = out {
-        // If the file cannot be written, nothing is issued.
+        // Write the file before issuing, so that nothing is issued if the file cannot be written.
         out.write(session, verifier, (record, statement)).await?;
     }
     let issued = statement
@@ -128,8 +128,8 @@ async fn issue(
     let block = send_message(session, &name.tariff, TariffAction::Issue(issued))
         .await?
         .block;
-    // Drop the kept proofs that are out of date: the file must prove the issuing, and the blocks since the
-    // draft.
+    // Drop the kept proofs that are now out of date. The file must also prove that the statement was issued,
+    // and must cover any blocks that were added since the draft.
     verifier
         .source()
         .forget(&logs::exchange(&name.tariff.issuer, &name.tariff.name));

@@ -1,4 +1,4 @@
-//! `e2l reconcile`: compares another system's bill with the statement that the ledger gives.
+//! `e2l reconcile`: compares another system's bill with the statement that is computed from the ledger.
 
 use super::StatementName;
 use super::bill_file::{BillFile, FormatArgs};
@@ -195,8 +195,8 @@ fn unread(file: &BillFile, statement: &Statement) -> Option<String> {
     })
 }
 
-/// Returns a note on the amounts that the issuer has added without events. A bill that repeats them shows no
-/// difference.
+/// Returns a message about the amounts that the issuer has added by hand, which no events support. If the
+/// bill has the same amounts, they show up as no difference.
 fn extras_note(statement: &Statement) -> Option<String> {
     let amounts = statement
         .extras

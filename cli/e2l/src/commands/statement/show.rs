@@ -147,7 +147,7 @@ pub fn runs(session: &Session, parts: &[RunPart]) -> CliResult<()> {
             json!({ "since": rfc3339(*since), "is_known": share.is_some(), "nano_cpus": cpus.map(|share| share.nano_cpus), "memory": memory.map(|share| share.memory),
                 "requested_nano_cpus": share.map(|share| share.requested_nano_cpus), "requested_memory": share.map(|share| share.requested_memory) })
         }));
-        // A line that is priced for each run bills no interval, so show the run's own time.
+        // A line with a price per run bills no interval of time, so show the time of the run itself.
         let time = part.time.or(part.run.as_ref().map(|run| run.time));
         let started = time.map_or_else(
             || "not known".to_owned(),

@@ -1,5 +1,5 @@
-//! `e2l verify` for a statement's file: recomputes the statement from its proofs, and reports who has signed
-//! them.
+//! `e2l verify` for a statement's file: recomputes the statement from the file's proofs, and reports who has
+//! signed those proofs.
 
 use super::reconcile::{objects, show as show_comparison};
 use super::show::text;
@@ -32,7 +32,7 @@ pub fn verify_statement(
 ) -> CliResult<()> {
     let (anchor, statement) = (Arc::new(anchor), &file.statement);
     let customer = caller.filter(|session| session.actor() == statement.customer);
-    // Reading a checkpoint teaches the anchor who may sign at each height.
+    // Read the checkpoint first: it adds configurations to the anchor, which say who may sign at each height.
     let checkpoint = checkpoint
         .map(|path| checkpoint::require(path, &anchor))
         .transpose()?;
@@ -160,8 +160,9 @@ fn facts(
     facts
 }
 
-/// Checks that the customer's own authority has certified the key of each agreement. An authority is its own
-/// if it has issued the customer's certificate, or is named in the customer's copy of the genesis.
+/// Checks that each agreement to the tariff was signed with a key that the customer's own authority has
+/// certified. An authority counts as the customer's own if it has issued the customer's certificate, or if
+/// the customer's copy of the genesis names it.
 fn check_agreements(verified: &Verified, anchor: &Anchor, customer: &Session) -> CliResult<()> {
     let own_genesis = &customer.genesis_file().genesis.config;
     let founded_with = Vec::from_iter(

@@ -128,7 +128,8 @@ fn heartbeat_of(status: &CollectorStatus) -> CliResult<Heartbeat> {
     Ok(Heartbeat::from_attributes(&event.attributes))
 }
 
-/// Returns a note to renew a collector's certificate. A heartbeat names the expiry only when renewal is due.
+/// Returns a reminder to renew a collector's certificate, if renewal is due. Only then does a heartbeat
+/// contain the expiry time.
 fn expiry(status: &CollectorStatus, heartbeat: &Heartbeat, now: i64) -> Option<String> {
     let ends = heartbeat.certificate_expires?;
     let when = EndsIn { ends, now };

@@ -48,7 +48,7 @@ pub async fn run(session: &Session, args: &EvidenceArgs) -> CliResult<()> {
             let file = ProofFile::of_evidence(session.network(), evidence, guilt)
                 .with_config_changes(session.anchor());
             file.write(&directory.join(format!("evidence-{number}.json")))?;
-            // One incomplete piece must not hide the others.
+            // Only warn about an incomplete proof, so that the other evidence is still listed.
             if let Err(error) = file.check_complete(session.anchor()) {
                 session.note(&format!("evidence-{number}.json: {error}"));
             }

@@ -55,7 +55,8 @@ pub async fn objects(session: &Session, limit: u32) -> CliResult<Vec<Value>> {
 /// # Errors
 /// No peer answers.
 pub async fn run(session: &Session, args: &IncidentsArgs) -> CliResult<()> {
-    // Each peer has its own incidents, and another one answers if the preferred one is down.
+    // Each peer has its own incidents, and the client fails over if the preferred peer is down. So find out
+    // which peer answers, and then ask only that peer.
     let actor = session.status().await?.actor;
     let peer = session.client().only(&actor);
     let (incidents, more) = read(peer.as_ref().unwrap_or(session.client()), args.limit).await?;

@@ -190,7 +190,7 @@ pub(super) enum Answer {
 }
 
 pub(super) async fn ask_all(session: &Session) -> Vec<Answer> {
-    // If no peer tells the current configuration, ask the peers of the genesis.
+    // If no peer provides the current configuration, ask the peers that the genesis lists.
     let client = session.current_client().await;
     let client = client.unwrap_or_else(|_| session.client().clone());
     let peers: Vec<PeerAddress> = client.peers().collect();
@@ -294,8 +294,8 @@ fn overview(answers: &[Answer]) -> Table {
     table
 }
 
-/// Prints the peers' alarms. Fails if a peer is silent, or two have different headers at the same final
-/// height.
+/// Prints the peers' alarms. Fails if a peer does not answer, or if two peers have different headers at the
+/// same final height.
 pub(super) fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
     let mut by_height: BTreeMap<u64, (&str, &str)> = BTreeMap::new();
     let mut silent = Vec::new();
@@ -313,8 +313,8 @@ pub(super) fn judge(answers: &[Answer], session: &Session) -> CliResult<()> {
                         certificate(view)
                     ));
                 }
-                // The reported header is that of the applied height, so it is comparable only if that height
-                // is final.
+                // A peer reports the header at its applied height. Compare that header only if the height is
+                // final.
                 if view.applied_height != view.final_height {
                     continue;
                 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 const DAY_SECONDS: u64 = 86_400;
-/// A disk that lasts this many days or more gets no forecast date.
+/// If the disk will last this many days or more, no date is forecast.
 const HORIZON_DAYS: u64 = 3650;
 
 /// The JSON form of a [`Storage`]. Sizes are in bytes.

@@ -12,10 +12,11 @@ use e2l_usage::{EVENTS_CONTRACT, Question};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most containers that a warning lists.
+/// A warning lists at most this many containers.
 const NAMED: usize = 3;
 
-/// The usage of one service, or of the containers of one name, that the same tariffs bill.
+/// One row of the report: the usage of one service or one container name that is billed by the same set of
+/// tariffs.
 #[derive(Default)]
 struct Group {
     ids: BTreeSet<String>,

@@ -1,4 +1,4 @@
-//! `e2l tariff exclude` and `include`: both sides agree that statements leave out some events.
+//! `e2l tariff exclude` and `include`: issuer and customer agree that statements leave out some events.
 
 use crate::commands::billing::{DATA_DECIMALS, biller, send_message};
 use crate::error::{CliError, CliResult};
@@ -109,7 +109,7 @@ async fn preview(
     Ok(())
 }
 
-/// Takes back the caller's `exclude`.
+/// Withdraws an exclusion that the caller has requested.
 pub async fn include(session: &Session, args: &ExclusionArgs) -> CliResult<()> {
     send_message(session, &args.tariff, TariffAction::Include(args.exclusion())).await?;
     session.note(&format!("the exclusion of {} is taken back", args.exclusion()));
@@ -152,8 +152,8 @@ fn show(session: &Session, preview: &Preview) -> CliResult<()> {
     .print(session.format())
 }
 
-/// Returns lines that show the exclusions which only one side has requested, with the command for the other
-/// side.
+/// Returns lines of text about the exclusions that only the issuer or only the customer has requested. Each
+/// comes with the command by which the other side agrees.
 pub fn requests(record: &Record) -> impl Iterator<Item = String> {
     record.requested_exclusions().flat_map(|(exclusion, awaited)| {
         let Exclusion {

@@ -4,14 +4,14 @@ use e2l_billing::contract::Tariff;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
-/// The ledger has these fields as text, so that no digit is lost. A file may also have them as numbers or
-/// dates.
+/// The tariff fields that the ledger stores as text, so that no digit is lost. A TOML file may also write
+/// them as numbers or dates.
 const EXACT_FIELDS: [&str; 6] = ["from", "price", "free", "above", "paused", "percent"];
 
-/// Reads the text of a tariff file.
+/// Parses the text of a tariff file.
 ///
 /// # Errors
-/// Names the line, and what is wrong with it.
+/// The text is not a valid tariff. The message names the line, and what is wrong with it.
 pub(super) fn parse(text: &str) -> Result<Tariff, String> {
     let tariff = DeTable::parse(text).and_then(|mut table| {
         quote_exact_fields(table.get_mut());

@@ -13,8 +13,8 @@ use e2l_usage::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufWriter;
 
-/// Characters of a group's name that the table of runs keeps. A collector chooses the name, and each run
-/// repeats it.
+/// The table of runs cuts the value of the `--by` key to this many characters. A collector chooses that
+/// value, and every row repeats it.
 const LONGEST_GROUP: usize = 512;
 
 /// Nanoseconds of a second.
@@ -25,12 +25,12 @@ const GIB_HOUR: u128 = (1 << 30) * 3600 * SECOND;
 const CPU_HOUR: u128 = SECOND * 3600 * SECOND;
 /// The separator between a lowest and a highest quantity.
 const RANGE: &str = " to ";
-/// Most groups or runs that a note lists.
+/// A message under the table names at most this many rows or runs.
 const NAMED: usize = 5;
-/// Width of the bar that shows a line's share.
+/// Width of the bar that shows a row's share of the total run time.
 const BAR: usize = 10;
 
-/// Writes one line for each group.
+/// Prints one row for each value of the key `by`, such as one for each service.
 pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) -> CliResult<()> {
     let terminal = Terminal::stdout();
     let has_requests = lines
@@ -41,7 +41,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
         Column::new("RUN TIME").right(),
         Column::new("PAUSED").right().optional(3),
     ];
-    // A narrow terminal keeps the requests rather than the limits.
+    // If the terminal is too narrow for both, show the Kubernetes resource requests rather than the limits.
     let limits = ["CPU-HOURS", "GIB-HOURS"].map(|title| Column::new(title).right());
     match has_requests {
         true => {
@@ -125,7 +125,7 @@ pub fn lines(session: &Session, lines: Vec<Line>, by: &Key, period: Interval) ->
     Ok(())
 }
 
-/// Returns the title of the column that names the groups.
+/// Returns the title of the column with the values of the key `by`.
 fn title(by: &Key) -> &'static str {
     match by {
         Key::Service => "SERVICE",
@@ -210,7 +210,7 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
         );
     }
     found.sort_by_key(|&(container, ref run)| (run.time, &container.id));
-    // Each object repeats all labels of its container, so they are made one by one.
+    // Each JSON object repeats all labels of its container, so create the objects lazily to save memory.
     let objects = found
         .iter()
         .map(|(container, run)| run_object(container, gathered.watch(container), run));
@@ -221,8 +221,8 @@ pub fn runs(session: &Session, gathered: &Gathered, (by, period): (&Key, Interva
     Ok(())
 }
 
-/// Prints a note for each open run that its collector cannot confirm. Each item is a container's name, and
-/// the time since which the run is unconfirmed, in nanoseconds since the Unix epoch.
+/// Prints a message for each unfinished run that its collector cannot confirm. Each item is a container's
+/// name, and the time since which the run is unconfirmed, in nanoseconds since the Unix epoch.
 pub fn note_unconfirmed<'a>(session: &Session, mut runs: impl Iterator<Item = (&'a str, i64)>) {
     for (name, since) in runs.by_ref().take(NAMED) {
         session.note(&format!(

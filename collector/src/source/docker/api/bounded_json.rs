@@ -1,9 +1,9 @@
 //! Bounds the size of a container engine's JSON while it is read.
 //!
-//! A container's owner can set labels of any length and number. They must neither fill the collector's memory
-//! nor stop the reading. So JSON beyond [`KEPT`] bytes is trimmed: very long strings are cut, and members at
-//! the depth of labels are dropped, except those that the collector needs. The result is valid JSON of the
-//! same shape, with a count of the dropped members.
+//! A container's owner can set labels of any length and number. Labels must neither fill the collector's
+//! memory nor make it stop reading. So JSON beyond [`KEPT`] bytes is trimmed. Very long strings are cut, and
+//! object members that are nested as deep as labels are dropped, unless the collector needs them. The result
+//! is valid JSON of the same shape, with a count of the dropped members.
 
 use crate::events::labels::is_wanted;
 use bytes::BytesMut;
@@ -12,16 +12,18 @@ use bytes::BytesMut;
 pub const KEPT: usize = 1 << 20;
 /// Longest string in trimmed JSON, in bytes.
 const LONGEST: usize = 512 << 10;
-/// Replaces [`LONGEST`] beyond [`KEPT`], for labels and in lists. There can be many such strings.
+/// Longest label or string in a list, in bytes, once [`KEPT`] bytes are kept. It is far below [`LONGEST`],
+/// because there can be many such strings.
 const LONGEST_WHEN_FULL: usize = 1 << 10;
-/// Members of a Swarm task or service that lie as deep as labels, and are needed.
+/// JSON members of a Swarm task or service that must be kept, although they are nested as deep as labels.
 const OF_SWARM: [&str; 3] = ["ContainerStatus", "Name", "Resources"];
 /// The nesting depth of labels, counting the outermost object or list as 1.
 const DEEP: usize = 3;
-/// Bytes of a member's name that are read. Every name that is always kept is shorter.
+/// Only this many bytes of a JSON member's name are read. The names of the members that must be kept are
+/// shorter.
 const NAME: usize = 256;
-/// The member that is added to the outermost object to count the dropped members. No label can appear at that
-/// depth.
+/// Name of the JSON member that counts the dropped members. It is added to the outermost object, where no
+/// label can forge it.
 pub const LEFT_OUT: &str = "event2ledger.left_out";
 
 /// A buffer of JSON text that is trimmed once it is longer than [`KEPT`].
@@ -105,19 +107,21 @@ struct Trimmer {
     is_empty: bool,
     /// The buffer is full, so the next member's name decides whether the member is kept.
     asks: bool,
-    /// The name of the member that is being decided on, while it is read.
+    /// The part read so far of a JSON member's name, while it is undecided whether the member is kept.
     name: Option<Vec<u8>>,
-    /// The current member is being dropped. In a list, all remaining elements are.
+    /// The current JSON member is being dropped. In a list, all remaining elements are dropped.
     skips: bool,
     /// The member being dropped is already included in `left_out`.
     counted: bool,
     left_out: u64,
-    /// A list within a member that is always kept, such as a task's generic resources: its depth, and where
-    /// its elements begin in the kept text. It is emptied when it ends.
+    /// An open list inside a JSON member that must be kept, such as a Swarm task's generic resources. Holds
+    /// the list's depth, and the offset of its elements in the kept text. The elements are removed when the
+    /// list ends.
     inner_list: Option<(usize, usize)>,
-    /// An offset in the kept text: the start of the last object or list one level below the labels.
+    /// Offset in the kept text of the last object or list that is nested one level deeper than labels.
     nested_begins: usize,
-    /// The depth of a deeper object or list whose remainder is left out.
+    /// If an object or list nested deeper than labels is too long, its depth. The rest of that object or list
+    /// is dropped.
     cut_depth: Option<usize>,
 }
 

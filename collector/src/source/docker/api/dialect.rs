@@ -13,7 +13,7 @@ const ACTION: &str = "action";
 pub enum Dialect {
     /// Docker Engine, which keeps its last 256 events in memory.
     Docker,
-    /// Podman: its processes write events to a log, which its service reads.
+    /// Podman. Its processes write events to a log, and its API service reads them from there.
     Podman,
 }
 

@@ -67,11 +67,11 @@ impl Engine {
         Ok(Self::from_answers(version, &info, before, now_nano()))
     }
 
-    /// Returns `answer`, unless it is a timeout of a Podman on this host. In that case returns a Podman of
-    /// unknown version and size.
+    /// Returns `answer`, with one exception: if the request to a local Podman has timed out, returns a
+    /// placeholder that describes a Podman of unknown version and host.
     ///
-    /// Podman locks every container to describe itself, and a workload can make it hold such a lock for ever.
-    /// Its events can still be read.
+    /// To answer the request, Podman locks every container, and a container can make Podman hold such a lock
+    /// for ever. Podman's events can still be read then.
     ///
     /// # Errors
     /// Any other error in `answer`.
@@ -79,7 +79,7 @@ impl Engine {
         answer: Result<Self, EngineError>,
         endpoint: &Endpoint,
     ) -> Result<Self, EngineError> {
-        // The fallback assumes the collector's clock, so it is only valid on this host.
+        // The placeholder assumes that Podman has the collector's clock, so Podman must run on this host.
         if answer.as_ref().is_err_and(EngineError::is_timeout)
             && endpoint.is_local()
             && let Ok(ping) = http::within(http::get(endpoint, "/_ping")).await
@@ -112,8 +112,8 @@ impl Engine {
         }
     }
 
-    /// Converts a time from the collector's clock to the container engine's. Uses the largest possible
-    /// offset, because the container engine reads its clock at the start of a request.
+    /// Converts a time from the collector's clock to the container engine's. Uses the upper bound of the
+    /// measured offset, which is the closest: the container engine reads its clock at the start of a request.
     pub fn nano(&self, collectors_nano: i64) -> i64 {
         collectors_nano.saturating_add(self.ahead.most_nano)
     }

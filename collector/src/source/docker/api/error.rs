@@ -37,8 +37,8 @@ pub enum Fault {
     /// The response is too long, even after trimming.
     #[error("the answer is too long")]
     TooLong,
-    /// The response describes another container, whose name equals the requested id. Container engines look
-    /// an id up as a name too.
+    /// The response describes a different container, whose name equals the requested id. This can happen
+    /// because container engines also search the names for an id.
     #[error("the answer is about another container, which has this id as its name")]
     Namesake {
         /// Whether the container with this id still exists.
@@ -47,7 +47,7 @@ pub enum Fault {
     /// An event cannot be parsed.
     #[error("an event cannot be read: {0}")]
     Event(#[from] LineError),
-    /// Events come faster than states can be compared.
+    /// Events arrive too fast to take a consistent snapshot of the state.
     #[error("too much happens at once to compare states")]
     TooMuch,
 }
@@ -162,8 +162,8 @@ impl EngineError {
         !self.is_refusal() && !matches!(self.fault, Fault::Connection(_) | Fault::Http(_))
     }
 
-    /// Returns whether the container engine itself reports that the container does not exist. A proxy's "not
-    /// found" does not count, because it must not make a container disappear.
+    /// Returns whether the container engine itself reports that the container does not exist. A "not found"
+    /// from a proxy does not count: the container would wrongly be recorded as gone.
     pub fn is_no_such_container(&self) -> bool {
         matches!(self.fault, Fault::Namesake { is_listed: false }) || self.is_no_such("container")
     }

@@ -69,7 +69,7 @@ pub async fn open(endpoint: &Endpoint, path: &str) -> Result<Incoming, Fault> {
 pub async fn get(endpoint: &Endpoint, path: &str) -> Result<Response<Incoming>, Fault> {
     let (stream, host) = endpoint.connect().await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    // The connection ends with the body, which reports its errors.
+    // This task ends with the response's body. Connection errors show up when the body is read.
     tokio::spawn(connection);
     let request = Request::get(path).header(HOST, host);
     let request = request.body(Empty::<Bytes>::new()).map_err(io::Error::other)?;

@@ -1,5 +1,5 @@
-//! Inspects and lists containers, and selects the facts that belong to an event. Unlike an event's
-//! attributes, facts cannot be forged with labels.
+//! Inspects and lists containers, and selects the inspection results ([`Facts`]) that belong to an event.
+//! Unlike an event's attributes, these results cannot be forged with labels.
 
 use super::bounded_json::BoundedJson;
 #[cfg(doc)]
@@ -16,28 +16,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// Timeout for inspecting an event's container. After it, the event is recorded without facts and the
+/// Timeout for inspecting an event's container. After it, the event is recorded without [`Facts`], and the
 /// container is inspected again later.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Longest accepted delay between a container's start or end and its event, in nanoseconds. It allows for a
 /// container engine that was stopped in between.
 const MAX_EVENT_DELAY: i64 = 600_000_000_000;
-/// Retries of an inspection whose response is unreadable. Podman's cleanup after a container's exit takes
-/// seconds on a busy host.
+/// How often an inspection is retried if its response is unreadable. Podman's responses are unreadable during
+/// the cleanup after a container's exit, which takes seconds on a busy host.
 const TRIES: u32 = 60;
 /// Pause between retries of an inspection.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// Smallest effective CPU limit, in billionths of a CPU. The kernel refuses a smaller quota, unless the
-/// container engine has rounded it to 0, which means no limit.
+/// Smallest CPU limit that has an effect, in billionths of a CPU. For a smaller one, either the kernel
+/// refuses the quota, or the container engine rounds the quota to 0, which means no limit.
 const LEAST_NANO_CPUS: i64 = 10_000_000;
 
-/// Returns whether this event needs facts from an inspection.
+/// Returns whether this event's container must be inspected, to add [`Facts`] to the event.
 pub fn needs_facts(event: &Event) -> bool {
     event.kind == EventKind::Container && action_needs_facts(event.action.as_bytes())
 }
 
-/// Returns whether container events with this action (in Docker's naming) need facts.
+/// Returns whether a container event with this action (in Docker's naming) needs an inspection.
 pub fn action_needs_facts(action: &[u8]) -> bool {
     matches!(action, b"create" | b"start" | b"die" | b"update")
 }
@@ -56,8 +56,8 @@ pub async fn inspect_for_event(engine: &Endpoint, id: &str) -> Result<Option<Ins
     }
 }
 
-/// Retries while Podman reports a transient state that Docker does not have: just after an exit, or before a
-/// start.
+/// Inspects a container, and retries while the response is unreadable. Just after an exit or before a start,
+/// Podman reports transient states that Docker does not have.
 async fn inspect_until_settled(engine: &Endpoint, id: &str) -> Result<Inspected, EngineError> {
     let mut tries = 0;
     loop {
@@ -79,8 +79,8 @@ async fn inspect_until_settled(engine: &Endpoint, id: &str) -> Result<Inspected,
 pub async fn inspect(engine: &Endpoint, id: &str) -> Result<Inspected, EngineError> {
     let path = path_of(id);
     let answer: Inspection = match http::json(engine, &path).await {
-        // Ids are also looked up as names, so the failure may come from another container that is named like
-        // this id.
+        // If no container has this id, the container engine looks for one with this name. So the failure may
+        // be about a different container, and the requested one may be gone.
         Err(error) if error.is_internal() && matches!(is_listed(engine, id).await, Ok(false)) => {
             return Err(Fault::Namesake { is_listed: false }.of(&path));
         }
@@ -99,16 +99,17 @@ fn path_of(id: &str) -> String {
     format!("/containers/{id}/json")
 }
 
-/// Selects the facts that belong to an event. The inspection is later than the event, and describes only the
-/// latest run.
+/// Selects the inspection results that belong to an event. The inspection happens after the event and
+/// describes only the container's latest run, which may be a later one.
 pub fn facts_of(event: &Event, seen: &Inspected) -> Facts {
     let image_digest = seen.image_digest.clone();
-    // A time after the event belongs to a later run. So does a much earlier time, if the clock was set back
-    // in between.
+    // A start or exit time after the event belongs to a later run. A time long before the event also belongs
+    // to a later run, if the clock was set back in between.
     let by_then = |nano: &i64| *nano <= event.time_nano;
     let just_then = |nano: &i64| by_then(nano) && event.time_nano.saturating_sub(*nano) <= MAX_EVENT_DELAY;
     let started_nano = seen.started_nano.filter(by_then);
-    // The last exit before the event is the event's own, even if the container has restarted since.
+    // If the container's last exit was just before the event, it belongs to this event, even if the container
+    // has restarted since.
     let finished_nano = seen.finished_nano.filter(just_then);
     match event.action.as_str() {
         "start" => Facts {
@@ -247,7 +248,8 @@ impl Inspection {
             mark: RunMark::Start,
             started_nano: nano(state.started_at.as_deref()),
             finished_nano: nano(state.finished_at.as_deref()),
-            // A failed start overwrites the previous run's exit code.
+            // A failed start overwrites the previous run's exit code, so ignore the code if there is an
+            // error.
             exit_code: state.exit_code.filter(|_| state.error.is_empty()),
             oom_killed: state.oom_killed,
             resources: self.host_config.map(Resources::from),

@@ -11,8 +11,8 @@ use tokio::time::timeout;
 /// The path of the cheapest request.
 const PING: &str = "/_ping";
 
-/// Pings the container engine. If a remote one fails, notifies `skips`, because its event stream may be dead
-/// without an error.
+/// Pings the container engine. If the ping to a remote container engine fails, its event stream may have died
+/// without an error. `skips` is then notified, so that the collector subscribes again.
 ///
 /// # Errors
 /// No response arrives within `max_wait`, the connection fails, or the status is a server error.

@@ -73,7 +73,7 @@ pub async fn request(
 ) -> Result<Response<Incoming>, Error> {
     let stream = connect(config, &authority).await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    // The connection ends with the body, which reports its errors.
+    // This task ends with the response's body. Connection errors show up when the body is read.
     tokio::spawn(connection);
     let path = request.uri().path_and_query().cloned();
     *request.uri_mut() = path.unwrap_or_else(|| PathAndQuery::from_static("/")).into();

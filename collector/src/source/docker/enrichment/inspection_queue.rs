@@ -1,19 +1,21 @@
 //! Decides which container is inspected next, while events wait in order.
 //!
-//! A customer can make the inspections of its own containers hang. So each container has one inspection at a
-//! time, which serves all of its events that were read before. A slow inspection keeps running, but frees its
-//! slot for the next one.
+//! A customer can make the inspections of its own containers hang, which must not block other inspections. So
+//! each container has at most one inspection at a time, and the result is used for all its events that were
+//! read before the inspection began. A slow inspection keeps running, but no longer counts against the
+//! concurrency limit.
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Above this many queued events, the first one is released without facts. A later state comparison supplies
-/// them.
+/// While more events than this are queued, the first one is released without waiting for its inspection. A
+/// later snapshot of the container engine's state supplies the missing data.
 const BACKLOG: usize = 4096;
 /// Most concurrent inspections, not counting slow ones.
 const SLOTS: usize = 16;
-/// An inspection is slow after this time. Each ends within five seconds, so about 320 can be open.
+/// After this time an inspection no longer counts against [`SLOTS`]. Each times out after five seconds, so
+/// about 320 can run at once.
 const SLOW: Duration = Duration::from_millis(250);
 
 struct Queued<T> {
@@ -32,9 +34,10 @@ pub struct InspectionQueue<T> {
     unserved: BTreeSet<(String, u64)>,
     /// The numbers of the `unserved` events whose container is not being inspected.
     due: BTreeSet<u64>,
-    /// The containers that are being inspected, with the events that the answer serves.
+    /// The containers that are being inspected, each with the numbers of the events that wait for the result.
     running: HashMap<String, Vec<u64>>,
-    /// The inspections that hold a slot, oldest first, and when each becomes slow.
+    /// The inspections that count against [`SLOTS`], oldest first, each with the time at which it stops
+    /// counting.
     slots: VecDeque<(String, Instant)>,
 }
 
@@ -67,8 +70,8 @@ impl<T> InspectionQueue<T> {
         });
     }
 
-    /// Returns the next container to inspect, if a slot is free. The caller must [`finish`](Self::finish) the
-    /// inspection.
+    /// Returns the next container to inspect, if the concurrency limit allows. The caller must
+    /// [`finish`](Self::finish) the inspection.
     pub fn start(&mut self, now: Instant) -> Option<String> {
         let number = *self.due.first()?;
         self.slots.retain(|(_, slow_at)| now < *slow_at);
@@ -86,7 +89,8 @@ impl<T> InspectionQueue<T> {
         Some(id)
     }
 
-    /// Returns when a slot becomes free at the latest, if an inspection is waiting for a slot.
+    /// If the concurrency limit holds an inspection back, returns the latest time at which that inspection
+    /// can start.
     pub fn next_start(&self) -> Option<Instant> {
         self.due
             .first()
@@ -94,7 +98,7 @@ impl<T> InspectionQueue<T> {
             .map(|(_, slow_at)| *slow_at)
     }
 
-    /// Ends a container's inspection, and passes the events that it serves to `serve`.
+    /// Ends a container's inspection, and calls `serve` for each event that waited for the result.
     pub fn finish(&mut self, id: &str, mut serve: impl FnMut(&mut T)) {
         self.slots.retain(|(holder, _)| holder != id);
         for number in self.running.remove(id).unwrap_or_default() {
@@ -116,7 +120,7 @@ impl<T> InspectionQueue<T> {
         }
     }
 
-    /// Removes the first event, with or without its facts.
+    /// Removes the first event, even if its inspection has not finished.
     pub fn pop(&mut self) -> Option<T> {
         let Queued { awaited, event, .. } = self.events.pop_front()?;
         if let Some(id) = awaited {

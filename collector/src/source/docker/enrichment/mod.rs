@@ -1,8 +1,8 @@
-//! The stage that adds facts from inspections to events, and passes the events on in order.
+//! The stage that inspects containers, adds the results to their events, and passes the events on in order.
 //!
-//! A container is inspected as soon as its event is read, even if earlier events still wait. Later, its
-//! limits may have changed. [`inspection_queue`] schedules the inspections, [`inspection`] picks what belongs
-//! to each event, and [`probes`] filters out health probes.
+//! A container is inspected as soon as its event is read, even if earlier events still wait, because its
+//! limits may change at any time. [`inspection_queue`] schedules the inspections, [`inspection`] picks what
+//! belongs to each event, and [`probes`] filters out health probes.
 
 mod conflict;
 mod inspection_queue;
@@ -112,8 +112,8 @@ fn add_facts(sourced: &mut Sourced, seen: &Inspected) {
         );
         event.attributes.insert(CONFLICT.to_owned(), conflict);
     }
-    // Readers take the limits for those at `received_nano`. They must know if an `update` can have come
-    // before the inspection.
+    // Readers of the ledger assume that the recorded limits applied at `received_nano`. If the inspection was
+    // late, an `update` may have changed the limits since the event. So record the inspection's time instead.
     let inspected_nano = now_nano();
     if facts.resources.is_some() && inspected_nano.saturating_sub(event.received_nano) > LATE_INSPECTION {
         event.received_nano = inspected_nano;

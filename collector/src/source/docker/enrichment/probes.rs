@@ -11,7 +11,8 @@ use e2l_ledger::attributes::PROBES;
 use e2l_ledger::event::{Event, EventKind, is_probe};
 use std::collections::HashMap;
 
-/// Most containers that are tracked. Beyond that, all are inspected again.
+/// Most containers whose health checks are cached. A full cache is cleared, so the containers are inspected
+/// again.
 const MOST_TRACKED: usize = 16_384;
 
 /// One container's health check.
@@ -23,7 +24,7 @@ struct HealthCheck {
     probe: Option<String>,
     /// Other `exec`s that have started and not ended.
     execs: u64,
-    /// The health that was last recorded in this run.
+    /// The health status that was last recorded since the container started.
     health: Option<String>,
     /// Probes since the container's last recorded event.
     count: u64,
@@ -44,7 +45,8 @@ impl HealthCheck {
                 return Some(0);
             }
             ("exec_die", Some(_)) if exec == self.probe.as_ref() => return Some(1),
-            // Podman does not say which `exec` has ended, and reports no start of a probe.
+            // Podman reports no start of a probe, and does not say which `exec` has ended. So if the
+            // container has a health check and no other `exec` is running, this is the end of a probe.
             ("exec_die", None) if self.command.is_some() && self.execs == 0 => return Some(1),
             ("health_status", _) if self.health.as_deref() == Some(detail) => return Some(0),
             ("health_status", _) => self.health = Some(detail.to_owned()),
@@ -90,8 +92,8 @@ impl Probes {
         }
     }
 
-    /// Replaces a probe's event by its fingerprint. The container's next recorded event says how many probes
-    /// there were.
+    /// Replaces the event of a health probe with [`SourceItem::LeftOut`], and passes other items on. The
+    /// container's next recorded event says how many probes were left out.
     pub fn filter(&mut self, mut given: SourceItem) -> SourceItem {
         match &mut given {
             SourceItem::Event(sourced) if sourced.event.kind == EventKind::Container => {

@@ -1,4 +1,5 @@
-//! Reads a container engine's backlog: Docker's last 256 events of all kinds, or Podman's log.
+//! Reads a container engine's backlog, the past events that it still has: Docker's last 256 events of all
+//! kinds, or Podman's log.
 
 use crate::base::clock::now_nano;
 use crate::events::recent::{Fingerprint, fingerprint};
@@ -19,16 +20,19 @@ use tokio::time::{Instant, timeout_at};
 pub const BACKLOG_EVENTS: usize = 256;
 /// Added to the current time, so that `until` covers all events published so far. Nanoseconds.
 const MARGIN: i64 = 5_000_000;
-/// Without `until`, the backlog counts as complete after a silence of this length.
+/// A request for past events without `until` never ends. Its answer counts as complete after this much
+/// silence.
 const QUIET: Duration = Duration::from_millis(300);
-/// Without `until`, the backlog counts as complete after this total time, even if events keep coming.
+/// The answer to a request without `until` also counts as complete after this total time, even if events keep
+/// coming.
 const MAX_WAIT: Duration = Duration::from_secs(1);
 
-/// The request path for Docker's whole backlog, followed by live events. A real `since` is avoided: Docker
-/// stops at the first older timestamp, and clocks can step back.
+/// The request path for all past events that Docker keeps, followed by live events. `since` is not a real
+/// time, because Docker searches backwards and stops at the first older event. If the clock was set back,
+/// that would omit events.
 const ALL: &str = "/events?since=1";
 
-/// Whether the backlog connects to the last event read.
+/// Whether the container engine's past events reach back to the last event that the collector has read.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Continuity {
     /// The last event read is at this index of the backlog, so no later event is missing.
@@ -39,7 +43,8 @@ pub enum Continuity {
     Broken(&'static str),
 }
 
-/// The range of a backlog request. Container engine's clock, nanoseconds since the Unix epoch.
+/// The times that bound a request for past events. Container engine's clock, nanoseconds since the Unix
+/// epoch.
 #[derive(Debug, Clone, Copy)]
 pub struct BacklogRange {
     /// The highest event time read so far.
@@ -48,8 +53,8 @@ pub struct BacklogRange {
     pub since_nano: i64,
 }
 
-/// Checks whether the backlog connects to `newest`, the last event read. `resumed` is the time (container
-/// engine's clock) since which an earlier subscription may have existed.
+/// Checks whether `past_events` reach back to `newest`, the last event read. If the collector may have been
+/// subscribed before, `resumed` is the earliest time of that subscription, by the container engine's clock.
 pub fn continuity(
     dialect: Dialect,
     past_events: &[EngineEvent],
@@ -105,8 +110,9 @@ pub async fn read(
     read_docker(address, engine, reach, ALL).await
 }
 
-/// Like [`read`], but asks only for events from `since_nano` on (the engine's clock, since the Unix epoch).
-/// Docker searches backwards and stops at the first older event, so the answer can be incomplete.
+/// Like [`read`], but asks only for events at or after `since_nano` (the container engine's clock,
+/// nanoseconds since the Unix epoch). Docker searches backwards and stops at the first older event, so the
+/// answer can be incomplete.
 ///
 /// # Errors
 /// As [`read`].
@@ -142,7 +148,8 @@ async fn read_docker(
         }
         return Ok(events);
     }
-    // The clock was set back, so `until` would exclude events with later timestamps.
+    // An event already read has a time in the future, so the clock was set back. `until` would exclude such
+    // events, so ask without it.
     let mut response = EventResponse::open(address, engine.dialect, path).await?;
     let end = Instant::now() + MAX_WAIT;
     while let Ok(event) = timeout_at(end.min(Instant::now() + QUIET), response.next()).await
@@ -177,7 +184,7 @@ const INFO: &str = "/v4.0.0/libpod/info";
 const NO_LOG: &str =
     "this Podman keeps no events: set `events_logger` to \"journald\" or \"file\" in containers.conf";
 
-/// Reads Podman's log from `since_nano` (Podman's clock) on, oldest first.
+/// Reads Podman's log, starting at `since_nano` (Podman's clock), oldest first.
 ///
 /// # Errors
 /// The request fails, or the response holds something other than events.
@@ -224,7 +231,7 @@ struct Host {
     event_logger: String,
 }
 
-/// Returns the request path for container events from `since_nano` (Podman's clock) on. Podman sends no
+/// Returns the request path for container events at or after `since_nano` (Podman's clock). Podman sends no
 /// response before the first event. The encoded filter is `{"type":["container"]}`.
 fn podman_path(since_nano: i64) -> String {
     let since = seconds(since_nano);

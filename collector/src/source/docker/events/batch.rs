@@ -32,8 +32,8 @@ pub struct ReadLine {
 }
 
 impl LineBatch {
-    /// Creates a batch that is due `within` after the previous batch, or after a silence of that length. With
-    /// zero, each line is due at once.
+    /// Creates an empty batch. It must be processed once `within` has passed since the previous batch, or
+    /// without a new line. If `within` is zero, each line is processed at once.
     pub fn within(dialect: Dialect, within: Duration) -> Self {
         Self {
             dialect,

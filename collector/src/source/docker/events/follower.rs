@@ -34,7 +34,7 @@ pub enum Stopped {
 pub struct Follower {
     /// The event stream.
     pub stream: BlockingStream,
-    /// Checks that the stream continues the replayed backlog.
+    /// Checks that no event was lost between reading the past events and the start of this stream.
     pub overlap: Overlap,
     /// Detects that the stream is read too late.
     pub lag: LagDetector,
@@ -44,13 +44,14 @@ pub struct Follower {
     pub address: Endpoint,
     /// The queue that receives the events.
     pub intake: Arc<Intake>,
-    /// How far earlier runs of the collector have read.
+    /// How far the collector had read before its last restart.
     pub history: History,
-    /// The subscription counter. Adding 2 triggers a state comparison.
+    /// The subscription counter, which is odd while subscribed. Adding 2 keeps it odd, and triggers a
+    /// snapshot of the container engine's state.
     pub epoch: Arc<watch::Sender<u64>>,
     /// Lines that were read but not parsed yet.
     pub batch: LineBatch,
-    /// Whether an event has arrived since the reader last reset this flag.
+    /// Whether an event has arrived since `Reader` last reset this flag.
     pub heard: bool,
 }
 
@@ -107,13 +108,14 @@ impl Follower {
             ),
         }
         if self.engine.dialect == Dialect::Podman {
-            // Podman waits for a slow reader and serves events from its log, so lag loses nothing.
+            // Podman serves events from its log and waits for a slow subscriber, so reading late loses no
+            // events.
             self.intake.offer(event, Origin::Stream, received_nano);
             return;
         }
         let late = match event.kind == "container" {
             true => self.lag.read(event.time_nano, self.engine.nano(received_nano)),
-            // A service's event is stamped by the Swarm leader's clock.
+            // A service event's time is from the Swarm leader's clock, so it cannot show a delay.
             false => None,
         };
         self.intake.offer(event, Origin::Stream, received_nano);
@@ -123,7 +125,8 @@ impl Follower {
                 from_nano,
                 to_nano,
             );
-            // Trigger a state comparison, which infers what it can of the dropped events.
+            // Trigger a snapshot of the state, from which the collector infers the dropped events as far as
+            // possible.
             self.epoch.send_modify(|epoch| *epoch += 2);
         }
     }

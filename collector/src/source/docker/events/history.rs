@@ -5,19 +5,19 @@ use crate::base::clock::now_nano;
 use crate::source::common::intake::{Intake, PUBLISHED_WITHIN};
 use crate::source::docker::api::engine::Engine;
 
-/// How long before the last event read Podman's log is requested on a new subscription, in nanoseconds. The
-/// margin allows for a clock that was set back.
+/// When a subscription begins, Podman's log is requested starting this long before the last event read, in
+/// nanoseconds. The margin allows for a clock that was set back.
 const MARGIN_ON_SUBSCRIBE: i64 = 25 * 3_600_000_000_000;
-/// The same margin during a running subscription, in nanoseconds.
+/// Like [`MARGIN_ON_SUBSCRIBE`], for requests during a subscription.
 const MARGIN_WHILE_SUBSCRIBED: i64 = 60_000_000_000;
 
-/// How far earlier runs of the collector have read.
+/// How far the collector had read before its last restart.
 #[derive(Debug, Clone, Copy)]
 pub struct History {
-    /// Events before this time predate the spool. Collector's clock, nanoseconds since the Unix epoch.
+    /// Events before this time are older than the spool. Collector's clock, nanoseconds since the Unix epoch.
     pub floor_nano: i64,
-    /// The latest event time that earlier runs recorded for containers and services that still exist, or 0.
-    /// Container engine's clock, nanoseconds since the Unix epoch.
+    /// The latest event time recorded before the restart, among the containers and services that still exist,
+    /// or 0. Container engine's clock, nanoseconds since the Unix epoch.
     pub newest_nano: i64,
 }
 
@@ -55,7 +55,8 @@ impl History {
             None => self.floor_nano(engine),
         };
         BacklogRange {
-            // Include earlier runs, because the clock may have been set back since.
+            // Include events from before the collector's restart, because the clock may have been set back
+            // since.
             highest_nano: intake.highest_nano().max(self.newest_nano),
             since_nano: since_nano.max(1),
         }

@@ -30,7 +30,8 @@ impl LagDetector {
             return None;
         }
         self.late += 1;
-        // Report after each full buffer of late events, so that the end of a long delay is covered too.
+        // Report again each time a buffer's worth of events was late, so that the end of a long delay is
+        // covered too.
         (self.late.is_multiple_of(KEPT)).then_some((self.on_time_nano, at_nano))
     }
 }

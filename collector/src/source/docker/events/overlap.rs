@@ -1,4 +1,4 @@
-//! Checks that a new subscription continues the backlog that was read just before.
+//! Checks that no event was lost between reading the backlog of past events and starting a new subscription.
 
 use super::backlog::fingerprint_of;
 use crate::events::recent::Fingerprint;
@@ -17,7 +17,8 @@ pub enum Continuation {
     Broken,
 }
 
-/// Checks that a new subscription continues the backlog that was read just before.
+/// Compares the first events of a new subscription with the past events that were read just before, to detect
+/// a loss in between.
 pub struct Overlap {
     dialect: Dialect,
     past_events: Option<HashSet<Fingerprint>>,
@@ -44,8 +45,8 @@ impl Overlap {
         match (self.dialect, known) {
             // Podman replays its log, so known events are skipped until the first new one.
             (Dialect::Podman, true) => Continuation::Repeats,
-            // Docker replays its whole backlog first. An unknown first event means that the old backlog was
-            // overwritten.
+            // Docker starts a stream by replaying all past events that it keeps. If even the first one is
+            // unknown, Docker has discarded all events that we read before, and perhaps some that we did not.
             (Dialect::Docker, false) => {
                 self.past_events = None;
                 Continuation::Broken

@@ -37,8 +37,8 @@ const CLOCK_CHECK: Duration = Duration::from_secs(15);
 /// How far into the past a subscription to Podman begins, in nanoseconds.
 const OVERLAP: i64 = 60_000_000_000;
 
-/// After so many short streams in a row, Podman's log counts as damaged. A restart of its service causes one
-/// at most.
+/// If Podman ends this many streams in a row immediately, its log is considered damaged. A restart of
+/// Podman's service ends at most one stream that way.
 const SHORT_STREAMS: u64 = 4;
 
 /// Why a subscription ended.
@@ -57,19 +57,19 @@ pub struct Reader {
     pub address: Endpoint,
     /// The queue that receives the events.
     pub intake: Arc<Intake>,
-    /// How far earlier runs of the collector have read.
+    /// How far the collector had read before its last restart.
     pub history: History,
-    /// Whether an earlier subscription may have existed, in this run of the collector or an earlier one.
+    /// Whether the collector may have been subscribed before, even before its last restart.
     pub resumed: bool,
-    /// If the last subscription was closed only for being silent: the time up to which it was complete, in
-    /// nanoseconds since the Unix epoch.
+    /// If the last subscription was closed only because it was silent: the time up to which it missed no
+    /// event, in nanoseconds since the Unix epoch.
     pub quiet_nano: Option<i64>,
     /// Number of consecutive streams that Podman has ended immediately.
     pub short_streams: u64,
     /// The container engine's identity as last recorded.
     pub identity: Option<EngineIdentity>,
     /// The subscription counter: odd while subscribed, even while disconnected. Each new odd value triggers a
-    /// state comparison.
+    /// snapshot of the container engine's state.
     pub epoch: Arc<watch::Sender<u64>>,
     /// Notified by other tasks when the stream skips events or may be dead.
     pub skips: Arc<Notify>,
@@ -100,8 +100,8 @@ impl Reader {
             let why = match ended {
                 // Resubscribing shows whether the container engine is alive, and loses no events.
                 Ok(Ended::Quiet) => {
-                    // A local container engine cannot vanish without closing the stream. So nothing was
-                    // missed, even if no event can prove it.
+                    // If a local container engine had gone away, its stream would have closed. So a silent
+                    // local stream has missed nothing, even if there is no last event to prove that.
                     self.resumed &= self.intake.newest().is_some() || !self.address.is_local();
                     self.quiet_nano = self.address.is_local().then(|| now_nano() - PUBLISHED_WITHIN);
                     continue;
@@ -123,16 +123,18 @@ impl Reader {
         }
     }
 
-    /// Runs one subscription. It begins with the whole backlog; duplicates are recognised by their
-    /// fingerprints.
+    /// Runs one subscription. It begins with all past events that the container engine keeps; those already
+    /// read are dropped as duplicates.
     async fn subscribe(&mut self, pauses: &mut Backoff) -> Result<Ended, EngineError> {
         let engine = Engine::or_local_podman(self.greet().await, &self.address).await?;
-        // Discard a notification about the previous subscription. The backlog covers what that one missed.
+        // Discard a pending notification that the previous stream skipped events. Reading the past events
+        // below handles that.
         let _ = self.skips.notified().now_or_never();
         let reach = self.history.range_on_subscribe(&self.intake, &engine);
         let past_events = backlog::read(&self.address, &engine, reach).await?;
         let overlap = Overlap::new(engine.dialect, &past_events);
-        // Queue the backlog now: its oldest events may be gone by the time the subscription begins.
+        // Queue the past events now: the container engine may discard the oldest before the subscription
+        // begins.
         let received_nano = now_nano();
         for event in self.missed(past_events, &engine) {
             self.intake.offer(event, Origin::Stream, received_nano);
@@ -167,8 +169,9 @@ impl Reader {
         ended
     }
 
-    /// Podman ends each stream at a torn line of its log, without an error. This records gaps for that, at
-    /// intervals that double.
+    /// Counts a stream that Podman has ended immediately. If a line of Podman's log is partly written, Podman
+    /// ends every stream there, without an error. So after several such streams a gap is recorded, and again
+    /// each time their number has doubled.
     fn note_short_stream(&mut self, engine: &Engine) {
         self.short_streams += 1;
         if self.short_streams >= SHORT_STREAMS && self.short_streams.is_power_of_two() {
@@ -223,8 +226,8 @@ impl Reader {
             let (back, stopped) = read.map_err(io::Error::other).map_err(of_events)?;
             follower = back;
             if std::mem::take(&mut follower.heard) {
-                // A stream that ends at once may do so each time. Comparisons then need the pauses between
-                // subscriptions.
+                // Reset the backoff only if the stream has lasted a while. If every stream ends at once, the
+                // pauses between subscriptions are needed to take snapshots of the state.
                 if begun.elapsed() >= CHECK_AFTER {
                     pauses.reset();
                 }
@@ -269,8 +272,8 @@ impl Reader {
         Ok(engine)
     }
 
-    /// Returns the backlog's events that may be unread. Records a gap unless the backlog connects to the last
-    /// event read.
+    /// Returns the past events that may not have been read yet. Records a gap unless `past_events` reach back
+    /// to the last event read.
     fn missed(&mut self, mut past_events: Vec<EngineEvent>, engine: &Engine) -> Vec<EngineEvent> {
         let newest = self.intake.newest();
         // Events before this time certainly predate the spool, even allowing for the clocks' offset.
@@ -298,8 +301,8 @@ impl Reader {
         let proven = newest.is_some() && older > 0;
         self.resumed = true;
         if engine.dialect == Dialect::Podman {
-            // Podman's log is ordered: everything before the last event read was read too, or predates the
-            // spool.
+            // Podman's log is ordered, so skip everything up to the last event read. Those events were read
+            // too, or are older than the spool.
             return if proven {
                 past_events.split_off(older)
             } else {

@@ -1,9 +1,10 @@
 //! The task that inspects all containers, and queues each snapshot behind the events published before it.
 //!
-//! It works in chunks: inspect some containers, then read the container engine's backlog of events. If the
-//! backlog still holds the last event read before the inspection, no event in between is missing. Unread
-//! events from the backlog are queued first, which also recovers events that the stream dropped. The snapshot
-//! follows, so its consumer has already seen every event that it reflects.
+//! One pass over all containers is a *round*. It works in chunks: inspect some containers, then read the
+//! container engine's backlog of past events. If the backlog still holds the last event read before the
+//! inspection, no event in between is missing. Unread events from the backlog are queued first, which also
+//! recovers events that the stream dropped. The snapshot is queued after them, so the collector has already
+//! seen every event that the snapshot reflects.
 
 use crate::base::clock::now_nano;
 use crate::events::recent::Fingerprint;
@@ -29,13 +30,14 @@ use std::time::Duration;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-/// Containers in one chunk.
+/// Number of containers that are inspected for one snapshot.
 const CHUNK: usize = 32;
 /// Most concurrent inspections.
 const INSPECTIONS: usize = 4;
-/// Longest wait for one inspection. A workload can make Docker hold its container's lock for ever.
+/// Longest wait for one inspection. A container can make Docker hold the container's lock for ever, which
+/// blocks inspections.
 const INSPECTION_TIMEOUT: Duration = Duration::from_secs(10);
-/// Attempts for one chunk before it is postponed.
+/// Attempts to take a consistent snapshot of some containers, before they are postponed.
 const TRIES: u32 = 5;
 /// Shortest and longest backoff before containers are inspected again.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(60));
@@ -45,33 +47,34 @@ const EVENT_DELAY: Duration = Duration::from_millis(500);
 /// An event that has been in Podman's log this long without arriving on the stream counts as skipped.
 /// Nanoseconds.
 const SKIPPED: i64 = 2_000_000_000;
-/// Pause after a round that failed.
+/// Pause after a failed attempt to read the state.
 const AFTER_FAILURE: Duration = Duration::from_secs(10);
 
-/// Periodically reads the container engine's state, for the comparison with the record.
+/// Periodically reads the container engine's state, so that the collector can compare it with the recorded
+/// events.
 pub struct Inspector {
     /// The container engine's address.
     pub address: Endpoint,
     /// The queue that receives the snapshots.
     pub intake: Arc<Intake>,
-    /// Interval between rounds. With `None`, a round runs only when a subscription begins or may have lost
-    /// events.
+    /// Interval between inspections of all containers. With `None`, they happen only when a subscription
+    /// begins or may have lost events.
     pub every: Option<Duration>,
     /// The subscription counter: odd while subscribed, even while disconnected.
     pub epoch: watch::Receiver<u64>,
     /// Limits how many snapshots wait in the queue.
     pub slots: Arc<Semaphore>,
-    /// How far earlier runs of the collector have read.
+    /// How far the collector had read before its last restart.
     pub history: History,
-    /// Tells the reader to resubscribe, because its stream skips events.
+    /// Tells the task that reads events to subscribe again, because its stream skips events.
     pub skips: Arc<Notify>,
     /// Receives the failures that raise an alarm.
     pub health: EngineHealth,
-    /// The event, with its time, up to which Docker's backlog is known to have been queued.
+    /// Docker's past events are known to be queued up to this event. Holds the event's fingerprint and time.
     pub checked: Mutex<Option<(Fingerprint, i64)>>,
 }
 
-/// State shared by the chunks of one round.
+/// The state of one round: a pass over the containers, which inspects them in chunks.
 struct Round<'a> {
     engine: &'a Engine,
     again: &'a mpsc::UnboundedSender<Vec<String>>,
@@ -85,7 +88,7 @@ struct Round<'a> {
 }
 
 impl Inspector {
-    /// Runs a round when a subscription begins, and after each interval.
+    /// Inspects all containers when a subscription begins, and after each interval.
     pub async fn run(mut self) {
         let (again, mut wanted) = mpsc::unbounded_channel();
         let mut failures = Failures::default();
@@ -107,10 +110,10 @@ impl Inspector {
         }
     }
 
-    /// Waits for a subscription. Returns `None` if the reader has ended.
+    /// Waits for a subscription. Returns `None` if the task that reads events has ended.
     async fn connected(&mut self) -> Option<u64> {
         if self.epoch.borrow().is_multiple_of(2) {
-            // While disconnected, the reader raises its own alarm.
+            // While disconnected, the task that reads events raises its own alarm.
             self.health.mark_working(RequestKind::State);
         }
         let found = self.epoch.wait_for(|epoch| !epoch.is_multiple_of(2)).await;
@@ -119,7 +122,8 @@ impl Inspector {
         epoch
     }
 
-    /// Inspects requested containers until the next round is due. Returns `None` if the source has ended.
+    /// Inspects containers on request, until it is time to inspect all of them again. Returns `None` if the
+    /// source has ended.
     async fn between(
         &mut self,
         next: Option<Instant>,
@@ -160,16 +164,17 @@ impl Inspector {
         let round = self.new_round(&engine, again);
         let listed = match inspection::list_all(&self.address).await {
             Err(error) if error.may_be_of_one_container() => {
-                // Queue an empty list, so that the known containers are inspected one by one. Otherwise an
-                // ended one would still be billed.
+                // One container may have made the listing fail. Queue an empty list, which makes the
+                // collector request each known container by id. Otherwise a container that has ended would
+                // still be billed.
                 round.is_incomplete.store(true, Ordering::Relaxed);
                 self.ask(&round, &[], Some(BTreeSet::new())).await?;
                 return Err(error);
             }
             listed => listed?,
         };
-        // Removed containers are usually inspected between rounds. A stream that keeps ending leaves no time
-        // for that.
+        // Also inspect the containers that were requested by id, such as removed ones. `between` usually does
+        // that, but never gets to it if the event stream keeps ending.
         let ids = Vec::from_iter(&listed | &waiting(wanted));
         for part in ids.chunks(CHUNK) {
             self.ask(&round, part, None).await?;
@@ -211,11 +216,11 @@ impl Inspector {
         }
     }
 
-    /// Inspects one chunk and queues its snapshot. Retries if earlier events may be missing from both the
-    /// queue and the backlog.
+    /// Inspects the containers `ids` and queues their snapshot. Retries if earlier events may be missing from
+    /// both the queue and the container engine's backlog.
     ///
-    /// `listed` holds all container ids and marks the end of a round. That snapshot also has a Swarm
-    /// manager's services.
+    /// The last call of a pass over all containers passes all their ids in `listed`. On a Swarm manager, that
+    /// snapshot also has the services.
     async fn ask(
         &self,
         round: &Round<'_>,
@@ -245,7 +250,8 @@ impl Inspector {
             }
             let past_events = self.past_events(round.engine, newest).await?;
             if *self.epoch.borrow() != round.epoch {
-                // The subscription has changed. The next one starts a new round.
+                // The subscription has changed, so discard this snapshot. All containers will be inspected
+                // again.
                 return Ok(());
             }
             let keeps_log = round.engine.dialect == Dialect::Podman;
@@ -254,17 +260,19 @@ impl Inspector {
                 None => (keeps_log || past_events.len() < BACKLOG_EVENTS).then_some(0),
             };
             let complete = match reaches_back {
-                // Skip the older part of Podman's log: it was read, and may be too long for duplicate
-                // detection.
+                // Skip Podman's log before the last event read. That part was read already, and may have more
+                // events than the duplicate detection remembers.
                 Some(place) if keeps_log => self.put_log(&past_events[place..], round.engine),
                 Some(_) => self.put(&past_events),
-                // Only a new subscription can establish which part of Podman's log is missing.
+                // The last event read is not in Podman's log. Only a new subscription can establish which
+                // events are missing, so request one.
                 None if keeps_log => {
                     self.skips.notify_one();
                     return Ok(());
                 }
-                // Unrecorded kinds of events may have filled the backlog. Then nothing is missing if all its
-                // recorded events are known.
+                // The last event read is no longer in Docker's backlog. Kinds of events that the ledger does
+                // not record may have pushed it out. Nothing is missing then, if the backlog overlaps the
+                // previous attempt's and has no unread event.
                 None => self.continues(before.as_ref(), &past_events),
             };
             before = past_events.last().cloned();
@@ -292,7 +300,8 @@ impl Inspector {
             }
         }
         if listed.is_some() {
-            // The end of a round has no containers to postpone, so the whole round is retried.
+            // The snapshot with the list of all containers cannot be postponed by id. So fail, and all
+            // containers are inspected again.
             return Err(Fault::TooMuch.of("/events"));
         }
         round.is_incomplete.store(true, Ordering::Relaxed);
@@ -312,8 +321,8 @@ impl Inspector {
         for id in ids {
             asked.push(async move {
                 let answer = timeout(INSPECTION_TIMEOUT, inspect_one(self.address.clone(), id.clone())).await;
-                // The request may hang on another container that is named like this id. Podman's list would
-                // hang too.
+                // If the container is gone, the request may hang on a different container whose name equals
+                // this id. So check the list of ids. Podman is not asked, because its list would hang too.
                 if answer.is_err()
                     && round.engine.dialect == Dialect::Docker
                     && matches!(inspection::is_listed(&self.address, id).await, Ok(false))
@@ -334,8 +343,8 @@ impl Inspector {
         Ok(answers.into_iter().flatten().collect())
     }
 
-    /// Reads the backlog of events. Docker's 256 events can total 256 MB, so the part already checked is
-    /// skipped where that is safe.
+    /// Reads the container engine's past events. Docker's 256 events can total 256 MB, so those that were
+    /// checked before are skipped where that is safe.
     async fn past_events(
         &self,
         engine: &Engine,
@@ -347,7 +356,8 @@ impl Inspector {
             && time_nano <= engine.nano(now_nano())
         {
             let recent = backlog::read_since(&self.address, engine, reach, time_nano).await?;
-            // An event with an earlier time cuts the answer short.
+            // Docker stops searching at the first event with an earlier time, so the answer may be
+            // incomplete. Use it only if it has both known events.
             if index_of(&recent, checked).is_some() && index_of(&recent, newest).is_some() {
                 return Ok(recent);
             }
@@ -427,8 +437,8 @@ async fn inspect_one(
     match inspection::inspect(&engine, &id).await {
         Ok(seen) => Ok(Some((id, Some(seen)))),
         Err(error) if error.is_no_such_container() => Ok(Some((id, None))),
-        // One container's failure must not stop the comparison of the others. A refusal would affect them
-        // all.
+        // One container's failure must not stop the inspection of the others. An error that affects all
+        // containers, such as a refused request, is returned below.
         Err(error) if error.may_be_of_one_container() => {
             tracing::warn!(container = %id, %error, "cannot inspect a container");
             Ok(None)

@@ -1,9 +1,9 @@
 //! Polls a Swarm manager for its tasks and records them, so that readers can check the containers' Swarm
 //! labels.
 //!
-//! A Swarm task never changes its container. So each is recorded once, when its container is known. The full
-//! list is recorded at the start and at long intervals, because a full spool may have dropped an earlier
-//! report.
+//! A Swarm task never changes its container. So each task is recorded once, when its container is known. The
+//! full list is also recorded at the start and at long intervals, because a full spool may have dropped an
+//! earlier report.
 
 use crate::base::clock::now_nano;
 use crate::events::own_event;
@@ -198,7 +198,7 @@ impl RecordedTasks {
         let mut reports = Vec::new();
         for (service, tasks) in &tasks {
             let known = self.tasks.get(service);
-            // A new service begins with its full task list.
+            // The first report on a service has its full task list.
             let whole = all || known.is_none();
             let before = known.filter(|_| !whole).unwrap_or(&nothing);
             let new: Vec<SwarmTask> = tasks.difference(before).cloned().collect();

@@ -1,5 +1,5 @@
-//! A savepoint within a call, to which the overlay can roll back. It lets a contract's trial run on top of
-//! its migration's uncommitted writes.
+//! A savepoint within a call, to which the overlay can roll back. With it, a new contract can be tested on
+//! top of its migration's uncommitted writes, and only the test's writes are dropped.
 
 use super::Overlay;
 use e2l_ledger::StateKey;
@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 /// What the call had written when the savepoint was set.
 pub(super) struct Savepoint {
-    /// The earlier write of each key that was written since. `None` if the call had not written that key.
+    /// For each key written since the savepoint, the call's earlier write to that key. `None` if the call had
+    /// not written the key before.
     pub(super) replaced: BTreeMap<StateKey, Option<Option<Vec<u8>>>>,
     /// Number of the call's appends.
     appends: usize,

@@ -1,4 +1,5 @@
-//! The values of log entries. Most of them refer to their call's argument.
+//! The values of log entries. Most are not copies, but references to the argument of the call that appended
+//! them.
 
 use e2l_ledger::Envelope;
 use e2l_store::LogValue;
@@ -40,7 +41,7 @@ impl SharedArgument {
     }
 }
 
-/// Size in bytes up to which a transaction is cheap to unpack.
+/// Size in bytes up to which a stored transaction is cheap to decompress.
 const SMALL_TRANSACTION: usize = 8 << 10;
 
 /// The value of a log entry. A reference avoids copying an argument that is appended to several logs.
@@ -60,8 +61,9 @@ impl Value {
         }
     }
 
-    /// Replaces a reference by a copy if it is a small part of a large transaction. Reading a reference
-    /// unpacks the whole call and its output, which have `transaction_bytes` together.
+    /// If this value refers to a small part of a large transaction, replaces the reference by a copy. Reading
+    /// the reference later would mean decompressing the whole call and its output, which together have
+    /// `transaction_bytes` bytes.
     pub(super) fn copy_if_costly(&mut self, transaction_bytes: usize) {
         if matches!(self, Self::Argument(_, range) if transaction_bytes > SMALL_TRANSACTION + 2 * range.len())
         {
@@ -69,7 +71,7 @@ impl Value {
         }
     }
 
-    /// Bytes that the store keeps besides the transaction.
+    /// Bytes that the store needs for this value in addition to the transaction. A reference needs none.
     pub(super) fn own_bytes(&self) -> usize {
         match self {
             Self::Own(bytes) => bytes.len(),

@@ -24,8 +24,8 @@ impl Pooled {
         self.envelope.size() + self.certificate.der().len()
     }
 
-    /// Estimates the envelope's memory, in bytes. Each envelope can have its own certificate, and even an
-    /// empty call takes memory.
+    /// Estimates the envelope's memory, in bytes. This includes the certificate, which may differ for each
+    /// envelope, and a fixed overhead for each call.
     pub fn held(&self) -> usize {
         self.size() + CALL_BYTES * self.envelope.transactions()
     }

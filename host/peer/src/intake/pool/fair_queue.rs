@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, VecDeque};
 pub struct FairQueue<T>(BTreeMap<String, Share<T>>);
 
 struct Share<T> {
-    /// The total cost of the actor's turns. A newly waiting actor starts with the lowest total of the others.
+    /// The total cost of the actor's turns. An actor that joins the queue starts at the lowest total among
+    /// the waiting actors.
     served: u64,
     /// The actor's waiting senders. Never empty.
     senders: VecDeque<T>,

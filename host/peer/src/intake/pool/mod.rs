@@ -41,7 +41,7 @@ const SMALL_REQUEST: usize = 4096;
 pub enum Admission {
     /// The envelope is in the pool, whether new or already there.
     Waiting,
-    /// The batch is at or below its sender's head, so this peer has executed its number.
+    /// This peer has already executed a batch with this number, or a later one, from the same sender.
     OnLedger,
 }
 
@@ -78,8 +78,9 @@ impl Pool {
     /// Adds an envelope. The inner error is the refusal: a sequence gap, a conflict, a duplicate request, or
     /// a full pool.
     ///
-    /// `ledger_head` reads the head of a sender that has no queue yet. `is_on_ledger` checks a request for
-    /// being a duplicate. Both run under the pool's lock, so no block can clean the pool in between.
+    /// `ledger_head` reads the last executed batch of a sender that has no queue yet. `is_on_ledger` tells
+    /// whether a request is a duplicate. Both run under the pool's lock, so a new block cannot update the
+    /// pool between the check and the insertion.
     ///
     /// # Errors
     /// `ledger_head` has failed.
@@ -123,8 +124,8 @@ impl Pool {
         batch: &SignedBatch,
         pooled: Pooled,
     ) -> Result<Admission, Refusal> {
-        // Requests have a separate limit. If they counted here, one actor could fill the pool with both
-        // kinds.
+        // Only batches count here, because requests have a separate limit. With a shared limit, one actor
+        // could fill the whole pool by sending both kinds.
         let free = self
             .options
             .max_bytes
@@ -189,20 +190,23 @@ impl Pool {
         if inner.requests.get(&id).is_some() {
             return Ok(Admission::Waiting);
         }
-        // An actor's requests count twice, so that it takes at most half of what the others leave free.
+        // The requests of the sender's own actor count twice. So an actor takes at most half of the room that
+        // the other actors leave free.
         let entries = inner.requests.values().map(|request| &request.entry);
-        // Batches do not count: they pile up while nothing is final, and only a request can end that stall.
+        // Batches do not count here. They pile up while no block becomes final, and a request may be the only
+        // way to end such a stall.
         let held: usize = entries.clone().map(Entry::held).sum();
         let own =
             entries.filter(|entry| entry.pooled.envelope.sender().actor == pooled.envelope.sender().actor);
         let (count, bytes) = own.fold((0, 0), |(count, bytes), entry| (count + 1, bytes + entry.held()));
         let full = held + bytes + pooled.held() > self.options.max_bytes;
-        // A component takes seconds to check, so an actor that is removed must leave only a few large
-        // requests behind.
+        // A large request may hold a component, which takes seconds to check. Allow only a few per actor, so
+        // that a misbehaving actor leaves little work behind when it is removed.
         let is_surplus = count > 0
             && pooled.envelope.size() > SMALL_REQUEST
             && bytes + pooled.held() > self.options.max_bytes / 8;
-        // A key's requests count a third time, so that a stolen key leaves room for its actor's other admins.
+        // Requests signed with the sender's own key count a third time. So a thief of that key leaves room
+        // for the actor's other admins.
         let of_key = inner.requests.count_of_key(&pooled.certificate.key_digest());
         if full || is_surplus || inner.requests.len() + count + of_key >= self.options.max_requests {
             return Err(busy());
@@ -214,10 +218,10 @@ impl Pool {
         Ok(Admission::Waiting)
     }
 
-    /// Selects the envelopes for the next block proposal of `term`, and marks them as proposed.
+    /// Selects the envelopes for the next block proposal of the Raft term `term`, and marks them as proposed.
     ///
-    /// Takes requests, and batches from each sender in turn, until the next one exceeds `limit`. The first
-    /// always fits.
+    /// Takes requests, and batches from each sender in turn, until the next envelope would exceed `limit`.
+    /// The first envelope is taken whatever its size.
     pub fn cut(&self, term: u64, limit: Load) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
         inner.propose_in(term);
@@ -257,7 +261,7 @@ impl Pool {
     }
 
     /// Returns envelopes that were not forwarded in the round `forwarding_round`, chosen fairly among actors,
-    /// up to `max_bytes` and [`MAX_FORWARDED`]. The first always fits.
+    /// up to `max_bytes` and [`MAX_FORWARDED`]. The first envelope is taken whatever its size.
     pub fn to_forward(&self, forwarding_round: u64, max_bytes: usize) -> Vec<Pooled> {
         let mut inner = self.inner.lock();
         inner.forward_in(forwarding_round);
@@ -321,11 +325,11 @@ impl Pool {
         }
     }
 
-    /// Removes a refused envelope and its sender's later batches, which can no longer follow. Returns all
-    /// that were removed.
+    /// Removes a refused envelope. For a batch, also removes the sender's later batches, which cannot be
+    /// executed without it. Returns everything that was removed.
     ///
-    /// A different envelope with the same number or id stays: a leader may order a forgery, whose refusal
-    /// must not evict the genuine envelope.
+    /// If the pool has a different envelope with the same number or id, nothing is removed. A leader may
+    /// order a forgery, and the forgery's refusal must not evict the genuine envelope.
     pub fn drop_envelope(&self, refused: &Envelope) -> Vec<EnvelopeSource> {
         let source = &refused.source();
         let mut inner = self.inner.lock();
@@ -356,8 +360,9 @@ impl Pool {
             .collect()
     }
 
-    /// Advances the senders' `heads` after a block. Removes the block's envelopes, and the batches that can
-    /// no longer follow them.
+    /// Updates the pool after `block` was executed. `heads` has each sender's last batch in that block.
+    /// Removes the block's envelopes, and the waiting batches that do not continue from their sender's new
+    /// head.
     pub fn executed(
         &self,
         block: &Block,
@@ -442,7 +447,7 @@ impl Pool {
     }
 }
 
-/// Returns the entries for whose number `block` has executed a different envelope.
+/// Returns the entries that conflict with `block`: it has executed a different envelope with the same number.
 fn rivals_in(block: &Block, entries: Vec<Entry>) -> Vec<Pooled> {
     if entries.is_empty() {
         return Vec::new();
@@ -468,7 +473,7 @@ fn busy() -> Refusal {
     }
 }
 
-/// Returns each sender's head after the accepted batches of `block`.
+/// Returns the new head (last executed batch) of each sender that has an accepted batch in `block`.
 pub fn heads_after(block: &Block) -> Vec<(Member, SenderHead)> {
     let mut heads = BTreeMap::new();
     for outcome in block.outcomes().filter(|outcome| !outcome.refused) {

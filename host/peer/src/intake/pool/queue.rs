@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 /// A batch's number among its sender's batches: incarnation and sequence number.
 pub type BatchNumber = (u64, u64);
 
-/// One sender's waiting batches, without gaps. Batches are proposed and forwarded in order, so `proposed` and
-/// `forwarded` are the lengths of prefixes.
+/// One sender's waiting batches, which continue without gaps from `head`, its last executed batch. Batches
+/// are proposed and forwarded in order, so `proposed` and `forwarded` count batches from the front.
 #[derive(Default)]
 pub struct Queue {
     head: SenderHead,
@@ -16,7 +16,8 @@ pub struct Queue {
     held: usize,
     proposed: usize,
     forwarded: usize,
-    /// The sender's ticket, if it is in the round of senders with something to propose.
+    /// If the sender is in the pool's fair queue of senders with batches to propose, the number of its entry
+    /// there.
     pub ticket: Option<u64>,
 }
 
@@ -37,7 +38,7 @@ impl Removed {
 }
 
 impl Queue {
-    /// Creates an empty queue for a sender whose head on the ledger is `head`.
+    /// Creates an empty queue for a sender whose last executed batch is `head`.
     pub fn new(head: SenderHead) -> Self {
         Self {
             head,
@@ -45,7 +46,7 @@ impl Queue {
         }
     }
 
-    /// Returns the sender's head on the ledger.
+    /// Returns the sender's head: its last executed batch.
     pub fn head(&self) -> &SenderHead {
         &self.head
     }
@@ -146,8 +147,8 @@ impl Queue {
         self.waiting.iter()
     }
 
-    /// Removes all batches if the first does not follow the head. A block would refuse them, at the cost of
-    /// its leader's quota.
+    /// Removes all batches if the first one does not follow the sender's last executed batch. A block would
+    /// refuse them, and charge their bytes to the leader's quota.
     pub fn drop_orphans(&mut self) -> Removed {
         match self.waiting.front().map(|entry| &*entry.pooled.envelope) {
             Some(Envelope::Batch(first)) if self.head.check_next(&first.header).is_err() => {

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, HashMap};
 pub struct PoolState {
     pub queues: BTreeMap<Member, Queue>,
     pub requests: Requests,
-    /// The last ticket given to a sender in `round`.
+    /// The counter from which the tickets in `round` are taken.
     pub clock: u64,
     /// Bytes of all waiting envelopes.
     pub held: usize,
@@ -22,8 +22,8 @@ pub struct PoolState {
     pub unproposed: Load,
     /// Bytes of each actor's batches.
     pub held_by: HashMap<String, usize>,
-    /// Senders with something to propose, each with a ticket. An entry is stale, and is skipped, if the
-    /// sender's queue has another ticket.
+    /// The senders that have batches to propose. Each entry has a unique number, its ticket. If the sender's
+    /// queue no longer has that ticket, the entry is stale and is skipped.
     pub round: FairQueue<(Member, u64)>,
     /// The forwarding round for which the `forwarded` marks are valid.
     forwarding: u64,
@@ -119,7 +119,8 @@ impl PoolState {
         Some(request.entry)
     }
 
-    /// Drops `sender`'s queue if it is empty, because an actor can create any number of senders.
+    /// Drops `sender`'s queue if it is empty. Empty queues could pile up, because an actor can create any
+    /// number of senders.
     pub fn forget_if_empty(&mut self, sender: &Member) {
         if self.queues.get(sender).is_none_or(|queue| queue.len() > 0) {
             return;

@@ -54,7 +54,8 @@ impl InstalledResume {
         Ok(Self { approved, resume })
     }
 
-    /// Returns the addresses of the signers' peers, which the ledger has only from the resume on.
+    /// Returns the addresses of the signers' peers. The ledger has these addresses only after the resume is
+    /// executed.
     pub fn peers(&self) -> impl Iterator<Item = MovedPeer> {
         self.resume.signers.iter().map(|(actor, signer)| MovedPeer {
             actor: actor.clone(),
@@ -70,8 +71,8 @@ impl InstalledResume {
         chain.agreement.newest_epoch() >= self.resume.epoch
     }
 
-    /// Checks that `ledger` has replayed the blocks that the former ledger shares with the base's chain.
-    /// Otherwise another resume could drop them.
+    /// Checks that `ledger` has replayed all blocks of the set-aside ledger that lead to this resume's base.
+    /// Otherwise a further resume would not know of these blocks, and could drop them.
     pub(super) fn check_replayed(&self, ledger: Option<&LedgerStore>, options: &PeerOptions) -> Result<()> {
         let (Some(former), height) = (
             self.former_ledger(options)?,
@@ -96,7 +97,7 @@ impl InstalledResume {
         Ok(is_database(&dir)?.then(open).transpose()?)
     }
 
-    /// Returns the header of the base's chain at `height`, if the resume carries it.
+    /// Returns the header at `height` on the chain that leads to the base, if the resume carries that header.
     pub(super) fn header(&self, height: u64) -> Option<&Header> {
         self.approved
             .headers
@@ -164,7 +165,7 @@ impl InstalledResume {
         Ok(())
     }
 
-    /// Re-executes the blocks that the former ledger shares with the base's chain.
+    /// Re-executes those blocks of the set-aside ledger that lead to the base.
     async fn replay(&self, peers: &Peers, options: &PeerOptions) -> Result<()> {
         let Some(former) = self.former_ledger(options)? else {
             return Ok(());
@@ -182,7 +183,8 @@ impl InstalledResume {
         Ok(())
     }
 
-    /// Returns the highest height at which the ledger in `view` is known to be on the base's chain.
+    /// Returns the highest height at which the ledger in `view` is known to be on the chain that leads to the
+    /// base.
     fn shared_height(&self, view: &View) -> u64 {
         let is_shared = |header: &&Header| {
             view.header(header.height)
@@ -195,9 +197,11 @@ impl InstalledResume {
             .map_or(0, |header| header.height)
     }
 
-    /// Fetches and executes one signer's blocks up to the base. The inner error is that peer's fault.
+    /// Fetches and executes blocks up to the base from one signer's peer. The inner error describes a failure
+    /// of that peer.
     async fn fetch(&self, peers: &Arc<Peers>, link: &Arc<Link>) -> Result<Result<(), String>> {
-        // The base may lie above an earlier resume.
+        // Learn the configuration changes first, because an earlier resume may lie between this peer's ledger
+        // and the base.
         learn_changes(&peers.chain, link).await;
         let certified = self
             .approved
@@ -207,7 +211,8 @@ impl InstalledResume {
         if let Err(why) = fetch_up_to(peers, link, Some(certified)).await? {
             return Ok(Err(why));
         }
-        // Fetch missing quorum certificates: the window or the barrier may block further execution.
+        // Fetch missing quorum certificates. Execution waits if too many blocks are not final, or if a
+        // configuration change is not final.
         for height in peers.chain.agreement.final_height() + 1..=peers.chain.newest().header.height {
             let Ok(proof) = fetch_proof(&peers.chain, link, height).await else {
                 break;

@@ -115,7 +115,8 @@ impl<'a> StoppedPeer<'a> {
         let (view, anchor) = (store.view(), Anchor::checked(&self.genesis));
         load_configs(&anchor, &view)?;
         let proof = |height| stored_proof(store, &view, &anchor, height, SignedVote::is_authentic);
-        // The saved final height may be lower than the stored votes prove.
+        // Search downwards from the newest block, because the stored votes may prove a higher block final
+        // than the saved final height.
         for height in (store.final_height().max(1)..=view.height()).rev() {
             report.finality = proof(height)?;
             if report.finality.is_some() {
@@ -164,7 +165,7 @@ impl<'a> StoppedPeer<'a> {
             ResumeError::OutdatedReport
         );
         let key = &self.options.signing_key;
-        // Without its key or its signer file, the peer cannot start anyway.
+        // If the key or the signer file is missing, there is nothing to retire: the peer cannot start anyway.
         if key.try_exists()? && self.options.data_dir.join(data_dir::SIGNER_FILE).try_exists()? {
             match SignerStore::open(&self.options.data_dir, read_signing_key(key)?.public_key()) {
                 Ok(mut store) => store.save(SignerFile {
@@ -178,7 +179,7 @@ impl<'a> StoppedPeer<'a> {
         Ok(())
     }
 
-    /// Installs the resume. The new key is moved into place last: until then the peer is retired, and this
+    /// Installs the resume. The new key is moved into place last. Until then the peer cannot sign, and this
     /// step can be repeated.
     fn install(self, pending: &InstalledResume) -> Result<()> {
         let (options, next_key) = (self.options, self.next_key_file());
@@ -193,7 +194,8 @@ impl<'a> StoppedPeer<'a> {
         own_part(&pending.resume, key.public_key())?;
         let tip = self.ledger.as_ref().map(|store| store.tip()).transpose()?;
         if let Some((store, tip)) = self.ledger.as_ref().zip(tip.as_ref()) {
-            // This receipt is safe: the peer serves only if the tip turns out to be an ancestor of the base.
+            // Vouch for the newest header with the new key. That is safe, because the peer serves nothing
+            // unless this header turns out to lead to the base.
             sign_receipt(store, &key, &tip.header)?;
             store.sync()?;
         }
@@ -220,7 +222,8 @@ impl<'a> StoppedPeer<'a> {
             std::fs::remove_dir_all(data_dir.join(data_dir::RAFT_LOG))?;
         }
         replace_file(&data_dir.join(data_dir::RESUME), &bytes, 0o600)?;
-        // Erase the old key first: with an empty signer file it could sign a second chain.
+        // Erase the old key before the signer file. With an empty signer file, the old key could sign a
+        // second chain.
         replace_file(&options.signing_key, b"", 0o600)?;
         replace_file(&data_dir.join(data_dir::SIGNER_FILE), b"", 0o600)?;
         rename(&next_key, &options.signing_key)

@@ -1,7 +1,8 @@
 //! Shares this peer's bandwidth among large downloads from other peers.
 //!
-//! Several peers may send a large block at once. If each download had its own minimum speed, all would time
-//! out on a slow link. Each further copy also slows the others down, so a busy link gets only two at first.
+//! Several peers may send the same large block at once. If each download had to reach a minimum speed on its
+//! own, all would time out on a slow link. So the speed of all downloads together counts. Each further
+//! download also slows the others down, so on a busy link only two peers are asked at first.
 
 use e2l_transport::Target;
 use parking_lot::Mutex;
@@ -12,10 +13,11 @@ use tokio::time::Instant;
 
 /// Least bytes per second, from all peers together, for a download to count as making progress.
 const MIN_BYTES_PER_SECOND: u64 = 4 << 10;
-/// Periods for which a connection may stall once its reply has begun. On a saturated link, TCP can starve one
-/// connection for seconds.
+/// A download whose reply has begun fails after this many waiting periods without data. On a saturated link,
+/// TCP can starve one connection for seconds.
 const SILENT_PERIODS: u32 = 3;
-/// How long two peers may send blocks over a busy link before a third is asked. Both may be liars.
+/// How long two peers may send blocks over a busy link before a third is asked. A third is needed eventually,
+/// because both may be liars.
 const HEAD_START: Duration = Duration::from_secs(120);
 
 /// Tracks the large downloads from all other peers.
@@ -55,8 +57,8 @@ impl Downloads {
         awaited
     }
 
-    /// Waits for one `period`, and for further ones while another copy of a block would only slow down those
-    /// that are arriving.
+    /// Waits for one `period`. Keeps waiting while the link is so busy that asking yet another peer for the
+    /// block would only slow down the running downloads.
     pub async fn pause_before_another_copy(&self, period: Duration) {
         loop {
             let before = self.received();
@@ -83,13 +85,13 @@ fn is_busy(bytes: u64, period: Duration) -> bool {
 /// Decides whether one download is still making progress.
 #[derive(Default)]
 pub struct DownloadProgress {
-    /// The remaining periods for which the connection may stall.
+    /// For how many more waiting periods the connection may deliver no data.
     may_pause: u32,
 }
 
 impl DownloadProgress {
-    /// Returns whether to wait for another period. In the last one, `own` bytes arrived on this connection,
-    /// and `all` on all connections.
+    /// Returns whether to wait for another `period`. During the last period, `own` bytes arrived on this
+    /// connection, and `all` bytes on all connections.
     pub fn is_progressing(&mut self, own: u64, all: u64, period: Duration) -> bool {
         self.may_pause = match own {
             0 => self.may_pause.saturating_sub(1),

@@ -29,7 +29,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 const SLOWEST_LINE: usize = 32 << 10;
 /// Longest time that a reply other than a block may take to arrive.
 const LONG_ANSWER: Duration = Duration::from_secs(30);
-/// How long a peer that was slow is asked last.
+/// After a peer was slow, it is asked last for this long.
 const SLOW_FOR: Duration = Duration::from_secs(600);
 /// Raft messages up to this many bytes use the connection for urgent messages.
 const SMALL_MESSAGE: usize = 16 << 10;
@@ -44,8 +44,9 @@ const RENEWAL_PAUSE: Duration = Duration::from_millis(250);
 /// Longest time for one attempt to reconnect, including the handshakes.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Returns the timeout for a message of `bytes` bytes, if `sharing` peers may send one over the same link at
-/// once. If they gave up too early and resent, the link would stay saturated for ever.
+/// Returns the timeout for a message of `bytes` bytes, if `sharing` peers may each send such a message over
+/// the same network link at once. If the senders gave up too early and resent, the link would stay saturated
+/// for ever.
 fn answer_timeout(bytes: usize, sharing: usize) -> Duration {
     CALL_TIMEOUT + Duration::from_millis((bytes * sharing / (SLOWEST_LINE / 1000)) as u64)
 }
@@ -61,8 +62,8 @@ pub enum Fetch {
     Proofs,
 }
 
-/// The two connections to one peer. On a slow link a block or a contract takes seconds, and elections,
-/// heartbeats and votes must not queue behind it.
+/// The two connections to one peer. On a slow link, sending a block or a contract takes seconds. Elections,
+/// heartbeats and votes must not queue behind that, so they have their own connection.
 #[derive(Clone)]
 pub struct Connections {
     /// The connection for small, urgent messages.
@@ -97,8 +98,8 @@ pub struct Link {
     renewal: Notify,
     /// When the other peer last let a download time out.
     slow: Mutex<Option<Instant>>,
-    /// The thread that drives both connections. On a shared thread, one peer could keep the others' replies
-    /// from being read.
+    /// The thread that drives both connections. If links shared a thread, one peer could keep it so busy that
+    /// the other peers' replies are not read.
     _thread: Threads,
 }
 
@@ -261,7 +262,8 @@ impl Link {
             proofs_only: what == Fetch::Proofs,
             unfinal: what == Fetch::Executed,
         };
-        // The reply queues behind what the other peer has already sent for an abandoned request.
+        // Allow a long wait: the reply may queue behind data that the other peer has already sent for an
+        // abandoned request.
         self.long_answer(self.bulk().fetch_blocks(request)).await
     }
 
@@ -281,7 +283,8 @@ impl Link {
         block.map_err(|status| status.message().to_owned())
     }
 
-    /// Waits for a reply whose size a third actor may have chosen, or that queues behind such a reply.
+    /// Waits for a reply that may be slow: either a third actor can make it large, or it queues behind such a
+    /// reply.
     async fn long_answer<T>(
         &self,
         call: impl Future<Output = Result<tonic::Response<T>, Status>>,
@@ -290,7 +293,8 @@ impl Link {
         Ok(answer.map_err(Status::deadline_exceeded)??.into_inner())
     }
 
-    /// Waits for `answer` for the time `first`, and then while data arrives, for about `further` at most.
+    /// Waits up to `first` for `answer`. After that, keeps waiting as long as data arrives, but at most about
+    /// `further` longer.
     async fn download<T>(
         &self,
         first: Duration,
@@ -339,8 +343,8 @@ impl Link {
         }
     }
 
-    /// Checks that the other peer can call this one, which is waiting for its vote. The other peer probes
-    /// such a caller at the start of each `Submit`.
+    /// Checks that the other peer can call this peer, which is about to become a voter. This opens an empty
+    /// `Submit` stream, because a peer calls a future voter back at the start of each `Submit`.
     ///
     /// # Errors
     /// The other peer cannot call this one, or does not answer.
@@ -366,7 +370,8 @@ impl Link {
             .changes)
     }
 
-    /// Requests up to `limit` references of a contract's log, starting at position `from`.
+    /// Requests up to `limit` entries of a contract's log, as references to values in blocks, starting at
+    /// position `from`.
     ///
     /// # Errors
     /// The other peer is unreachable, or refuses the call.
@@ -384,8 +389,8 @@ pub struct Announcements {
 }
 
 impl Announcements {
-    /// Sends an announcement, and waits for its reply. `sharing` peers may be sending to the same peer. After
-    /// an error the stream is unusable.
+    /// Sends an announcement, and waits for its reply. `sharing` is the number of peers that may share the
+    /// receiver's bandwidth. After an error the stream is unusable.
     ///
     /// # Errors
     /// The connection is lost, or the other peer refuses the message.

@@ -16,7 +16,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::ClientConfig;
 
-/// Timeout for probing a peer that is waiting for its vote. That peer waits 10 s for the result.
+/// Timeout for calling back a peer that is about to become a voter. It must be below the 10 s for which that
+/// peer waits for the result.
 const STAGING_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Links to the voting peers of the other actors. They follow the configuration.
@@ -64,13 +65,13 @@ impl Links {
         let config = self.chain.config();
         let proven = self.chain.anchor.newest();
         let voters = || config.voters();
-        // While `moved` applies, also link to voters that joined after this peer's newest block. The earlier
-        // voters may all have left.
+        // While an entry of the setting `moved` applies, also link to voters that joined after this peer's
+        // newest block, because the earlier voters may all have left.
         let later = proven
             .voters()
             .filter(|(actor, _)| !moves.is_empty() && voters().all(|(known, _)| known.name != actor.name));
-        // An actor in `moved` may have had no vote at this peer's height. Until this peer is admitted, it
-        // fetches blocks from that actor too.
+        // An actor that `moved` names may not be a voter yet at this peer's height. Until this peer is
+        // admitted, link to that actor too, to fetch blocks from it.
         let named = proven
             .actors
             .iter()
@@ -94,7 +95,7 @@ impl Links {
                 }
             }
         }
-        // A peer in `moved` is tried twice, and one success is enough.
+        // The loop may visit a peer from `moved` twice. If either attempt made a link, the peer is usable.
         unusable.retain(|raft_id, _| !links.contains_key(raft_id));
         if unusable.is_empty() {
             self.chain.process.alarms.clear(&Cause::UnusableAddress);
@@ -139,8 +140,8 @@ impl Links {
         })
     }
 
-    /// Checks that a peer that is waiting for its vote can be called, because a voter with a wrong address
-    /// could stop the ledger. Returns `Ok` for all other members.
+    /// If `member` is a peer that is about to become a voter, checks that it can be called, because a voter
+    /// with a wrong address could stop the ledger. Returns `Ok` for all other members.
     ///
     /// # Errors
     /// A message for that peer's log.
@@ -184,7 +185,8 @@ impl Links {
         named.into_values().collect()
     }
 
-    /// Returns whether any link uses an address from `moved`. That ends at the entry's `until_height`.
+    /// Returns whether any link uses an address from the setting `moved`. Each entry applies only below its
+    /// `until_height`.
     pub fn follows_operator(&self) -> bool {
         !self.table.read().moved.is_empty()
     }

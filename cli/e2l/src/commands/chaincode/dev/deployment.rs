@@ -13,8 +13,7 @@ use e2l_ledger::governance::{ProposalRecord, ProposalStatus};
 use std::ffi::OsStr;
 use std::time::Duration;
 
-/// For how many blocks a governance proposal can be approved. It is short, so that an abandoned one soon
-/// expires.
+/// Lifetime of the governance proposal, in blocks. It is short, so that an abandoned proposal soon expires.
 const LIFETIME: &str = "1000";
 
 /// The interval at which a contract's preparation is polled.
@@ -110,8 +109,8 @@ async fn is_open(network: &DevNetwork, id: &Digest) -> CliResult<bool> {
     Ok(record.is_open(block.header.height))
 }
 
-/// Tries to close a failed governance proposal by rejecting it, because an actor may have only eight open
-/// ones.
+/// Tries to close a governance proposal by having the other actors reject it. An actor may have only eight
+/// open proposals, so a failed one must not stay open.
 async fn withdraw(network: &DevNetwork, id: &Digest, others: &[String]) {
     for actor in others {
         if !is_open(network, id).await.unwrap_or(false) {

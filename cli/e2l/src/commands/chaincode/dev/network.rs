@@ -1,4 +1,5 @@
-//! The development network: either a running local network that the user names, or one that the loop starts.
+//! The network of `e2l chaincode dev`: either a running local network that the user names, or one that the
+//! command starts.
 
 use super::DevArgs;
 use crate::commands::demo::{DemoArgs, Narrator, Started, start};
@@ -15,20 +16,20 @@ use std::path::Path;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-/// The directory of the network that the loop starts, relative to the contract's crate.
+/// Directory of the network that `e2l chaincode dev` starts, relative to the contract's crate.
 const OWN_DIRECTORY: &str = "target/e2l-network";
 
 /// A network whose actors are all on this machine.
 pub(super) struct DevNetwork {
     network: NetworkDir,
-    /// The actor that proposes.
+    /// The actor that proposes each deployment.
     proposer: String,
     /// The proposer's read-only session.
     pub session: Session,
     own: Option<OwnNetwork>,
 }
 
-/// The handle of a network that the loop has started and must stop.
+/// The handle of a network that `e2l chaincode dev` has started and must stop.
 struct OwnNetwork {
     stop: oneshot::Sender<()>,
     /// Yields the names of the daemons that did not stop cleanly.
@@ -109,7 +110,7 @@ impl DevNetwork {
         std::iter::once(self.proposer.clone()).chain(others).collect()
     }
 
-    /// Stops the network if the loop has started it.
+    /// Stops the network if [`Self::enter`] has started it.
     ///
     /// # Errors
     /// A process had to be killed.
@@ -150,8 +151,8 @@ async fn supervise(mut started: Started, mut asked: oneshot::Receiver<()>) -> Ve
     started.network.stop().await
 }
 
-/// Checks that all peers are on loopback and all administrators' keys are here. The loop approves code
-/// unreviewed in every actor's name, which is only acceptable on such a network.
+/// Checks that all peers listen on loopback, and that all administrators' keys are on this machine. `e2l
+/// chaincode dev` approves unreviewed code in every actor's name, which is only acceptable on such a network.
 fn check_is_local(network: &NetworkDir, config: &NetworkConfig) -> CliResult<()> {
     for (actor, peer) in config.voters() {
         if !is_loopback(&peer.address) {

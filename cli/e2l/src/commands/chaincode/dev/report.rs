@@ -1,4 +1,5 @@
-//! Reports a round: step by step in the table format, and as one record at its end in JSON and CSV.
+//! Reports one round of building, testing and deploying. The table format prints each step as it ends. JSON
+//! and CSV print one record after the round.
 
 use crate::error::{CliError, CliResult};
 use crate::output::{Format, Style, Terminal, csv_header, csv_row};
@@ -20,7 +21,7 @@ const COLUMNS: [&str; 13] = [
     "error",
     "took_ms",
 ];
-/// The most changed files that a round's title names.
+/// How many changed files the title of a round names at most.
 const SHOWN_FILES: usize = 3;
 
 /// A round's record in JSON and CSV.

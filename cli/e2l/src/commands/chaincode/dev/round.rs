@@ -1,4 +1,4 @@
-//! One round: build, test, deploy.
+//! One round of `e2l chaincode dev`: builds, tests and deploys the contract.
 
 use super::deployment::deploy;
 use super::network::DevNetwork;
@@ -28,7 +28,7 @@ pub(super) enum RoundEnd {
 /// The state that all rounds share.
 pub(super) struct Pipeline<'a> {
     pub network: &'a DevNetwork,
-    /// Name to deploy under; the contract's own unless given.
+    /// The name under which the contract is deployed. `None` means the contract's own name.
     pub name: Option<&'a str>,
     /// The cache directory for intermediate build artefacts.
     pub kept: Option<PathBuf>,

@@ -11,7 +11,7 @@ const EVERY: Duration = Duration::from_millis(250);
 /// The pause after a poll is at least this many times as long as the poll took.
 const SHARE: u32 = 20;
 
-/// Polls the whole source tree, so that exactly the files that are built count as changes.
+/// Polls the whole [`SourceTree`], so that a change counts only if the file is part of the build.
 pub(super) struct SourceWatch {
     directory: PathBuf,
     debouncer: Debouncer,
@@ -64,11 +64,12 @@ enum Poll {
     Changed(Vec<String>),
 }
 
-/// Debounces changes: a change counts when two polls in a row read the same source, so saving has finished.
+/// Delays a change until the editor has finished saving, that is, until two polls in a row read the same
+/// source.
 struct Debouncer {
     /// The source that was last built.
     known: SourceTree,
-    /// The changed source of the previous poll, which awaits confirmation.
+    /// The changed source that the previous poll read. The next poll must read the same to confirm it.
     before: Option<SourceTree>,
     /// The previous poll's error, and whether it was reported.
     unreadable: Option<(String, bool)>,

@@ -1,7 +1,8 @@
 //! Chooses the certificate authority that signs a new certificate.
 //!
-//! An actor that has changed its authority may still have the retired one on disk. These commands run offline
-//! and cannot ask the network which one it trusts. So they choose an authority only if it is unambiguous.
+//! An actor that has changed its authority may still have the retired one on disk. The `e2l network cert`
+//! commands run offline, and cannot ask the network which authority it trusts. So they pick an authority only
+//! if the choice is unambiguous.
 
 use super::network;
 use crate::error::{CliError, CliResult};
@@ -10,8 +11,8 @@ use e2l_identity::{Authority, Issued, read_certificate};
 use e2l_ledger::Certificate;
 use std::path::{Path, PathBuf};
 
-/// Loads the authority in `directory`. By default it loads the actor's only authority, which must have issued
-/// `in_use`.
+/// Loads the authority in `directory`. Without a directory, it loads the actor's only authority, which must
+/// have issued the certificate `in_use`.
 ///
 /// # Errors
 /// The choice is ambiguous, or the authority's key cannot be read.

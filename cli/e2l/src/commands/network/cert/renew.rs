@@ -24,8 +24,8 @@ pub struct RenewArgs {
     pub authority: Option<PathBuf>,
 }
 
-/// The warning for a change of the authority. This command runs offline, so it cannot check that the network
-/// trusts the new authority.
+/// The warning to show if a new certificate is from a different authority than the old one. This command runs
+/// offline, so it cannot check that the network trusts the new authority.
 const NEW_ISSUER: &str = "the new certificates are from another authority than the old ones. They work only if the network \
     trusts that authority. If it does not, run this command again with the right --authority before you restart a daemon";
 
@@ -39,9 +39,9 @@ struct Renewal<'a> {
     changes_issuer: bool,
 }
 
-/// Replaces each certificate and its key. All are issued before the first file is replaced.
+/// Replaces each certificate and its key. All certificates are issued before the first file is replaced.
 pub(super) fn run(args: &RenewArgs, settings: &Settings) -> CliResult<()> {
-    // A pattern such as `actors/NAME/*/*.pem` also matches the authorities.
+    // Skip the authorities' certificates, which a shell pattern such as `actors/NAME/*/*.pem` also matches.
     let members = args
         .certificates
         .iter()
@@ -71,7 +71,7 @@ pub(super) fn run(args: &RenewArgs, settings: &Settings) -> CliResult<()> {
     Ok(())
 }
 
-/// Issues the successor of the certificate in a file.
+/// Issues the certificate that will replace the one at `path`.
 fn issue<'a>(path: &'a Path, args: &RenewArgs, settings: &Settings) -> CliResult<Renewal<'a>> {
     let old = read(path)?;
     let sibling = path.with_extension("pem");

@@ -1,8 +1,9 @@
-//! Computes a resume from the signers' reports. The result depends on no clock and no order, so all signers
-//! get the same resume.
+//! Computes a resume from the signers' reports. The result depends neither on a clock nor on the order of the
+//! reports, so all signers get the same resume.
 //!
-//! A report has only its peer's newest headers. It takes part in the choice of the base if it shares a block
-//! with the chain of the highest certified block. Any other report counts as a lost ledger.
+//! A report has only its peer's newest headers. It counts for the choice of the base only if it shares a
+//! block with the chain that ends in the highest certified block (the highest block with a quorum
+//! certificate). Any other report is treated as if its peer had lost the ledger.
 
 use super::files::ReportFile;
 use crate::error::{CliError, CliResult};
@@ -25,12 +26,13 @@ pub struct Draft {
     pub before: Arc<InForce>,
     /// The configuration in force after the resume.
     pub next: InForce,
-    /// For each signer: the highest block up to the base that its peer has. `None` if its report shows none.
+    /// For each signer, the height of the highest block that its peer shares with the base's chain. `None` if
+    /// its report shows no such block.
     pub shared: BTreeMap<String, Option<u64>>,
     /// The highest block with a quorum certificate, or the genesis.
     pub certified: Header,
-    /// The configuration after `certified`. The approvals must be valid under it too, because verifiers that
-    /// know it demand that.
+    /// The configuration in force after `certified`. The approvals must be valid under this configuration
+    /// too, because a verifier that knows `certified` checks them against it.
     pub certified_config: Arc<InForce>,
 }
 
@@ -39,11 +41,11 @@ struct Verified<'a> {
     file: &'a ReportFile,
     report: &'a Report,
     anchor: Anchor,
-    /// The report's headers, and the genesis if they start from it.
+    /// The report's headers. The genesis is included if the first header follows it.
     chain: BTreeMap<BlockId, &'a Header>,
 }
 
-/// Every reported header, with an anchor that knows its configurations.
+/// Every reported header, with an [`Anchor`] that knows the configurations up to that header.
 type Known<'a> = BTreeMap<BlockId, (&'a Header, &'a Anchor)>;
 
 impl<'a> Verified<'a> {
@@ -70,7 +72,7 @@ impl<'a> Verified<'a> {
         self.report.finality.as_ref().map(|proof| &proof.header)
     }
 
-    /// Returns the configuration after the report's highest certified block.
+    /// Returns the configuration in force after the report's highest block with a quorum certificate.
     fn final_config(&self) -> Arc<InForce> {
         let height = self.certified().map_or(0, |header| header.height);
         self.anchor.config_at(height.saturating_add(1))
@@ -117,8 +119,8 @@ impl<'a> Verified<'a> {
 }
 
 impl Draft {
-    /// Drafts the resume that the reporting actors sign. It also revokes the keys that dropped final blocks
-    /// have revoked.
+    /// Drafts the resume that the reporting actors sign. If the resume drops final blocks that revoked keys,
+    /// it revokes those keys again.
     pub fn new(
         genesis: &Genesis,
         files: &[ReportFile],
@@ -182,8 +184,8 @@ impl Draft {
     /// Refuses a resume whose time is in the future, or whose epoch is so high that no later resume could
     /// follow.
     ///
-    /// One false report could cause either. The epoch is bounded by the Unix time in seconds: that bound is
-    /// the same for all signers, and keeps growing.
+    /// One false report could cause either problem. The epoch may not exceed the Unix time in seconds,
+    /// because that limit is the same for all signers, and keeps growing.
     pub fn check_time(&self, now_nano: i64) -> CliResult<()> {
         if i128::from(self.resume.epoch) > i128::from(now_nano / 1_000_000_000) {
             return Err(CliError::refused(
@@ -193,7 +195,8 @@ impl Draft {
         }
         let drift_ms = i64::try_from(self.before.limits.clock_drift_ms).unwrap_or(i64::MAX);
         let latest = now_nano.saturating_add(drift_ms.saturating_mul(1_000_000));
-        // A quorum may have dated the ledger ahead already.
+        // A quorum may already have endorsed a block time in the future. The resume may then be dated that
+        // late too.
         let reached = self.certified.time_nano.min(self.resume.base.time_nano);
         if self.resume.time_nano <= latest.max(reached) {
             return Ok(());
@@ -208,8 +211,8 @@ impl Draft {
     }
 }
 
-/// Returns whether a member was its actor's peer, but has been replaced before the base. Its certificate is
-/// probably revoked.
+/// Returns whether `peer` was once its actor's peer, but was replaced before the base. The certificate of
+/// such a peer is probably revoked.
 fn was_replaced(peer: &Member, before: &InForce, configs: &Anchor) -> bool {
     let mut earlier = configs
         .versions()
@@ -235,12 +238,12 @@ fn verify_all<'a>(files: &'a [ReportFile], genesis: (&'a Header, &Anchor)) -> Cl
     Ok(reports.into_values().collect())
 }
 
-/// Chooses the base. `certified` is the highest block with a quorum certificate, or the genesis. An unfinal
-/// change of the configuration counts only if two signers report it.
+/// Chooses the base. `certified` is the highest block with a quorum certificate, or the genesis. A block that
+/// changes the configuration but is not final counts only if two signers report it.
 fn base_of(reports: &[Verified<'_>], known: &Known<'_>, certified: BlockId) -> CliResult<BlockId> {
     let chain = ancestors(known, certified);
-    // A block that only one signer reports may be invented, and its configuration could make the liar's keys
-    // the quorum.
+    // If only one signer reports a block, that signer may have invented it, with a configuration in which the
+    // signer's own keys form a quorum.
     let is_confirmed = |block: &BlockId| {
         let holders = reports.iter().filter(|one| one.chain.contains_key(block));
         holders.count() >= reports.len().min(2)
@@ -292,7 +295,7 @@ fn describe(header: &Header, anchor: &Anchor) -> e2l_core::Header {
     e2l_core::Header {
         id: block,
         parent: header.previous,
-        // The choice of a base reads only the group's epoch.
+        // `choose_base` reads only the epoch of this Raft group, so `opened_by` is a placeholder.
         group: Group {
             epoch: configuration.epoch,
             opened_by: block,

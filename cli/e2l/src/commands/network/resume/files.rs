@@ -1,5 +1,5 @@
-//! The files that administrators exchange. They are JSON with canonical encodings in hexadecimal, and hold
-//! nothing secret.
+//! The files that administrators exchange for a resume. They are JSON, with ledger objects as hexadecimal
+//! strings of their canonical encoding. They hold nothing secret.
 
 use crate::error::{CliError, CliResult};
 use crate::output::quoted;
@@ -47,8 +47,8 @@ impl ReportFile {
         read(path, "report")
     }
 
-    /// Verifies the report against the genesis. Returns an anchor with the configurations of its headers, or
-    /// an error message.
+    /// Verifies the report against the genesis. Returns an [`Anchor`] that knows the configurations of the
+    /// reported headers, or an error message.
     pub fn verify(&self, genesis: &Anchor) -> Result<Anchor, String> {
         validate_name(&self.actor).map_err(quoted)?;
         let (actor, Hex(report)) = (&self.actor, &self.report);

@@ -22,7 +22,7 @@ pub struct SignedFile {
     certificate: String,
     /// The headers up to the base.
     headers: Vec<Hex<Header>>,
-    /// The configuration after the base. The base's header commits to it.
+    /// The configuration in force after the base. The base's header holds its digest.
     config: Hex<NetworkConfig>,
     /// All keys that this configuration revokes, in order.
     revoked: Vec<Digest>,

@@ -43,8 +43,8 @@ pub fn of(draft: &Draft, digest: Digest) -> String {
     lines.collect()
 }
 
-/// Describes which blocks a signer's peer must fetch and drop. `newest` is the height of its newest block,
-/// and `shared` that of its highest block on the base's chain.
+/// Describes which blocks a signer's peer must fetch and drop. `newest` is the height of the peer's newest
+/// block. `shared` is the height of the highest block that the peer shares with the base's chain.
 fn fate(newest: Option<u64>, shared: Option<u64>, base: u64) -> String {
     match (newest, shared) {
         (None, _) => "its ledger is lost or empty; it fetches all blocks".to_owned(),

@@ -9,8 +9,8 @@ use futures::TryStreamExt;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Largest record of a governance proposal that is written, in bytes. Its error message can quote the
-/// proposal, with escapes.
+/// Largest record of a governance proposal that is exported, in bytes. A record can be much larger than its
+/// proposal, because its error message can quote the proposal with escape sequences.
 const RECORD_MAX_BYTES: u64 = 16 * PROPOSAL_MAX_BYTES;
 
 /// Writes the files that docs/spec/proofs.md lists under "Exports".
@@ -22,11 +22,11 @@ pub struct Export {
 }
 
 impl Export {
-    /// Creates the directory, and writes the genesis and those of its components that the directory
-    /// `components` has.
+    /// Creates `directory` and writes the genesis into it. Also copies each contract component of the genesis
+    /// that is found in the directory `components`.
     ///
     /// # Errors
-    /// The directory is not empty, so two ledgers could be mixed, or it cannot be written.
+    /// `directory` cannot be written, or is not empty, in which case two ledgers could be mixed.
     pub fn begin(directory: &Path, genesis: &GenesisFile, components: Option<&Path>) -> CliResult<Self> {
         let failed = |error: std::io::Error| CliError::file("write", directory, &error);
         std::fs::create_dir_all(directory).map_err(failed)?;
@@ -75,9 +75,9 @@ impl Export {
 
     /// Writes the records of the governance proposals that have failed.
     ///
-    /// A verifier needs their error messages to compute state roots, and no block has them. The state roots
-    /// also verify the records. They are read without proofs, which a peer lacks while a block waits for
-    /// finality.
+    /// A verifier needs these records' error messages to compute state roots, and no block contains the
+    /// messages. The records are read without proofs, because a peer has no proofs while a block waits for
+    /// finality. That is safe: a false record would give a wrong state root.
     ///
     /// # Errors
     /// The peer does not answer, or a file cannot be written.

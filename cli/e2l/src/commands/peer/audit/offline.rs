@@ -98,9 +98,11 @@ impl Offline {
             .arg("--genesis")
             .arg(self.directory.path().join("genesis.json"))
             .args(arguments)
-            // The process is killed in the end, so it cannot remove its own files.
+            // The child is killed on drop and then cannot clean up, so its temporary files go into a
+            // directory that we remove.
             .env("TMPDIR", scratch.path())
-            // Keep Ctrl-C from the child. It then sees its pipes close, and removes its own files.
+            // Use a separate process group, so that Ctrl-C does not reach the child. The child then sees its
+            // pipes close, and removes its own files.
             .process_group(0)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -161,8 +163,8 @@ impl Drop for PeerProcess {
 }
 
 impl LedgerFiles {
-    /// Returns the next encoded block with its proof, or `None` at the end. On the way it sets `newest` to
-    /// the ledger's height, and adds configuration changes to `anchor`.
+    /// Returns the next encoded block with its proof, or `None` at the end. While reading, it also sets
+    /// `newest` to the ledger's height, and adds configuration changes to `anchor`.
     ///
     /// # Errors
     /// The ledger fails a check, or the child process fails.

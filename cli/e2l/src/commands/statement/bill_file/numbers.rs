@@ -15,7 +15,8 @@ const SIGNS: [(&str, &str); 7] = [
 /// Separators of thousands that are never a decimal mark.
 const SPACES: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
 
-/// The character between a number's whole part and its fraction. The other of the two separates thousands.
+/// The character between a number's whole part and its fraction. If it is the point, the comma separates
+/// thousands, and vice versa.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum DecimalMark {
     /// 1,234.50
@@ -25,11 +26,11 @@ pub enum DecimalMark {
 }
 
 impl DecimalMark {
-    /// Detects the decimal mark from the first number that parses with only one mark. The default is the
-    /// point.
+    /// Detects the decimal mark from the first number that parses with only one of the two marks. The default
+    /// is the point.
     ///
     /// # Errors
-    /// No number decides. Returns a number whose value depends on the mark.
+    /// No number decides the mark, but some number's value depends on it. The error is that number.
     pub fn of<'a>(numbers: impl Iterator<Item = &'a str>) -> Result<Self, &'a str> {
         let mut ambiguous = None;
         for text in numbers {
@@ -79,7 +80,7 @@ impl Number {
         let (whole, fraction) = digits.split_once(point).unwrap_or((digits, ""));
         let groups = Vec::from_iter(whole.split(|one| one == group || SPACES.contains(&one)));
         if let [first, rest @ .., last] = groups.as_slice()
-            // India groups by two before the last three.
+            // A middle group may have two digits, as in the Indian `12,34,567`.
             && (!(1..=3).contains(&first.len()) || first.starts_with('0') || last.len() != 3 || rest.iter().any(|group| !(2..=3).contains(&group.len())))
         {
             return None;

@@ -13,7 +13,8 @@ use parquet::schema::types::Type;
 /// Returns all rows, beginning with the column names. They may take `allowed` bytes of memory, or
 /// [`MOST_PACKED`] times the file's size if that is more.
 pub fn parquet_records(content: Vec<u8>, allowed: usize) -> Result<Vec<Vec<String>>, ParquetError> {
-    // The library panics on some damaged files. The user gets an error instead of a report of that panic.
+    // The `parquet` crate panics on some damaged files. Silence and catch the panic, so that the user gets an
+    // ordinary error.
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(|_| {}));
     let rows = std::panic::catch_unwind(|| decode_parquet(content, allowed));
@@ -29,7 +30,8 @@ fn decode_parquet(content: Vec<u8>, allowed: usize) -> Result<Vec<Vec<String>>, 
     let mut room = allowed.max(content.len().saturating_mul(MOST_PACKED));
     let file = SerializedFileReader::new(Bytes::from(content))?;
     let root = file.metadata().file_metadata().schema_descr().root_schema();
-    // Lists and maps are not read. No field of a bill is one, and a single one can unpack to any size.
+    // Skip columns of lists and maps. No field of a bill has such a type, and a single such value can unpack
+    // to any size.
     let columns = root.get_fields().iter();
     let columns = columns.filter(|column| {
         column.is_primitive() && column.get_basic_info().repetition() != Repetition::REPEATED
