@@ -32,6 +32,8 @@ pub struct CollectorOptions {
     /// Size limit of the spool. At least 32 MiB. Final batches are evicted above half of it, but keep an eighth while the backlog leaves
     /// room.
     pub spool_max_bytes: u64,
+    /// Memory for events that wait for the spool. At least 1 MiB. Further events are lost, and a gap counts them.
+    pub memory_max_bytes: usize,
     /// Seconds between heartbeats. 0: only at the start.
     pub heartbeat_every_s: u64,
     /// Where events come from: one of the [sources](#sources).
@@ -74,6 +76,7 @@ impl Default for CollectorOptions {
             user: None,
             spool_dir: "spool".into(),
             spool_max_bytes: 4 << 30,
+            memory_max_bytes: 32 << 20,
             heartbeat_every_s: 600,
             source: SourceSpec::default(),
             containers: Selector::default(),
@@ -94,9 +97,6 @@ impl Default for CollectorOptions {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct TestingOptions {
-    /// Bytes of memory for an engine's events that wait for the spool. Beyond, they are lost and a gap says how many; the
-    /// reading never waits.
-    pub memory_max_bytes: usize,
     /// Seconds between two comparisons of the engine's state with what was recorded, at most a day; 0: a day.
     pub reconcile_every_s: u64,
     /// Seconds between two inventories on the ledger, each right after a comparison: which containers ran. At most what the
@@ -116,7 +116,6 @@ pub struct TestingOptions {
 impl Default for TestingOptions {
     fn default() -> Self {
         Self {
-            memory_max_bytes: 32 << 20,
             reconcile_every_s: 60,
             inventory_every_s: 0,
             tasks_every_s: 10,
@@ -297,7 +296,7 @@ impl CollectorOptions {
                 "`heartbeat_every_s`, `inventory_every_s`, `reconcile_every_s` and `tasks_every_s` are at most 31536000, a year",
             );
         }
-        if self.testing.memory_max_bytes < MIN_MEMORY_BYTES {
+        if self.memory_max_bytes < MIN_MEMORY_BYTES {
             return Err("`memory_max_bytes` must be at least 1048576 (1 MiB)");
         }
         if !self

@@ -3,6 +3,27 @@
 //!
 //! [`argument`] encodes an event, and [`apply`] applies the component's result to that event. A result cannot
 //! change an event's subject, its time, or how it was observed.
+//!
+//! ```
+//! use e2l_ledger::event::{Event, EventKind, Observation};
+//!
+//! let mut event = Event {
+//!     kind: EventKind::Container,
+//!     action: "exec_create: psql --password hunter2".to_owned(),
+//!     actor_id: "db".to_owned(),
+//!     attributes: Default::default(),
+//!     scope: "local".to_owned(),
+//!     time: 0,
+//!     time_nano: 0,
+//!     received_nano: 0,
+//!     sequence: 1,
+//!     observation: Observation::Observed,
+//!     facts: None,
+//! };
+//! let result = br#"{"recorded": true, "action": "exec_create: psql", "attributes": {}}"#;
+//! assert_eq!(e2l_record::apply(result, &mut event), Ok(true));
+//! assert_eq!(event.action, "exec_create: psql");
+//! ```
 
 use e2l_ledger::event::labels::RESERVED;
 use e2l_ledger::event::{Event, Facts};
@@ -17,7 +38,7 @@ struct Input<'a> {
     #[serde(rename = "Action")]
     action: &'a str,
     #[serde(rename = "Actor")]
-    actor: GivenActor<'a>,
+    actor: InputActor<'a>,
     scope: &'a str,
     time: i64,
     #[serde(rename = "timeNano")]
@@ -28,7 +49,7 @@ struct Input<'a> {
 }
 
 #[derive(Serialize)]
-struct GivenActor<'a> {
+struct InputActor<'a> {
     #[serde(rename = "ID")]
     id: &'a str,
     #[serde(rename = "Attributes")]
@@ -37,10 +58,10 @@ struct GivenActor<'a> {
 
 /// Encodes an event as the JSON argument of `record`.
 pub fn argument(event: &Event) -> Vec<u8> {
-    let given = Input {
+    let input = Input {
         kind: event.kind.as_str(),
         action: &event.action,
-        actor: GivenActor {
+        actor: InputActor {
             id: &event.actor_id,
             attributes: &event.attributes,
         },
@@ -52,7 +73,7 @@ pub fn argument(event: &Event) -> Vec<u8> {
         facts: event.facts.as_ref(),
     };
     // Serializing strings and numbers cannot fail.
-    serde_json::to_vec(&given).unwrap_or_default()
+    serde_json::to_vec(&input).unwrap_or_default()
 }
 
 /// The JSON result of `record`.
@@ -128,16 +149,16 @@ mod tests {
 
     #[test]
     fn a_component_is_given_the_whole_event() {
-        let given: serde_json::Value = serde_json::from_slice(&argument(&event())).unwrap();
-        assert_eq!(given["Type"], "container");
-        assert_eq!(given["Action"], "exec_start: sh");
-        assert_eq!(given["Actor"]["ID"], "c1");
-        assert_eq!(given["Actor"]["Attributes"]["secret"], "b");
+        let input: serde_json::Value = serde_json::from_slice(&argument(&event())).unwrap();
+        assert_eq!(input["Type"], "container");
+        assert_eq!(input["Action"], "exec_start: sh");
+        assert_eq!(input["Actor"]["ID"], "c1");
+        assert_eq!(input["Actor"]["Attributes"]["secret"], "b");
         assert_eq!(
-            (&given["timeNano"], &given["observed"]),
+            (&input["timeNano"], &input["observed"]),
             (&1_000_000_007i64.into(), &"inferred".into())
         );
-        assert_eq!(given["facts"]["exit_code"], 3);
+        assert_eq!(input["facts"]["exit_code"], 3);
     }
 
     #[test]

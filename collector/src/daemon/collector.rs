@@ -539,7 +539,7 @@ fn peers_in_order(config: &NetworkConfig, named: &[String]) -> Vec<PeerAddress> 
 pub(crate) fn make_source(options: &CollectorOptions, stats: &SharedStats) -> Box<dyn Source> {
     let engine = EngineOptions {
         reconcile_every: Some(options.reconcile_every()),
-        memory_max_bytes: options.testing.memory_max_bytes,
+        memory_max_bytes: options.memory_max_bytes,
         tasks: options.tasks(),
         gather: options.testing.batch.gather_read(),
         record_probes: options.record_probes,

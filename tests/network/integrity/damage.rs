@@ -128,6 +128,12 @@ fn what_an_intruder_edited_is_not_shown_and_is_repaired() {
         assert!(incident["quarantined"].as_u64().unwrap() > 0, "{incident}");
         assert_ne!(incident["repaired_from"], "user");
     }
+    // The overview has them too, whichever peer is asked first.
+    let overview = network.json("provider", &["status"]);
+    assert_eq!(
+        overview["incidents"],
+        serde_json::json!({"provider": 0, "developer": 0, "user": incidents.len()})
+    );
     let newest = network.json("user", &["status", "incidents", "--limit", "1"]);
     assert_eq!(
         newest.as_array().unwrap().as_slice(),

@@ -11,6 +11,7 @@ use crate::error::CliResult;
 use crate::output::{Format, Listing, Table};
 use crate::session::Session;
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::io::Write;
 
 /// Arguments of `e2l status`.
@@ -60,34 +61,51 @@ pub async fn run(session: &Session, args: &StatusArgs) -> CliResult<()> {
 /// peers`.
 async fn overview(session: &Session) -> CliResult<()> {
     let answers = peers::ask_all(session).await;
-    // A failure here must not hide the comparison of the peers, which says why each does not answer.
-    let rest = async {
-        let incidents = incidents::objects(session, 0).await?.len();
-        let evidence = session.verifier()?.evidence().await?.len();
-        if session.format() != Format::Table {
-            let collectors = collectors::objects(session).await?;
-            let listing = Listing {
-                columns: &["peers", "collectors", "incidents", "evidence"],
-                items: &[
-                    json!({"peers": answers, "collectors": collectors, "incidents": incidents, "evidence": evidence}),
-                ],
-                table: Table::new([]),
-            };
-            return listing.print_one(session.format());
-        }
-        writeln!(std::io::stdout())?;
-        collectors::run(session).await?;
-        session.note(&match (incidents, evidence) {
-            (0, 0) => "no incidents, and no evidence against anybody".to_owned(),
-            _ => format!(
-                "incidents: {incidents}, see `e2l status incidents`; pieces of evidence: {evidence}, see `e2l status evidence`"
-            ),
-        });
-        Ok(())
-    };
-    if session.format() == Format::Table {
+    let incidents = incidents::count_by_actor(session, &answers).await;
+    let evidence = async { CliResult::Ok(session.verifier()?.evidence().await?.len()) }.await;
+    // A part that fails must not hide the comparison of the peers, which says why each does not answer.
+    let shown = if session.format() == Format::Table {
         peers::print(session, &answers)?;
+        writeln!(std::io::stdout())?;
+        let shown = collectors::run(session).await;
+        if let (Ok(incidents), Ok(evidence)) = (&incidents, &evidence) {
+            note_findings(session, incidents, *evidence);
+        }
+        shown
+    } else {
+        let collectors = collectors::objects(session).await;
+        let listing = Listing {
+            columns: &["peers", "collectors", "incidents", "evidence"],
+            items: &[json!({
+                "peers": answers,
+                "collectors": collectors.as_ref().ok(),
+                "incidents": incidents.as_ref().ok(),
+                "evidence": evidence.as_ref().ok(),
+            })],
+            table: Table::new([]),
+        };
+        listing.print_one(session.format())?;
+        collectors.map(drop)
+    };
+    peers::judge(&answers, session)
+        .and(shown)
+        .and(incidents)
+        .and(evidence)
+        .map(drop)
+}
+
+fn note_findings(session: &Session, incidents: &BTreeMap<String, usize>, evidence: usize) {
+    let damaged = Vec::from_iter(incidents.iter().filter(|(_, count)| **count > 0));
+    for (actor, count) in &damaged {
+        session.note(&format!(
+            "incidents of {actor}'s peer: {count}; see `e2l status incidents --actor {actor}`"
+        ));
     }
-    let shown = rest.await;
-    peers::judge(&answers, session).and(shown)
+    if evidence > 0 {
+        session.note(&format!(
+            "pieces of evidence: {evidence}; see `e2l status evidence`"
+        ));
+    } else if damaged.is_empty() {
+        session.note("the peers that answer have no incidents, and there is no evidence against anybody");
+    }
 }

@@ -208,7 +208,7 @@ fn large_events_behind_a_hanging_inspection_are_not_lost() {
         return;
     };
     let network = Network::start(1);
-    network.configure_collector(1, |text| format!("testing.memory_max_bytes = 2097152\n{text}"));
+    network.configure_collector(1, |text| format!("memory_max_bytes = 2097152\n{text}"));
     let slow = create(&engine, &[]);
     let large = create(&engine, &[&format!("--label=a={}", "x".repeat(100_000))]);
     let socket = engine.socket().with_file_name("slow.sock");

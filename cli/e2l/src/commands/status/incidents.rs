@@ -1,11 +1,13 @@
 //! `e2l status incidents`: damage to a peer's own records.
 
+use super::peers::Answer;
 use crate::error::CliResult;
 use crate::output::{Cell, Column, Listing, Style, Table, quoted, stamp};
 use crate::session::Session;
 use e2l_client::LedgerClient;
 use e2l_transport::wire::{self, IncidentsRequest};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Arguments of `e2l status incidents`.
 #[derive(Debug, Clone, clap::Args)]
@@ -48,6 +50,23 @@ fn object(incident: &wire::Incident) -> Value {
 pub async fn objects(session: &Session, limit: u32) -> CliResult<Vec<Value>> {
     let (incidents, _) = read(session.client(), limit).await?;
     Ok(incidents.iter().map(object).collect())
+}
+
+/// Counts the incidents of each peer that has answered with its status. Peers do not share their incidents.
+pub(super) async fn count_by_actor(
+    session: &Session,
+    answers: &[Answer],
+) -> CliResult<BTreeMap<String, usize>> {
+    let client = session.current_client().await?;
+    let mut counts = BTreeMap::new();
+    for answer in answers {
+        if let Answer::Status(status) = answer
+            && let Some(peer) = client.only(&status.actor)
+        {
+            counts.insert(status.actor.clone(), read(&peer, 0).await?.0.len());
+        }
+    }
+    Ok(counts)
 }
 
 /// Runs the command.

@@ -103,13 +103,13 @@ fn issue<'a>(path: &'a Path, args: &RenewArgs, settings: &Settings) -> CliResult
     })
 }
 
-/// Returns a certificate's total lifetime in whole days, at least 1.
+/// Returns a certificate's total lifetime in whole days, from 1 to 3650.
 fn days_of(certificate: &Certificate) -> i64 {
     certificate
         .not_after()
         .saturating_sub(certificate.not_before())
         .div_euclid(86_400)
-        .max(1)
+        .clamp(1, 3650)
 }
 
 /// Reads a member's certificate.
