@@ -22,7 +22,7 @@
 //! use std::sync::Arc;
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! # let data = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data");
+//! # let data = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases/0.1.0/bill");
 //! let genesis = std::fs::read_to_string(format!("{data}/genesis.json"))?;
 //! let anchor = Arc::new(Anchor::new(&serde_json::from_str(&genesis)?)?);
 //!
