@@ -138,7 +138,10 @@ fn two_recordings_of_one_container_are_not_added_up() {
         of(&[("web", "500")])
     );
     let text = said(&usage(&scenario, &[]));
-    for part in ["has several recordings", "user/laptop has recorded it otherwise"] {
+    for part in [
+        "has several recordings",
+        "user/laptop has recorded it differently",
+    ] {
         assert!(text.contains(part), "no `{part}` in {text}");
     }
 }

@@ -40,10 +40,10 @@ fn what_the_actors_approve_is_fetched_checked_used_and_named_while_events_flow()
     let mut collector = fixture.invents(100.0, 1_000_000);
     fixture.wait_for_more_events(200);
     let strict = fixture.deploy(strict_collector_component());
-    fixture.wait_for_log(&format!("from now on component={strict}"));
+    fixture.wait_for_log(&format!("recorded by this component component={strict}"));
     fixture.wait_for_more_events(800);
     let plain = fixture.deploy(collector_component());
-    fixture.wait_for_log(&format!("from now on component={plain}"));
+    fixture.wait_for_log(&format!("recorded by this component component={plain}"));
     fixture.wait_for_more_events(200);
     let taken = fixture.spooled_so_far();
     let events = wait_until("these events are final", TIMEOUT, || {

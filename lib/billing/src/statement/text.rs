@@ -210,7 +210,7 @@ impl Statement {
     fn warnings(&self) -> Vec<String> {
         let contradictions = self.contradictions.iter().map(|one| {
             format!(
-                "CONTRADICTED: the witness {} has recorded {} s of {} otherwise",
+                "CONTRADICTED: the witness {} has recorded {} s of {} differently",
                 one.witness,
                 shortened(&one.seconds, 3),
                 one.name

@@ -130,7 +130,7 @@ impl fmt::Display for Uncertainty {
                 GapKind::Rejected => "the ledger has rejected an event",
                 GapKind::Delayed => "events were delayed",
             }),
-            Self::Contradicted(collector) => write!(f, "{collector} has recorded it otherwise"),
+            Self::Contradicted(collector) => write!(f, "{collector} has recorded it differently"),
         }
     }
 }
