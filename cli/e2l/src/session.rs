@@ -282,7 +282,7 @@ impl Session {
 
     /// Polls until `holds` returns `true`, or until the timeout. A timeout is not reported here, because the
     /// caller's next request then fails with the real cause.
-    async fn wait_until(&self, holds: impl AsyncFn() -> bool) {
+    pub(crate) async fn wait_until(&self, holds: impl AsyncFn() -> bool) {
         let waiting = async {
             while !holds().await {
                 tokio::time::sleep(Duration::from_millis(250)).await;

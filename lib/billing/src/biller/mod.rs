@@ -368,7 +368,7 @@ impl<'a, S: Source> Biller<'a, S> {
         reported.ok_or_else(|| {
             BillingError::request(
                 format!("no collector of tariff {} has sent a heartbeat, so it is not known how far they have reported", self.name),
-                "name the end with --month or --until",
+                "start those collectors, or name an end that has passed, such as --until 1m",
             )
         })
     }

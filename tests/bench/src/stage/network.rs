@@ -213,7 +213,7 @@ fn new_network(directory: &Path, count: u32) -> CliResult<(LocalNetwork, Vec<Str
     for index in 0..count {
         *collectors.entry(actor_of(index).to_owned()).or_insert(0) += 1;
     }
-    let mut terms = TermsOptions::new("bench", vec![ContractFile::find(None)?]);
+    let mut terms = TermsOptions::new("bench", ContractFile::of_genesis(&[])?);
     // A benchmark writes as much in minutes as others do in weeks.
     terms.limits.actor_daily_bytes = 1 << 50;
     let network = LocalNetwork::create(directory, &terms.load()?, collectors, false)?;

@@ -115,7 +115,7 @@ fn a_true_statement_is_not_accepted_on_top_of_a_false_one() {
     office.is_refused(
         "user",
         &["statement", "accept", "provider/shop/2"],
-        "provider/shop/1 is NOT",
+        "provider/shop/1 is WRONG",
     );
 }
 

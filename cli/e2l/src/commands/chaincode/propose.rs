@@ -11,7 +11,7 @@ use e2l_ledger::{ChaincodeDefinition, Domain};
 pub(super) async fn propose(session: &Session, args: &ProposeArgs) -> CliResult<()> {
     let (component, _) = load_contract(&args.component)?;
     let name = args.name.as_ref().unwrap_or(&component.name).clone();
-    proposal::try_contract(session, &component, &name)?;
+    proposal::try_contract(session, &component, &name).await?;
     let definition = ChaincodeDefinition {
         name,
         version: component.version,

@@ -430,7 +430,10 @@ impl Story {
         self.step(
             5,
             Style::Good,
-            "The peer has repaired itself; `e2l status incidents` has the details",
+            &format!(
+                "The peer has repaired itself: `e2l status incidents --actor {}`",
+                self.actor
+            ),
             &lines,
         )
     }

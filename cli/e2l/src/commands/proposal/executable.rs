@@ -55,7 +55,7 @@ async fn check_component(session: &Session, definition: &ChaincodeDefinition) ->
             "reject it, and have the contract proposed with `e2l chaincode propose`",
         ));
     }
-    trial::check(session, &component, &definition.name)
+    trial::check(session, &component, &definition.name).await
 }
 
 fn is_of_genesis(session: &Session, definition: &ChaincodeDefinition) -> bool {

@@ -31,9 +31,11 @@ const OWNER: &str = "shop";
 /// # Errors
 /// It is an unrelated contract, its preparation would delete state, it fails on an event, or the trial's
 /// ledger cannot be made.
-pub(crate) fn check(session: &Session, component: &Component, name: &str) -> CliResult<()> {
+pub(crate) async fn check(session: &Session, component: &Component, name: &str) -> CliResult<()> {
     component.check_deployed_as(name)?;
     if component.prepares && !session.allows(Override::ReusedVersion) {
+        // The session knows only the genesis until it has read the later configurations.
+        session.current_config().await?;
         check_unused_version(session, name, &component.version)?;
     }
     if session.allows(Override::UntriedContract) || ![EVENTS_CONTRACT, COLLECTOR].contains(&name) {

@@ -32,11 +32,6 @@ pub async fn bill(stage: &Stage, from: Day) -> CliResult<BillReport> {
     };
     // A network of one actor bills itself.
     let customer = others.last().unwrap_or(provider);
-    let (_, proposed) = read_output(stage, &["chaincode", "propose", "billing"]).await?;
-    let proposal = String::from_utf8_lossy(&proposed).trim().to_owned();
-    for actor in others {
-        read(stage, &["proposal", "approve", &proposal, "--actor", actor]).await?;
-    }
 
     let tariff = network.join("tariff.toml");
     let text = format!(

@@ -49,6 +49,9 @@ pub(super) async fn deploy(
             if !approved.is_empty() {
                 report.line("approved", &format!("by {}", approved.join(", ")));
             }
+            // Each actor has approved at its own peer. The session's peer may not have that block yet.
+            let is_decided = async || !is_open(network, &id).await.unwrap_or(true);
+            network.session.wait_until(is_decided).await;
             in_force(&id, &prepared(network, &id, report).await?)
         }
         Err(error) => {
