@@ -12,7 +12,7 @@
 //! `evidence`, `sync`, `intake`, `ordering`, `integrity`, `enrolment`, `reading`, `watch`, `api`. Each room's
 //! module comment gives its model.
 //!
-//! [`program`] is the whole of `e2l-peer`. [`Peer`] is the same peer without its ports, on any [`Platform`];
+//! [`program()`] is the whole of `e2l-peer`. [`Peer`] is the same peer without its ports, on any [`Platform`];
 //! the simulator runs it that way.
 //!
 //! # Example

@@ -48,7 +48,7 @@ impl CollectorProcess {
         Self { number, child }
     }
 
-    /// Like [`of_engine`](Self::of_engine), but the collector runs with minimal privileges: see [`confined`].
+    /// Like [`of_engine`](Self::of_engine), but the collector runs with minimal privileges: see `confined`.
     pub fn confined(network: &Network, number: usize, socket: &Path) -> Self {
         let home = network.collector_home(number);
         let command = confined(&home, &home.join("spool"), socket);

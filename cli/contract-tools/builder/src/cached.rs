@@ -15,7 +15,7 @@ use std::path::Path;
 /// checked.
 ///
 /// # Errors
-/// As for [`build`](crate::build), or the cache cannot be written.
+/// As for [`build`](crate::build()), or the cache cannot be written.
 pub fn build_once(source: &Path, directory: &Path) -> Result<Built, BuildError> {
     let tree = SourceTree::read(source)?;
     let toolchain = toolchain(&tree, source)?;

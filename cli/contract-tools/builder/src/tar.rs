@@ -34,7 +34,7 @@ pub fn write(files: &BTreeMap<String, Vec<u8>>) -> Result<Vec<u8>, String> {
     Ok(archive)
 }
 
-/// Reads an archive. Returns `None` unless it is byte for byte what [`write`] makes of the same files.
+/// Reads an archive. Returns `None` unless it is byte for byte what [`write()`] makes of the same files.
 pub fn read(archive: &[u8]) -> Option<BTreeMap<String, Vec<u8>>> {
     let mut files = BTreeMap::new();
     let mut rest = archive;

@@ -8,7 +8,7 @@
 //!
 //! Rooms report [`Damage`] to [`Integrity`], and each repair leaves an [`Incident`]. A record that merely
 //! cannot be read now is not damage, and stays as it is. Nothing damaged is served, and nothing is deleted. A
-//! [resume](resume) replaces a ledger like a restore does, when the administrators have signed it.
+//! [resume] replaces a ledger like a restore does, when the administrators have signed it.
 
 mod backup;
 mod damage;

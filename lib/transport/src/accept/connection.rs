@@ -19,7 +19,7 @@ use tokio_rustls::server::TlsStream;
 /// the answer to a ping can take a minute.
 const SILENCE: Duration = Duration::from_secs(70);
 
-/// A TLS connection whose handshake is done; requests on it carry its [`Caller`].
+/// A TLS connection whose handshake is done; requests on it carry its `Caller`.
 pub struct TlsConnection {
     inner: TlsStream<TcpStream>,
     caller: Caller,
