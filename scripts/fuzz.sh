@@ -20,14 +20,14 @@ if ! cargo fuzz --version >/dev/null 2>&1; then
     echo "fuzz: installing cargo-fuzz $version" >&2
     CARGO_TARGET_DIR=$built/install cargo install cargo-fuzz --version "$version" --locked --quiet
 fi
-cargo fuzz build --sanitizer none --dev >&2
+cargo fuzz build --fuzz-dir . --sanitizer none --dev >&2
 found=$built/corpus-$(sha256sum ../../docs/spec/vectors.json | cut -c 1-12)
 
 for source in fuzz_targets/*.rs; do
     target=$(basename "$source" .rs)
     mkdir -p "$found/$target"
     log=$built/$target.log
-    if ! cargo fuzz run --sanitizer none --dev "$target" "$found/$target" "corpus/$target" -- \
+    if ! cargo fuzz run --fuzz-dir . --sanitizer none --dev "$target" "$found/$target" "corpus/$target" -- \
         -max_total_time="$seconds" -max_len=16384 -timeout=10 >"$log" 2>&1; then
         tail -n 30 "$log" >&2
         echo "fuzz: $target: a crash; the input is in tests/fuzz/artifacts/$target" >&2

@@ -14,7 +14,7 @@ mod targets;
 mod truth;
 
 // Where the borrowed modules look for each other.
-use borrowed::{self as events, labels};
+use borrowed as events;
 
 pub use seeds::{Seed, seeds};
 pub use targets::collector::{engine_event, spool};

@@ -97,7 +97,7 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     writeln!(std::io::stdout(), "{}", directory.join(MANIFEST).display())?;
     let rows: u64 = manifest.files.iter().map(|file| file.rows).sum();
     session.note(&format!(
-        "rows: {rows}; files: {}, {written} of them new or changed; verified{}",
+        "{rows} rows in {} files, {written} of them new or changed; verified{}",
         manifest.files.len(),
         scope.unwrap_or_default()
     ));
