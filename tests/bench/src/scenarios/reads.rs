@@ -140,7 +140,9 @@ async fn some_logs(stage: &Stage) -> CliResult<Vec<Vec<u8>>> {
 async fn history(stage: &Stage, log: &[u8], reads: &mut Reads) -> CliResult<()> {
     let verifier = stage.session.verifier()?;
     let config = stage.session.config();
-    let chaincode = config.chaincodes.first().map_or("", |only| only.name.as_str());
+    // The genesis has the billing contract and one that keeps events.
+    let mut names = config.chaincodes.iter().map(|contract| contract.name.as_str());
+    let chaincode = names.find(|name| *name != "billing").unwrap_or_default();
     let began = Instant::now();
     let read = verifier.log(chaincode, log).await?;
     if read.entries.is_empty() {
