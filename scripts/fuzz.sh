@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Fuzzes every target of tests/fuzz for some seconds each, from the committed corpus, and fails on the first crash.
+# Fuzzes every target of tests/fuzz for some seconds each, and fails on the first crash.
 #
 #   scripts/fuzz.sh [SECONDS]   default 10
 #
-# Inputs that it finds stay in target/fuzz, apart for each version of the vectors (what was true on another ledger is a lie
-# on this one). Copy new inputs that matter into tests/fuzz/corpus by hand.
+# The corpus in target/fuzz starts from seeds that are generated from docs/spec/vectors.json, and keeps what the fuzzers
+# find. Each version of the vectors has its own corpus: a signature from other vectors would look like a forgery.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 built=$(readlink -m "${CARGO_TARGET_DIR:-target}")/fuzz
@@ -21,13 +21,13 @@ if ! cargo fuzz --version >/dev/null 2>&1; then
     CARGO_TARGET_DIR=$built/install cargo install cargo-fuzz --version "$version" --locked --quiet
 fi
 cargo fuzz build --fuzz-dir . --sanitizer none --dev >&2
-found=$built/corpus-$(sha256sum ../../docs/spec/vectors.json | cut -c 1-12)
+corpus=$built/corpus-$(sha256sum ../../docs/spec/vectors.json | cut -c 1-12)
+cargo run --locked --quiet --example seeds -- "$corpus"
 
 for source in fuzz_targets/*.rs; do
     target=$(basename "$source" .rs)
-    mkdir -p "$found/$target"
     log=$built/$target.log
-    if ! cargo fuzz run --fuzz-dir . --sanitizer none --dev "$target" "$found/$target" "corpus/$target" -- \
+    if ! cargo fuzz run --fuzz-dir . --sanitizer none --dev "$target" "$corpus/$target" -- \
         -max_total_time="$seconds" -max_len=16384 -timeout=10 >"$log" 2>&1; then
         tail -n 30 "$log" >&2
         echo "fuzz: $target: a crash; the input is in tests/fuzz/artifacts/$target" >&2

@@ -90,11 +90,9 @@ fn is_archive(bytes: &[u8]) -> bool {
 #[test]
 fn no_archives_and_no_large_files() {
     assert!(is_archive(b"\x1f\x8b\x08\0") && !is_archive(b"\0asm"));
-    // Contract packages are tar files, and the fuzzer of their reader needs some.
-    let files = FILES.iter().filter(|file| {
-        file.bytes.len() > MAX_FILE_BYTES
-            || is_archive(&file.bytes) && !file.path.starts_with("tests/fuzz/corpus/package/")
-    });
+    let files = FILES
+        .iter()
+        .filter(|file| file.bytes.len() > MAX_FILE_BYTES || is_archive(&file.bytes));
     let paths = Vec::from_iter(files.map(|file| &file.path));
     assert!(
         paths.is_empty(),

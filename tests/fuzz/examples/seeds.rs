@@ -1,7 +1,9 @@
-//! Writes the seeds into the corpus.
+//! Writes the seeds into the directory that the argument names, with one subdirectory for each target.
+
+use std::path::PathBuf;
 
 fn main() -> std::io::Result<()> {
-    let corpus = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus");
+    let corpus = PathBuf::from(std::env::args_os().nth(1).expect("a directory"));
     for (target, name, bytes) in e2l_fuzz::seeds() {
         let directory = corpus.join(target);
         std::fs::create_dir_all(&directory)?;

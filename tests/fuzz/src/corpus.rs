@@ -1,36 +1,18 @@
-//! Every input of the corpus, and every seed with each of its bytes changed, passes its target.
+//! Every seed passes its target, and so do mixtures of two seeds.
 
 use crate::{TARGETS, seeds};
-use std::path::Path;
-
-fn corpus() -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus")
-}
 
 #[test]
-fn the_whole_corpus_passes() {
+fn every_target_has_seeds_and_passes_them() {
+    let seeds = seeds();
     for (target, run) in TARGETS {
-        let mut inputs = 0;
-        for entry in std::fs::read_dir(corpus().join(target)).expect(target) {
-            run(&std::fs::read(entry.expect("an entry").path()).expect("an input"));
-            inputs += 1;
-        }
-        assert!(inputs > 0, "{target} has no corpus");
+        let of_target = Vec::from_iter(seeds.iter().filter(|seed| seed.0 == target));
+        assert!(!of_target.is_empty(), "{target} has no seeds");
+        of_target.iter().for_each(|seed| run(&seed.2));
     }
 }
 
-#[test]
-fn the_corpus_has_the_seeds_of_today() {
-    for (target, name, bytes) in seeds() {
-        let stored = std::fs::read(corpus().join(target).join(&name));
-        assert!(
-            stored.is_ok_and(|stored| stored == bytes),
-            "{target}/{name} is stale: run cargo run --manifest-path tests/fuzz/Cargo.toml --example seeds"
-        );
-    }
-}
-
-/// Cheap structure that a fuzzer needs long to find: two inputs of a kind crossed, and single bytes changed.
+/// Joins the start of one seed to the end of another. A fuzzer needs long to find such inputs.
 #[test]
 fn no_cross_of_two_seeds_proves_anything_else() {
     let seeds = seeds();

@@ -1,5 +1,5 @@
 //! What must hold for any bytes: one function per target, which panics when it does not. libFuzzer calls them with
-//! bytes of its own (`fuzz_targets/`), the tests of `corpus` with the corpus.
+//! bytes of its own (`fuzz_targets/`), and the tests of `corpus` with the seeds.
 //!
 //! This is a separate workspace, so that libFuzzer's flags never rebuild RocksDB. It uses no sanitizer, because our
 //! crates forbid `unsafe`. Decoders that need RocksDB or openraft get random mutations in ordinary tests instead.
