@@ -3,7 +3,7 @@
 use super::fixture::COLLECTOR;
 use super::truth::{Life as TrueLife, Limits, Truth};
 use e2l_event::{Event, EventKind, Observation};
-use e2l_usage::{Interval, Life, Measured, Range, Uncertainty, Watch};
+use e2l_usage::{End, Interval, Life, Measured, Range, Uncertainty, Watch};
 
 /// An event is so much later than what it tells at most, nanoseconds.
 const TOLD_WITHIN: u128 = 1_000_000_000;
@@ -11,7 +11,7 @@ const TOLD_WITHIN: u128 = 1_000_000_000;
 /// How well the ledger knows the runs.
 #[derive(Debug, Default, Clone)]
 pub struct Known {
-    /// Runs on the ledger.
+    /// Finished runs on the ledger. An open run has no end that could be exact.
     pub runs: usize,
     /// Those of them whose times are those of inspection.
     pub exact: usize,
@@ -112,7 +112,7 @@ pub fn check(events: &[Event], truth: &Truth, host: Limits, round: &str) -> Know
         let own_gaps =
             unknown.filter(|unknown| matches!(unknown.why, Uncertainty::Gap(_) | Uncertainty::Before));
         let gaps: Vec<Interval> = gaps_of_all.chain(own_gaps.map(|gap| gap.time)).collect();
-        for (number, run) in (1..).zip(&life.runs) {
+        for (number, run) in (1..).zip(&life.runs).filter(|(_, run)| run.end != End::Open) {
             let is_outside = gaps.iter().all(|gap| gap.common(run.time).is_none());
             known.runs += 1;
             known.exact += usize::from(run.is_exact);
