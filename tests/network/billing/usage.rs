@@ -200,7 +200,7 @@ fn other_tools_get_the_same_totals_from_an_export() {
         "{totals}"
     );
     let again = export(&scenario, "usage", "parquet");
-    assert!(again.contains(" 0 of them new or changed"), "{again}");
+    assert!(again.contains(", 0 new or changed"), "{again}");
 
     // A late event changes days that were exported before, also those on which it is not filed.
     let late = scenario.life("worker", 400_000, 100_000, &[]);

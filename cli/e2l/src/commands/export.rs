@@ -96,9 +96,10 @@ pub async fn run(session: &Session, args: &ExportArgs) -> CliResult<()> {
     let scope = scope.map(|(height, nano)| format!(", as of height {height}, {} UTC", stamp(nano)));
     writeln!(std::io::stdout(), "{}", directory.join(MANIFEST).display())?;
     let rows: u64 = manifest.files.iter().map(|file| file.rows).sum();
+    let files = manifest.files.len();
     session.note(&format!(
-        "{rows} rows in {} files, {written} of them new or changed; verified{}",
-        manifest.files.len(),
+        "{rows} rows in {files} file{}, {written} new or changed; verified{}",
+        if files == 1 { "" } else { "s" },
         scope.unwrap_or_default()
     ));
     Ok(())
