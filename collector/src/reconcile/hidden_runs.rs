@@ -1,8 +1,8 @@
 //! Detects that runs may have been missed during a gap, before a later event erases the evidence.
 //!
-//! A container engine remembers only a container's last run. Suppose that a container starts or ends after a
-//! gap, but before the next comparison with the engine's state. That comparison then finds nothing missing.
-//! So the collector records a gap for the container before it records the start or end.
+//! A container engine remembers only a container's last run, and nothing of a removed container. Suppose that
+//! a container starts, ends or is removed before the first comparison after a gap. That comparison then finds
+//! no missed run. So the collector records a gap for the container before it records such an event.
 
 use super::Known;
 use super::containers::RUNS_NOT_READ;
@@ -11,7 +11,16 @@ use crate::events::gap;
 use e2l_ledger::event::Event;
 use std::ops::Range;
 
-/// The gap to record before an observed `start` or `die`, if one is needed. `ended_runs` is
+/// Inserts the [gap](gap_before) before each `destroy` among inferred events, where one is needed.
+pub fn with_gaps_before_removals(known: &Known, inferred: Vec<Event>) -> Vec<Event> {
+    let with_gap = |event: Event| {
+        let gap = (event.action == "destroy").then(|| gap_before(known, &event, None));
+        gap.flatten().into_iter().chain([event])
+    };
+    inferred.into_iter().flat_map(with_gap).collect()
+}
+
+/// The gap to record before a `start`, `die` or `destroy`, if one is needed. `ended_runs` is
 /// [`Inspected::ended_runs`](super::Inspected::ended_runs).
 pub fn gap_before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>) -> Option<Event> {
     // containerd's events carry a run id, which tells the runs apart.
@@ -26,6 +35,8 @@ pub fn gap_before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>) 
         ("start", false, _) => ended_runs.unwrap_or(anytime),
         // Without a start time, this `die` may end a later run than the recorded one.
         ("die", true, None) => anytime,
+        // The removal of a running container needs no gap here, because that run's end is unknown anyway.
+        ("destroy", false, _) => anytime,
         _ => return None,
     };
     let from = unread.start.max(possible.start);

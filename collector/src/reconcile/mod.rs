@@ -118,6 +118,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
             ));
         }
     }
+    plan.events = hidden_runs::with_gaps_before_removals(known, plan.events);
     narrowing::narrow_gaps(known, &mut plan.events, context.dequeued_nano);
     if let Some(listed) = &inventory.listed {
         let absent = known.containers().filter(|id| !listed.contains(*id));
@@ -144,7 +145,7 @@ fn may_be_forgotten(known: &Known, seen: &Inspected) -> bool {
 ///
 /// - before a `die`, the missed `start` of its run
 /// - before a `create` that reuses an id, the missed removal of the old container
-/// - before a `start` or `die`, a gap for runs that may have been missed
+/// - before a `start`, `die` or `destroy`, a gap for runs that may have been missed
 ///
 /// `ended_runs` is [`Inspected::ended_runs`]. `now_nano` is by the collector's clock.
 pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_nano: i64) -> Vec<Event> {
@@ -160,7 +161,7 @@ pub fn before(known: &Known, event: &Event, ended_runs: Option<Range<i64>>, now_
             .map(|entry| containers::gone(id, entry, event.time_nano, now_nano)),
         _ => None,
     };
-    let mut missed = missed.unwrap_or_default();
+    let mut missed = hidden_runs::with_gaps_before_removals(known, missed.unwrap_or_default());
     missed.extend(hidden_runs::gap_before(known, event, ended_runs));
     narrowing::narrow_gaps(known, &mut missed, now_nano);
     missed

@@ -50,6 +50,26 @@ fn a_start_or_end_before_the_comparison_hides_no_run_of_a_gap() {
 }
 
 #[test]
+fn a_removal_before_the_comparison_hides_no_run_of_a_gap() {
+    let actions = ["start", "die", "start", "die", "destroy"];
+    for (read, since) in [(1, 1000), (3, 1014)] {
+        let (known, model) = life_with_gap(&actions, read);
+        assert_eq!(hidden(&known, &model, false), Some(since..1035), "observed");
+        let inferred = missed_by(&known, &model);
+        assert_eq!(told(&inferred), [("gap", 2000), ("destroy", 10_000)]);
+        assert_eq!(time_of(&inferred[0]).unwrap().start / SECOND, since);
+    }
+    let (known, model) = life_with_gap(&actions, 0);
+    assert_eq!(
+        hidden(&known, &model, false),
+        Some(900..1035),
+        "created in the gap"
+    );
+    let (known, model) = life(&actions, 5);
+    assert_eq!(hidden(&known, &model, false), None, "no gap");
+}
+
+#[test]
 fn a_gap_hides_no_run_after_the_containers_next_comparison_or_end() {
     let (mut compared, mut model) = life_with_gap(&["start"], 2);
     let mut ended = compared.clone();
