@@ -336,6 +336,17 @@ fn limits_that_were_read_after_a_change_say_nothing_of_the_time_before() {
         end.clone(),
     ];
     assert_eq!(cpu_seconds(&known), (10 + 80, 10 + 80));
+    // The start arrived just before the update, and its inspection already showed the new limits.
+    let raced = |cpus: i64| {
+        [
+            read(event("create", 9), 9, 1),
+            read(inspected("start", 10, 10, None), 19, cpus),
+            read(event("update", 20), 20, 4),
+            end.clone(),
+        ]
+    };
+    assert_eq!(cpu_seconds(&raced(4)), (10 + 80, 10 + 80));
+    assert_eq!(cpu_seconds(&raced(1)), (10 + 80, 10 + 80));
     // Nothing was read before the update: it may have been anything.
     let unknown = [
         read(event("create", 9), 25, 4),

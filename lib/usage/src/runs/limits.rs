@@ -5,8 +5,8 @@ use crate::interval::Interval;
 use e2l_ledger::event::{Event, Observation, Resources};
 use std::collections::BTreeSet;
 
-/// The longest time between the inspection of a container and the event that is inferred from it, in
-/// nanoseconds.
+/// The longest time between the inspection of a container and the `received_nano` of the event that carries
+/// the result, in nanoseconds.
 const INSPECTED_WITHIN: i64 = 2_000_000_000;
 
 /// A time, and the container's own limits starting at that time. `None` stands for unknown limits.
@@ -62,7 +62,7 @@ impl LimitHistory {
     pub fn note(&mut self, event: &Event, limits: &Resources, since: i64) {
         let is_update = event.action == "update";
         if is_update {
-            self.forget_read_after(event.time_nano);
+            self.forget_read_after(event.time_nano, limits);
         }
         let reading = LimitReading {
             since,
@@ -79,14 +79,16 @@ impl LimitHistory {
         self.readings.push(reading);
     }
 
-    /// Handles a change of the limits at the time `change`. A reading that was taken after the change shows
-    /// the new limits. If such a reading is dated before the change, it is wrong, and is dropped.
-    fn forget_read_after(&mut self, change: i64) {
+    /// Handles a change to the limits `new` at the time `change`. A reading that was taken after the change
+    /// shows the new limits. If such a reading is dated before the change, it is wrong, and is dropped.
+    fn forget_read_after(&mut self, change: i64, new: &Resources) {
+        let is_after = |reading: &LimitReading| {
+            // The inspection follows the event's arrival, so it can see a change that is reported later.
+            let may_be_after = reading.read.saturating_add(INSPECTED_WITHIN) >= change;
+            reading.read >= change || may_be_after && reading.limits.as_ref() == Some(new)
+        };
         let mut unknown = None;
-        while let Some(last) = self
-            .readings
-            .pop_if(|last| last.read >= change && last.since < change)
-        {
+        while let Some(last) = self.readings.pop_if(|last| last.since < change && is_after(last)) {
             unknown = last.is_change.then_some(last.since).or(unknown);
         }
         self.readings.extend(unknown.map(LimitReading::unknown));
