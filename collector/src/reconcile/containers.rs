@@ -5,6 +5,7 @@ use super::{Context, Inspected, Phase, RunMark};
 use super::{attempts, inferred, processes};
 use crate::events::gap;
 use e2l_ledger::event::{Event, Facts};
+use std::ops::Range;
 
 /// When the Docker daemon starts and finds a container dead, it gives the container this exit code. It then
 /// reports its own start as the container's end time.
@@ -15,8 +16,14 @@ pub(super) const RUNS_NOT_READ: &str = "runs between were not read";
 pub(super) const END_NOT_READ: &str = "the end of a run was not read";
 
 /// Returns the events that bring a container's record in line with its inspection. `entry` is `None` if
-/// nothing was recorded of it.
-pub fn missed(entry: Option<&Container>, seen: &Inspected, context: &Context) -> Vec<Event> {
+/// nothing was recorded of it. `unread` is [`Known::unread`](super::Known::unread).
+pub fn missed(
+    entry: Option<&Container>,
+    seen: &Inspected,
+    unread: Option<Range<i64>>,
+    context: &Context,
+) -> Vec<Event> {
+    let context = &context.after_gap(unread.clone());
     match &seen.mark {
         RunMark::Process(run) => return processes::missed(entry, seen, run.as_deref(), context),
         RunMark::Attempts(runs) => return attempts::missed(entry, seen, runs, context),
@@ -28,7 +35,7 @@ pub fn missed(entry: Option<&Container>, seen: &Inspected, context: &Context) ->
         events: Vec::new(),
     };
     match entry {
-        None => missed.unknown(context),
+        None => missed.unknown(unread, context),
         Some(entry) => missed.known(entry),
     }
     missed.events
@@ -84,7 +91,7 @@ struct Missed<'a> {
 impl Missed<'_> {
     /// Infers the events of a container that was never recorded. A container that is older than the spool is
     /// ignored, unless it runs now or has run since the spool was created.
-    fn unknown(&mut self, context: &Context) {
+    fn unknown(&mut self, unread: Option<Range<i64>>, context: &Context) {
         let seen = self.seen;
         if seen.created_nano >= context.opened_nano {
             self.put("create", seen.created_nano, self.begun());
@@ -92,14 +99,13 @@ impl Missed<'_> {
             return;
         }
         let Some(started) = seen.started_nano else { return };
-        if seen.phase.is_alive() && seen.finished_nano.is_some_and(|nano| nano >= context.opened_nano) {
-            self.gap(
-                "earlier runs were not read",
-                seen.created_nano.max(context.opened_nano),
-                started,
-            );
+        let since = seen.created_nano.max(context.opened_nano);
+        // Inspection shows only the last run. Once any run has ended, there may have been others before it.
+        let from = unread.map_or(since, |gap| since.max(gap.start));
+        if from < started && seen.finished_nano.is_some_and(|nano| nano >= context.opened_nano) {
+            self.gap("earlier runs were not read", from, started);
         }
-        self.last_run(started, seen.created_nano.max(context.opened_nano));
+        self.last_run(started, since);
     }
 
     fn known(&mut self, entry: &Container) {

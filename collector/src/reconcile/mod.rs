@@ -99,7 +99,7 @@ pub fn plan(known: &Known, inventory: &Inventory, context: &Context) -> Plan {
         }
         plan.events.extend(match seen {
             Some(seen) if entry.is_none() && may_be_forgotten(known, seen) => Vec::new(),
-            Some(seen) => containers::missed(entry, seen, &context.after_gap(known.unread(id))),
+            Some(seen) => containers::missed(entry, seen, known.unread(id), context),
             None => entry.map_or_else(Vec::new, |entry| {
                 containers::gone(id, entry, context.now_nano, context.now_nano)
             }),

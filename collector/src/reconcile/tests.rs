@@ -269,7 +269,10 @@ fn a_pause_has_no_time_of_the_engines_and_says_so() {
 fn one_of_which_nothing_was_read_is_told_from_its_creation_on() {
     let (known, model) = life(&["start", "die"], 0);
     let events = missed_by(&known, &model);
-    assert_eq!(told(&events), [("create", 1000), ("start", 1007), ("die", 1014)]);
+    assert_eq!(
+        told(&events),
+        [("create", 1000), ("gap", 1007), ("start", 1007), ("die", 1014)]
+    );
 }
 
 #[test]

@@ -70,6 +70,18 @@ fn a_removal_before_the_comparison_hides_no_run_of_a_gap() {
 }
 
 #[test]
+fn an_unknown_container_may_have_had_earlier_runs_since_the_gap_began() {
+    for (created, from) in [(50, 900), (1000, 1000)] {
+        let (known, _) = life_with_gap(&[], 0);
+        let mut model = Model::created(created * SECOND);
+        model.now = 1000 * SECOND;
+        model.steps(&["start", "die", "start", "die"]);
+        let gap = missed_by(&known, &model).iter().find_map(time_of);
+        assert_eq!(gap, Some(from * SECOND..1021 * SECOND));
+    }
+}
+
+#[test]
 fn a_gap_hides_no_run_after_the_containers_next_comparison_or_end() {
     let (mut compared, mut model) = life_with_gap(&["start"], 2);
     let mut ended = compared.clone();
@@ -116,7 +128,7 @@ fn a_run_within_a_gap_is_inferred_although_containers_were_forgotten() {
     assert_eq!(missed_by(&known, &old), []);
     assert_eq!(
         told(&missed_by(&known, &model)),
-        [("create", 1000), ("start", 1007), ("die", 1014)]
+        [("create", 1000), ("gap", 1007), ("start", 1007), ("die", 1014)]
     );
 }
 
@@ -169,5 +181,8 @@ fn a_run_within_a_gap_is_inferred_although_the_spool_is_dated_ahead() {
         ..CONTEXT
     };
     let events = plan(&known, &model.inventory(), &context).events;
-    assert_eq!(told(&events), [("create", 1000), ("start", 1007), ("die", 1014)]);
+    assert_eq!(
+        told(&events),
+        [("create", 1000), ("gap", 1007), ("start", 1007), ("die", 1014)]
+    );
 }
